@@ -52,7 +52,8 @@ function readEntries(members: unknown, where: string): [string, unknown][] {
 function readCloneMeta(cloneMeta: unknown): AgentTraits["cloneMeta"] {
   const entries = readEntries(cloneMeta, "cloneMeta").map(([name, value]) => {
     if (!META_NAME.test(name)) throw new Error(`cloneMeta.${name} is not the name of a meta attribute`);
-    if (typeof value !== "string" || value === "") throw new Error(`cloneMeta.${name} must be a text, such as "true"`);
+    if (typeof value !== "string" || value === "")
+      throw new Error(`cloneMeta.${name} must be a string, such as "true"`);
     return [name, value] as const;
   });
   return entries.length === 0 ? undefined : Object.fromEntries(entries);
@@ -66,7 +67,7 @@ function readExclusive(exclusive: unknown, parameters: TObject): Exclusive | und
     if (!Object.hasOwn(parameters.properties, name))
       throw new Error(`exclusive.unless.${name} is not the name of a parameter`);
     if (!Array.isArray(values) || !values.every((value) => typeof value === "string"))
-      throw new Error(`exclusive.unless.${name} must be a list of texts`);
+      throw new Error(`exclusive.unless.${name} must be a list of strings`);
     return [name, values] as const;
   });
   return unless.length === 0 ? { reason } : { reason, unless: Object.fromEntries(unless) };
@@ -78,7 +79,7 @@ function readReloadable(reloadable: unknown, parameters: TObject, hasReload: boo
   if (!Array.isArray(reloadable)) throw new Error("reloadable must be a list of parameter names");
 
   const unknown = reloadable.findIndex((name) => !names.includes(name));
-  if (unknown >= 0) throw new Error(`reloadable has ${JSON.stringify(reloadable[unknown])}, which is no parameter`);
+  if (unknown >= 0) throw new Error(`reloadable has ${JSON.stringify(reloadable[unknown])}, which is not a parameter`);
   return names.filter((name) => reloadable.includes(name));
 }
 

@@ -75,27 +75,27 @@ export const PLUGIN_ERRORS = {
   "plugin-not-found":
     "Check the name with `systole plugin list`, or add the plugin's file to `plugins` in the node's configuration.",
   "plugin-unreadable": "Check that the file exists and that Systole's user may read it.",
-  "plugin-package": "Take a package as `npm pack` makes it, or name the directory or the file itself.",
+  "plugin-package": "Use a package from `npm pack`, or name the directory or the file itself.",
   "plugin-outside":
-    "Put what it needs into the package's own directory (a package's dependencies into its own node_modules, listed as bundledDependencies).",
-  "plugin-closed": "What it needs from outside, a plugin gets through `ctx`; declare it in `permissions`.",
+    "Put its imports into the package's own directory (a package's dependencies into its own node_modules, listed as bundledDependencies).",
+  "plugin-closed": "A plugin reaches the system only through `ctx`; declare what it needs in `permissions`.",
   "plugin-syntax": "Correct the error shown; `npx tsc --noEmit` in the plugin's directory finds more.",
   "plugin-import":
-    "A plugin may only define things when it is loaded: move what throws into a function that uses `ctx`.",
+    "Loading a plugin must have no side effects: move the code that throws into a function that uses `ctx`.",
   "plugin-kind":
     "Export by default what defineResourceAgent, defineFenceDevice, defineAlertSink, defineArbiter or defineTransport returned.",
   "plugin-api": "Use a release of the plugin for this release of Systole, or update Systole.",
   "plugin-duplicate": "Remove one of the two from `plugins` in the node's configuration, or rename it.",
   "plugin-missing":
-    "Bring them here with `systole plugin add PACKAGE`, from the same package and with the same release of Systole.",
-  "plugin-fetching": "The node keeps trying. If this lasts, check the links and the load of the other nodes.",
-  "plugin-approval": "Look at what it asks for and grant it with `systole plugin approve NAME`.",
+    "Install them on this node with `systole plugin add PACKAGE`, from the same package and with the same release of Systole.",
+  "plugin-fetching": "The node keeps retrying. If this lasts, check the links and the load of the other nodes.",
+  "plugin-approval": "Review its permissions, and grant them with `systole plugin approve NAME`.",
   "plugin-trust": "Full trust lets a plugin do all that the node can do: grant it only to code that you have reviewed.",
   "plugin-writable": "Only root and the node's user may be able to change the files of a plugin.",
   "plugin-signature":
-    "Sign it with `systole plugin sign`, or change `pluginSignatures` in the node's configuration if it shall run unsigned.",
+    "Sign it with `systole plugin sign`, or change `pluginSignatures` in the node's configuration to allow unsigned plugins.",
   "plugin-unproven":
-    "See why, then update it once more or go back with `systole plugin rollback NAME`; the version before goes on meanwhile.",
+    "Fix the cause and update it again, or roll back with `systole plugin rollback NAME`; the previous version keeps running meanwhile.",
   "plugin-lock": "See `systole plugin verify`; remove the plugin and add it again if nothing else helps.",
   "plugin-manifest": "Correct the named member of the plugin's definition.",
   "plugin-parameters":
@@ -103,7 +103,7 @@ export const PLUGIN_ERRORS = {
   "plugin-sandbox":
     "Install the package `deno` for this platform beside Systole, or set `requireSandbox` to false in the node's configuration.",
   "plugin-excess":
-    "Do this less often in the plugin: do not repeat a value that has not changed, and await each step before the next.",
+    "Reduce the rate of these calls in the plugin: do not repeat a value that has not changed, and await each step before the next.",
   "permission-denied": "If the plugin should do this, add the line to its `permissions`.",
   "permission-withheld": "If the plugin should do this, grant it with `systole plugin approve NAME`.",
 } as const;

@@ -58,7 +58,7 @@ function readReport(result: object, problems: string[]): ReportContent {
     report.degraded ??= unavailable;
   } else if (unavailable !== undefined) problems.push("unavailable is not a reason");
   if (typeof detail === "string" && detail.trim() !== "") report.detail = detail;
-  else if (detail !== undefined && typeof detail !== "string") problems.push("detail is not a text");
+  else if (detail !== undefined && typeof detail !== "string") problems.push("detail is not a string");
   return { ...report, ...readFigures(figures, problems), ...readFailover(failover, state, problems) };
 }
 

@@ -13,7 +13,7 @@ export default defineResourceAgent({
   async monitor({ daemon }) {
     const { identity, leftBehind } = await daemon.adopt();
     if (identity !== undefined) return "running";
-    return leftBehind.length === 0 ? "stopped" : { failed: `It ended, and left pids ${leftBehind.join(", ")} behind` };
+    return leftBehind.length === 0 ? "stopped" : { failed: `It exited, and left pids ${leftBehind.join(", ")} behind` };
   },
   preflight: (ctx) => checkDaemon(ctx, "sleep", ["infinity"]),
   async start({ daemon, params, sleep }) {

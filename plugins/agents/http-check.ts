@@ -60,7 +60,9 @@ export default defineResourceAgent({
   },
   async preflight({ fetch, params, remainingMs }) {
     const problem = await urlProblem(fetch, params.url, expectedResponse(params, checkTimeMs(remainingMs())));
-    return problem === undefined ? "ready" : { notReady: `${params.url} does not answer as wanted: ${problem.reason}` };
+    return problem === undefined
+      ? "ready"
+      : { notReady: `${params.url} does not respond as expected: ${problem.reason}` };
   },
   async start({ daemon, fetch, params, remainingMs, sleep }) {
     // A server that comes up during the start may never answer an earlier request, so one request does not get all the time.
@@ -75,7 +77,7 @@ export default defineResourceAgent({
       if (remainingMs() < RETRY_MS + REPORT_RESERVE_MS)
         throw new AgentError(
           "generic",
-          `${params.url} did not answer as wanted in time. Last problem: ${problem.reason}`,
+          `${params.url} did not respond as expected in time. Last problem: ${problem.reason}`,
         );
       await sleep(RETRY_MS);
     }

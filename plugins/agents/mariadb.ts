@@ -35,7 +35,7 @@ export default defineResourceAgent({
 
   async monitor(ctx) {
     const { identity, leftBehind } = await ctx.daemon.adopt();
-    if (leftBehind.length > 0) return { failed: `The server has ended, and left pids ${leftBehind.join(", ")}.` };
+    if (leftBehind.length > 0) return { failed: `The server has exited, and left pids ${leftBehind.join(", ")}.` };
     if (identity !== undefined) return await ping(ctx, checkTimeMs(ctx.remainingMs()));
 
     const stray = await strayServer(ctx);

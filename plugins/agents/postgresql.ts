@@ -55,7 +55,7 @@ async function untilSettled(ctx: Ctx): Promise<void> {
   const hasPrimary = primaryOf(await readPeers(ctx)) !== undefined;
   const budgetMs = ctx.remainingMs();
   await pollUntil(ctx, { interval: POLL_MS, timeoutMs: SHORT_RECOVERY_MS }, async () => {
-    const { identity, ended = "PostgreSQL ended" } = await ctx.daemon.adopt();
+    const { identity, ended = "PostgreSQL exited" } = await ctx.daemon.adopt();
     if (identity === undefined) {
       if ((await repairFailedReplay(ctx, ended)) !== undefined) return (await currentJob(ctx)) !== undefined;
       if (!(await hasWrittenControl(ctx))) await forgetResumption(ctx);
@@ -112,7 +112,7 @@ async function monitorInstance(ctx: Ctx): Promise<Answer> {
 
   const report = isRecurring ? await repairFailedReplay(ctx, ended) : undefined;
   if (report !== undefined) return report;
-  return leftBehind.length === 0 ? "stopped" : { failed: `${ended ?? "PostgreSQL ended"}, and left processes behind` };
+  return leftBehind.length === 0 ? "stopped" : { failed: `${ended ?? "PostgreSQL exited"}, and left processes behind` };
 }
 
 /** A dying server fails queries in many ways. Its exit is then the real cause, which may be repairable. */

@@ -49,7 +49,7 @@ async function untilResponding(ctx: Ctx): Promise<void> {
     } catch (error) {
       const { identity, ended } = await ctx.daemon.adopt();
       if (identity === undefined)
-        throw new AgentError("generic", `${ended ?? "Redis ended"}. ${await lastWarnings(ctx)}`.trim());
+        throw new AgentError("generic", `${ended ?? "Redis exited"}. ${await lastWarnings(ctx)}`.trim());
       if (waitedMs >= SHORT_LOAD_MS && !isNotListening(error)) throw error;
       return false;
     }
@@ -92,7 +92,7 @@ async function monitorServer(ctx: Ctx): Promise<ResourceState | ResourceReport> 
 async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
   const { identity, leftBehind, ended } = await ctx.daemon.adopt();
   if (identity === undefined) {
-    if (leftBehind.length > 0) return { failed: `${ended ?? "Redis ended"}, and left processes behind` };
+    if (leftBehind.length > 0) return { failed: `${ended ?? "Redis exited"}, and left processes behind` };
     const pid = await strayServer(ctx);
     return pid === undefined ? "stopped" : { failed: `A server that the cluster has not started runs (pid ${pid})` };
   }

@@ -34,7 +34,7 @@ export default defineResourceAgent({
   async monitor({ daemon, params, promotionScore, state }) {
     const { identity, leftBehind } = await daemon.adopt();
     if (identity === undefined && leftBehind.length > 0)
-      return { failed: `It ended, and left pids ${leftBehind.join(", ")} behind` };
+      return { failed: `It exited, and left pids ${leftBehind.join(", ")} behind` };
     if (identity === undefined) return "stopped";
     const promoted = await isPromoted(state, identity);
     await promotionScore(promoted ? params.promotedScore : params.score);

@@ -207,7 +207,7 @@ export default defineResourceAgent({
     if (!now.isActive)
       throw new AgentError(
         "generic",
-        `${unit} does not stay active: it has ended, or a condition in its file is not met. See: journalctl -u ${unit}`,
+        `${unit} does not stay active: it has exited, or a condition in its file is not met. See: journalctl -u ${unit}`,
       );
   },
   async stop(ctx) {

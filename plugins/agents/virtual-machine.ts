@@ -26,7 +26,7 @@ async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation> {
 
   // libvirt learns of an exit later than the node does.
   if (qemu === undefined)
-    return domain === undefined || domain instanceof Error ? "stopped" : { failed: "QEMU has ended.", final: true };
+    return domain === undefined || domain instanceof Error ? "stopped" : { failed: "QEMU has exited.", final: true };
   if (qemu.isFrozen) return await frozenHealth(ctx, "QEMU", qemu, healthMs);
   if (domain === undefined) return { failed: `QEMU runs ${name} (pid ${qemu.pid}), but libvirt does not know that.` };
 

@@ -31,7 +31,7 @@ function contentOf(text: string, etag: string | undefined): RegisterContent {
   if (etag === undefined || !/^"[^"]*"$/.test(etag))
     throw new AgentError(
       "not-configured",
-      `The server gives ${etag === undefined ? "no ETag" : "a weak ETag"}, so it cannot tell one content from another. Use a server that gives strong ETags, such as "systole arbiter".`,
+      `The server gives ${etag === undefined ? "no ETag" : "a weak ETag"}, so conditional writes are impossible. Use a server that gives strong ETags, such as "systole arbiter".`,
     );
   return { text, tag: etag };
 }

@@ -160,7 +160,7 @@ function receiver(sink: TransportSink, peers: readonly TransportPeer[], link: nu
     if (from !== undefined) sink.datagram(from, link, bytes);
     else if (shouldLog(++unknownSenders)) {
       warn(
-        `Datagrams come from ${address} port ${port}, which is no configured node's address on link ${link} (${unknownSenders} such so far); they are dropped. Stop what sends them, or correct the addresses in the configuration.`,
+        `Datagrams come from ${address} port ${port}, which is not a configured node's address on link ${link} (${unknownSenders} such so far); they are dropped. Stop the sender, or correct the addresses in the configuration.`,
       );
     }
   };

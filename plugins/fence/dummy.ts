@@ -38,7 +38,7 @@ export default defineFenceDevice({
     if (params.mode === "fail")
       throw new AgentError(
         "generic",
-        `The device refuses to switch ${target} ${want}, as its parameter mode tells it.`,
+        `The device refuses to switch ${target} ${want}, because its parameter mode is fail.`,
       );
     if (params.mode === "lie") return;
     await writePower(fs, `${params.directory}/${target}.power`, want);

@@ -104,7 +104,7 @@ function checkPlug({ powerPath, onText, offText, onPath, onBody = "", offPath, o
   const without = Object.entries(requests).filter(([, texts]) => !texts.some((text) => text.includes(TARGET)));
   const [first] = without;
   if (first === undefined || without.length === Object.keys(requests).length) return;
-  const text = `Only some of the parameters say which plug is meant. Write ${TARGET} into ${first[0]} as well.`;
+  const text = `Only some of the parameters identify the plug. Write ${TARGET} into ${first[0]} as well.`;
   throw new AgentError("not-configured", text);
 }
 
@@ -126,7 +126,7 @@ export default defineFenceDevice({
     const excerpt = text.trim().slice(0, QUOTED_CHARACTERS);
     throw new AgentError(
       "generic",
-      `The answer of the switch for "${target}" has ${which} in it: "${excerpt}". Correct these parameters.`,
+      `The response of the switch for "${target}" contains ${which}: "${excerpt}". Correct these parameters.`,
     );
   },
   async setPower(target, want, ctx) {

@@ -22,7 +22,7 @@ async function virsh({ run, params }: VirshContext, ...args: readonly string[]):
 function fault({ uri }: VirshContext["params"], what: string, { stderr, code }: RunResult): AgentError {
   const excerpt = stderr.trim().slice(0, QUOTED_CHARACTERS) || `exit code ${code}`;
   const gone = NOT_FOUND.test(stderr)
-    ? ". A machine that is not there never counts as off: it may run on another host. Check its name, and make a transient machine persistent (virsh define)."
+    ? ". A missing machine never counts as off: it may run on another host. Check its name, and make a transient machine persistent (virsh define)."
     : "";
   return new AgentError("generic", `virsh cannot ${what} at ${uri}: ${excerpt}${gone}`);
 }

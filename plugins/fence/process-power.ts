@@ -115,6 +115,6 @@ export default defineFenceDevice({
   },
   async check({ params, processes }) {
     const problem = await machineMismatch(processes, params.bootId ?? (await processes.bootId()));
-    if (problem !== undefined) throw new AgentError("arguments", `The device is of no use on this node: ${problem}.`);
+    if (problem !== undefined) throw new AgentError("arguments", `The device is unusable on this node: ${problem}.`);
   },
 });

@@ -41,7 +41,7 @@ const MAX_REDIRECTS = 3;
 const QUOTED_CHARACTERS = 200;
 
 const parameters = Type.Object({
-  addresses: Words("IP addresses or host names of the BMCs; pcmk_host_map says which node has which"),
+  addresses: Words("IP addresses or host names of the BMCs; pcmk_host_map maps the nodes to them"),
   port: Type.Integer({ description: "HTTPS port of the BMCs", default: 443, minimum: 1, maximum: 65_535 }),
   username: Type.String({ description: "User of the BMCs" }),
   password: Secret("Password of that user"),
@@ -103,7 +103,10 @@ class Bmc {
     try {
       return JSON.parse(text);
     } catch {
-      throw new AgentError("generic", `${this.name} answered ${path} with something that is no Redfish. Is it a BMC?`);
+      throw new AgentError(
+        "generic",
+        `${this.name} answered ${path} with a response that is not Redfish. Is it a BMC?`,
+      );
     }
   }
 
@@ -216,10 +219,10 @@ class Bmc {
       case 403:
         return new AgentError(
           "not-configured",
-          `${this.name} does not let "${username}" do that. Give it the role Operator there.`,
+          `${this.name} denies this request to "${username}". Give it the role Operator there.`,
         );
       case BUSY:
-        return new AgentError("generic", `${this.name} is busy or starting (503). It is tried again later.`);
+        return new AgentError("generic", `${this.name} is busy or starting (503). The request is retried later.`);
       default:
         return new AgentError("generic", `${this.name} answered ${status}: ${text.trim().slice(0, QUOTED_CHARACTERS)}`);
     }
@@ -284,7 +287,7 @@ async function withSystem<Result>(
   if (!addresses.includes(address))
     throw new AgentError(
       "not-configured",
-      `"${address}" is not one of the BMC addresses (${addresses.join(", ")}). Write into pcmk_host_map which node has which BMC, as NODE:ADDRESS.`,
+      `"${address}" is not one of the BMC addresses (${addresses.join(", ")}). Map each node to its BMC in pcmk_host_map, as NODE:ADDRESS.`,
     );
   const bmc = new Bmc(address, deps);
   try {

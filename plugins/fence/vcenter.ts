@@ -23,7 +23,7 @@ async function findMachine(session: Session, target: string): Promise<string> {
   if (others.length > 0)
     throw new AgentError(
       "not-configured",
-      `"${target}" fits several machines (${[id, ...others].join(", ")}). Write a unique name or ID in pcmk_host_map.`,
+      `"${target}" matches several machines (${[id, ...others].join(", ")}). Write a unique name or ID in pcmk_host_map.`,
     );
   return id;
 }

@@ -16,7 +16,7 @@ const TAR_MAGIC_OFFSET = 257;
 export const MAX_CIB_FILE_BYTES = 64 * 1024 * 1024;
 
 function displayName(file: string): string {
-  return file === "-" ? "The standard input" : file;
+  return file === "-" ? "Standard input" : file;
 }
 
 export interface CibDocument {
@@ -38,7 +38,7 @@ export async function readCibDocument(io: CliIo, file: string): Promise<CibDocum
   if (root.name === "cib") return { cib: root, text };
   throw invalidData(
     "not-a-cib",
-    `${displayName(file)} is a <${root.name.slice(0, 80)}> and no CIB. Give a <cib> or a <configuration>, as "systole cib query" prints it.`,
+    `${displayName(file)} is a <${root.name.slice(0, 80)}>, not a CIB. Give a <cib> or a <configuration>, as "systole cib query" prints it.`,
   );
 }
 
@@ -52,7 +52,7 @@ async function cibInReport(tar: string, file: string): Promise<string> {
     if (entry?.bytes !== undefined) return decode(entry.bytes, file);
   } catch (error) {
     if (!(error instanceof PluginError)) throw error;
-    throw invalidData("packed-unreadable", `${displayName(file)} is damaged. Take another copy.`);
+    throw invalidData("packed-unreadable", `${displayName(file)} is corrupt. Use another copy.`);
   }
   throw invalidData(
     "not-a-cib",
@@ -71,7 +71,7 @@ export async function readInput(io: CliIo, file: string): Promise<Uint8Array> {
     }
     const remedy =
       systemCode(error) === "ENOENT"
-        ? "Name the file that you mean, or - for standard input."
+        ? "Check the path, or give - for standard input."
         : "Check the file and its permissions.";
     throw refused("file-unreadable", `${displayName(file)} cannot be read (${errorText(error)}). ${remedy}`);
   }
@@ -112,7 +112,7 @@ export function refuse(problems: readonly Problem[], file: string): void {
   const count = errors.length === 1 ? "an error" : `${errors.length} errors`;
   throw invalidData(
     { relayed: first?.code ?? "invalid" },
-    `${displayName(file)} has ${count}, so nothing of it was taken:`,
+    `${displayName(file)} has ${count}, so it was not loaded:`,
     errors.map(problemText),
   );
 }

@@ -31,9 +31,9 @@ export async function askForName(
   otherwise: string,
 ): Promise<void> {
   if (!io.inIsTerminal) {
-    const text = `There is no terminal to ask for confirmation, so ${otherwise}. To go on, add --yes.`;
+    const text = `There is no terminal to ask for confirmation, so ${otherwise}. To continue, add --yes.`;
     throw new SystoleError("usage", text);
   }
-  const answer = await io.ask(`${warning} Type ${what} to go on: `);
-  if (answer?.trim() !== name) throw refused("not-confirmed", `That is not its name, so ${otherwise}.`);
+  const answer = await io.ask(`${warning} Type ${what} to continue: `);
+  if (answer?.trim() !== name) throw refused("not-confirmed", `The name does not match, so ${otherwise}.`);
 }

@@ -33,16 +33,16 @@ export function reportOf(error: unknown): FailureReport | undefined {
 const EXIT_MEANINGS: Readonly<Record<keyof typeof EXIT, string>> = {
   ok: "done",
   failed: "not done: refused by the cluster, not found, or failed",
-  usage: "the command line is wrong",
-  data: "the data is wrong (an invalid CIB); nothing was changed",
+  usage: "invalid command line",
+  data: "invalid data, such as an invalid CIB; nothing was changed",
   unavailable: "the node is not running or not responding, or it is unknown whether the change was made",
   bug: "a bug in Systole",
-  system: "the operating system refused something: a socket, a port, a thread",
+  system: "operating system error: no socket, port or thread is available",
   cannotCreate: "a file or directory cannot be created",
   io: "reading or writing failed: full disk, I/O error",
   inUse: "another process uses the port, directory or socket",
-  permission: "permissions are missing, or those of a secret are too wide",
-  config: "the configuration is wrong",
+  permission: "permission denied, or the permissions of a secret are too open",
+  config: "invalid configuration",
 };
 
 export function exitCodesText(): string {

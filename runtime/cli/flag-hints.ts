@@ -4,7 +4,7 @@ import { SystoleError } from "../os/errors.ts";
 
 /** Each replaces the final period of the message. */
 const ENDINGS: Readonly<Record<string, string>> = {
-  force: "; --force applies the file all the same.",
+  force: "; --force applies the file anyway.",
   ignoreFailedReload: ", or restart with --ignore-failed-reload.",
   node: " with --node.",
   stopFirst:

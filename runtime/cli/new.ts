@@ -30,7 +30,7 @@ function checkTarget(name: string, target: string): void {
   if (!NAME.test(name) || name.length > LONGEST_NAME) {
     throw new SystoleError(
       "request-invalid",
-      `${JSON.stringify(name)} cannot be a plugin's name: take lower-case letters, digits and single hyphens, at most ${LONGEST_NAME}, such as my-service.`,
+      `${JSON.stringify(name)} cannot be a plugin's name: use lower-case letters, digits and single hyphens, at most ${LONGEST_NAME}, such as my-service.`,
     );
   }
   if (existsSync(target) && !(statSync(target).isDirectory() && readdirSync(target).length === 0)) {

@@ -13,7 +13,7 @@ export interface OperationFlags {
 export function withOperations(command: Command): Command {
   return command.option(
     "--op <operation...>",
-    'set options of an operation: "monitor interval=10s timeout=30s on-fail=restart"; may be given several times',
+    'set options of an operation: "monitor interval=10s timeout=30s on-fail=restart"; repeatable',
   );
 }
 

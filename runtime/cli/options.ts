@@ -29,7 +29,7 @@ export function nodeVerb(name: string, description: string, examples: readonly s
 /** A command that changes the configuration. Only a lone node of the unfenced mode needs --accept-loss, and its refusal names it. */
 export function changeVerb(name: string, description: string, examples: readonly string[]): Command {
   return nodeVerb(name, description, examples)
-    .option("--reason <text>", "why, for the history (systole cib history)")
+    .option("--reason <text>", "the reason, recorded in systole cib history")
     .addOption(new Option("--accept-loss").hideHelp());
 }
 

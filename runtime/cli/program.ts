@@ -141,7 +141,7 @@ async function commandsOf(entry: Entry, io: CliIo): Promise<Command[]> {
 /** A placeholder that forwards its arguments: the real command needs the scheduler, which is large. */
 function lazySimulateCommand(io: CliIo): Command {
   return new Command("simulate")
-    .description("show what the cluster would do with a CIB; needs no running node")
+    .description("simulate what the cluster would do with a CIB")
     .argument("[words...]")
     .usage("[options]")
     .allowUnknownOption()
@@ -200,11 +200,11 @@ function printFailure(io: CliIo, json: boolean, report: FailureReport): void {
 /** Describes a usage error, with a suggestion. */
 function usageReport(error: CommanderError, argv: readonly string[], program: Command): FailureReport {
   const helpOf = innermostCommand(withoutAlias(argv), program);
-  const next = `"${helpOf} --help" says how it is used.`;
+  const next = `See "${helpOf} --help".`;
   const common = { code: "usage", exitCode: EXIT.usage, details: [] } as const;
   if (error.code === "commander.help") {
-    const what = helpOf === "systole" ? "What shall be done" : `What shall "${helpOf}" do`;
-    return { ...common, message: `${what}? ${next}` };
+    const what = helpOf === "systole" ? "A command is missing" : `"${helpOf}" needs a subcommand`;
+    return { ...common, message: `${what}. ${next}` };
   }
   const [firstLine = "", suggestion] = error.message.replace(/^error: /, "").split("\n");
   const unknown = /^unknown command '(.*)'$/.exec(firstLine)?.[1];

@@ -153,7 +153,7 @@ export async function planLines({
 
   const { plannedLines } = await import("../compat/simulate/report.ts");
   return [
-    ...(actions.length === 0 ? ["No action follows from this."] : ["What follows:", ...plannedLines(actions)]),
+    ...(actions.length === 0 ? ["No actions are planned."] : ["What follows:", ...plannedLines(actions)]),
     ...(alreadyPlanned.length === 0 ? [] : ["Under way or planned already:", ...plannedLines(alreadyPlanned)]),
     ...deferred,
     ...(probesPending ? ["Probes are pending. What they find may change this plan."] : []),

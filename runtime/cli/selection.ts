@@ -15,7 +15,7 @@ export interface SelectionFlags {
 /** `node` is the help text of --node. */
 export function withSelectionFlags(command: Command, node = "only what runs on this node"): Command {
   return command
-    .argument("[resource...]", "ids, also with * for any letters (quote them: 'web*')")
+    .argument("[resource...]", "ids, or patterns with * (quote them: 'web*')")
     .option("--all", "all resources but fence devices")
     .option("--node <node>", node)
     .option("--type <agent>", "only resources with this agent, such as nginx")

@@ -86,7 +86,7 @@ function isLookupFailure(error: unknown): boolean {
 const KIND_TEXTS = {
   "resource-agent": {
     what: "agent",
-    others: "Other agents need their whole name, such as ocf:heartbeat:IPaddr2 or systemd:postfix.",
+    others: "Other agents need their full name, such as ocf:heartbeat:IPaddr2 or systemd:postfix.",
   },
   "fence-device": { what: "fence device", others: "Fence agents have names such as fence_ipmilan." },
 } as const;
@@ -105,7 +105,7 @@ async function pluginNamed(
   const missing = (hint = ""): SystoleError =>
     refused(
       "not-found",
-      `There is no ${what} "${agentName}".${hint || ` ${others}`} "systole plugin list" shows what there is.`,
+      `There is no ${what} "${agentName}".${hint || ` ${others}`} "systole plugin list" shows the available ones.`,
     );
   // No timeout here: the node limits the start of a plugin, and knows how busy its machine is.
   const { plugins } = await connection
@@ -139,7 +139,7 @@ export function refuseMissing({ reference, parameters = [] }: Agent, given: Read
 /** An agent without a promote action would fail on every node. */
 export function refusePromotion({ reference, verbs = [] }: Agent): void {
   if (verbs.length === 0 || verbs.includes("promote")) return;
-  const text = `${reference} cannot be promoted. Nothing was changed. "clone" runs it on every node without that.`;
+  const text = `${reference} cannot be promoted. Nothing was changed. "clone" runs it on every node without promotion.`;
   throw refused("not-promotable", text);
 }
 

@@ -65,7 +65,7 @@ export async function restore(
   const config = loadConfig(configFile);
   const taken = await readBackup(file);
   if (taken.cluster !== config.cluster && !otherCluster) {
-    const text = `${file} is of cluster ${taken.cluster} and this node is of ${config.cluster}, so nothing was restored. To restore it anyway, add --other-cluster.`;
+    const text = `${file} is from cluster ${taken.cluster}, but this node belongs to ${config.cluster}, so nothing was restored. To restore it anyway, add --other-cluster.`;
     throw refused("other-cluster", text);
   }
   const { aside, cib } = await restoreBackup(config.stateDirectory, taken, overwrite, listOf(config.nodes));

@@ -91,7 +91,7 @@ function connectError(path: string, error: Error): SystoleError {
       if (statOf(path)?.isSocket() === false) return notSocketError(path);
       return new SystoleError(
         "not-running",
-        `No node is running here: the control socket ${path} is a leftover of one that died. Start it with "systole node CONFIG".`,
+        `No node is running here: the control socket ${path} is stale. Start it with "systole node CONFIG".`,
       );
     case "EACCES":
     case "EPERM":
@@ -110,7 +110,7 @@ function notSocketError(path: string): SystoleError {
 function formatPermissionError(path: string): string {
   const stats = statOf(path);
   if (stats === undefined || (stats.mode & GROUP_WRITE) === 0)
-    return `The control socket ${path} may only be opened by the user whose node made it. Run this command as that user.`;
+    return `The control socket ${path} is accessible only to the user who runs the node. Run this command as that user.`;
   const [group, user] = [groupName(stats.gid), thisUser().replace(/@.*/, "")];
   return `${user} may not use this node. This needs the group ${group}: have an administrator run "usermod -aG ${group} ${user}", and log in again.`;
 }
@@ -126,7 +126,7 @@ function statOf(path: string): Stats | undefined {
 function noResponseError(path: string, timeoutMs: number): SystoleError {
   return new SystoleError(
     "no-answer",
-    `The node at ${path} did not answer within ${timeoutMs} ms: it hangs or is stopped. Its peers will fence it if it stays so.`,
+    `The node at ${path} did not answer within ${timeoutMs} ms: it hangs or is stopped. If this lasts, its peers will fence it.`,
   );
 }
 
@@ -222,7 +222,7 @@ class SocketConnection implements Connection {
           const known = knownPartOf(method, result);
           if (isResult(method, known)) resolve(known);
           else {
-            const text = `The node's answer to "${method}" is not what this release of Systole understands. Use the "systole" of the node's release (${this.hello.version}).`;
+            const text = `The node's answer to "${method}" cannot be parsed by this release of Systole. Use the "systole" of the node's release (${this.hello.version}).`;
             reject(new SystoleError("reply-invalid", text));
           }
         },
@@ -300,7 +300,7 @@ class SocketConnection implements Connection {
 
   #protocolError(): void {
     this.#terminate(
-      `What listens at ${this.#path} does not speak Systole's control API. Name the node's socket with --socket.`,
+      `The server at ${this.#path} does not implement Systole's control API. Name the node's socket with --socket.`,
     );
     this.#socket.destroy();
   }
@@ -312,7 +312,7 @@ class SocketConnection implements Connection {
   }
 
   #lost(): void {
-    this.#terminate(`The node at ${this.#path} ended the connection: it stopped or died.`);
+    this.#terminate(`The node at ${this.#path} closed the connection: it stopped or crashed.`);
   }
 
   #terminate(cause: string, code: ErrorCode = "connection-lost"): void {

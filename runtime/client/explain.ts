@@ -77,7 +77,7 @@ function liveNotes(status: ClusterStatus, report: ExplainReport): string[] {
   return [
     ...(quorate ? (primary ? [] : [`Nothing is started yet. ${reason}`]) : [reason]),
     ...unclean.flatMap((node) => {
-      const progress = quorate ? `"systole status" shows how the fencing of ${node.name} goes.` : [];
+      const progress = quorate ? `"systole status" shows the progress of fencing ${node.name}.` : [];
       return failedFences({ ...status, nodes: [node] })[0] ?? progress;
     }),
     ...unprobedNotes(status, report),

@@ -84,7 +84,9 @@ export async function describeOptions(connection: Connection, of: DefaultsOf | "
     const hint = didYouMean(name ?? "", Object.keys(words));
     throw refused(
       "not-found",
-      ignored ? `The ${what} "${name}" does nothing here. Pacemaker has it.` : `There is no ${what} "${name}".${hint}`,
+      ignored
+        ? `The ${what} "${name}" exists in Pacemaker, but has no effect here.`
+        : `There is no ${what} "${name}".${hint}`,
     );
   }
   return found;

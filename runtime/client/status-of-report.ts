@@ -113,7 +113,7 @@ function lostLinks(report: StatusReport, peer: Peer): string[] {
     if (!isLinkLost(report, peer, index)) return [];
     const since = link.silenceMs === undefined ? "yet" : `for ${Math.round(link.silenceMs / 1_000)} s`;
     return [
-      `Nothing was heard of ${peer.name} from ${link.address} ${since}, so only the other link holds. Check the cable, interface and firewall of that network.`,
+      `No packets from ${peer.name} at ${link.address} ${since}, so redundancy is reduced. Check the cable, interface and firewall of that network.`,
     ];
   });
 }
@@ -126,18 +126,18 @@ function pluginProblems({ node, plugins, alertProblems = [] }: StatusReport): st
   if (plugins.confinement === "refused") {
     const without = refused.length === 0 ? "" : ` ${names} cannot be used here.`;
     return [
-      `${node.name} starts no plugin: ${plugins.held}.${without} Install Systole with its optional package deno, or take requireSandbox out of the node's configuration.`,
+      `${node.name} starts no plugin: ${plugins.held}.${without} Install Systole with its optional package deno, or remove requireSandbox from the node's configuration.`,
     ];
   }
   const problems = refused.map(({ plugin, problem }) => `${plugin} cannot be used on ${node.name}: ${problem ?? ""}`);
   if (plugins.confinement === "sandboxed") return problems;
-  const open = `Plugins are not sandboxed on ${node.name}: there is no Deno for this platform. They run in ${plugins.held} and may do what this node may do. Install Systole with its optional package deno, or set "sandbox": { "requireSandbox": true } to run none.`;
+  const open = `Plugins are not sandboxed on ${node.name}: there is no Deno for this platform. They run in ${plugins.held} with all rights of the node. Install Systole with its optional package deno, or set "sandbox": { "requireSandbox": true } to run none.`;
   return [open, ...problems];
 }
 
 function problemsOf(report: StatusReport): string[] {
   const problems: string[] = [];
-  if (report.standing === undefined) problems.push("This node has not joined the others yet.");
+  if (report.standing === undefined) problems.push("This node has not joined the cluster yet.");
   if (report.heldSinceMs !== undefined) {
     problems.push(
       "This node's clock has jumped (it was suspended or stopped), so it does nothing until the others confirm it.",
@@ -148,7 +148,7 @@ function problemsOf(report: StatusReport): string[] {
   if (report.precedenceProblem !== undefined) problems.push(report.precedenceProblem);
   for (const link of report.transport.downLinks ?? []) {
     problems.push(
-      `The link ${link} is down: ${report.node.name} cannot listen there, as when it does not have that address. It is used as soon as it works. "ip address" shows the addresses.`,
+      `The link ${link} is down: ${report.node.name} cannot listen there, perhaps because it lacks that address. It is used as soon as it works. "ip address" shows the addresses.`,
     );
   }
   for (const peer of report.transport.peers) {

@@ -44,7 +44,7 @@ export function fileStore(path: string, files: ProcessContext): CibStore {
     if (!existsSync(path))
       throw new ToolError("noSuchObject", `Could not connect to the CIB: No such device or address (${path})`);
     const cib = piped ?? parseDocument(await files.readFile(path), path);
-    if (cib.name !== "cib") throw new ToolError("invalidConfiguration", `${path} is a <${cib.name}> and no CIB.`);
+    if (cib.name !== "cib") throw new ToolError("invalidConfiguration", `${path} is a <${cib.name}>, not a CIB.`);
     // A pipe can be read only once.
     if (!statSync(path).isFile()) piped = cib;
     return cib;

@@ -11,5 +11,5 @@ export function checkRecordValue(value: string): void {
     throw new AgentError("generic", `The record has ${bytes} bytes; at most ${MAX_RECORD_BYTES} can be kept.`);
   // The record is stored in a CIB attribute, and XML cannot represent these.
   if (/[\p{Cc}\p{Cs}\ufffe\uffff]/u.test(value))
-    throw new AgentError("generic", "The record has line ends or other control characters; write it as JSON.");
+    throw new AgentError("generic", "The record has line breaks or other control characters; write it as JSON.");
 }

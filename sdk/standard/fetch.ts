@@ -68,7 +68,8 @@ async function firstHop(request: Request, init: FetchInit | undefined): Promise<
 }
 
 function nextHop(hop: Hop, status: number, location: string): Hop {
-  if (!URL.canParse(location, hop.url.href)) throw new TypeError(`fetch failed: the redirect ${location} is no URL.`);
+  if (!URL.canParse(location, hop.url.href))
+    throw new TypeError(`fetch failed: the redirect ${location} is not a URL.`);
   const url = new URL(location, hop.url);
   url.hash = "";
   const headers = new Headers(hop.headers);

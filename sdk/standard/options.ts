@@ -73,7 +73,7 @@ export function keepsEarlierBehaviour(difference: string): boolean {
 
   if (!warned.has(difference)) {
     warned.add(difference);
-    (call?.context.log ?? console).warn(`${difference} This plugin goes on, because it does not have strict: true.`);
+    (call?.context.log ?? console).warn(`${difference} This plugin continues, because it does not have strict: true.`);
   }
   return true;
 }

@@ -147,7 +147,7 @@ export async function conformAlertSink(
       "takes-it-again",
       async () => {
         const harness = enter();
-        for (const when of ["", " that came a second time"])
+        for (const when of ["", " that was delivered a second time"])
           await expectDelivery("takes-it-again", harness, alerts.node, when);
       },
     ],
@@ -156,7 +156,7 @@ export async function conformAlertSink(
       async () =>
         await forEachInOrder(eachOf(alerts), async (alert) => {
           const nowhere = { world: createFakeWorld({ dead: true }) };
-          await expectFailure("undelivered-is-no-success", "although nobody could be reached", alert, nowhere);
+          await expectFailure("undelivered-is-no-success", "although the recipient was unreachable", alert, nowhere);
           await expectFailure("undelivered-is-no-success", "that was refused", alert, { fault: () => "refuse" });
           await expectFailure("undelivered-is-no-success", "that got status 500", alert, { fault: serverError });
         }),

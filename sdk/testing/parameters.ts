@@ -12,7 +12,7 @@ export function filledParameters(
   const values: unknown = Value.Default(schema, { ...given });
   assert.ok(
     Value.Check(schema, values),
-    `The parameters given to the kit do not fit: ${Value.Errors(schema, values)
+    `The parameters given to the kit do not match the schema: ${Value.Errors(schema, values)
       .map((error) => `${error.instancePath} ${error.message}`)
       .join("; ")}`,
   );

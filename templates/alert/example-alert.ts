@@ -4,7 +4,7 @@ import { AgentError, defineAlertSink, Secret, Type } from "systole/sdk";
 
 export default defineAlertSink({
   name: "example-alert",
-  summary: "Writes alerts into a room of a chat",
+  summary: "Posts alerts to a chat room",
   strict: true,
   parameters: Type.Object({
     url: Type.String({

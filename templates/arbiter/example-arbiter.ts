@@ -13,7 +13,7 @@ interface Entry {
 function entryOf(text: string): Entry {
   const [entry]: readonly Partial<Entry>[] = JSON.parse(text);
   if (typeof entry?.ModifyIndex !== "number" || typeof entry.Value !== "string")
-    throw new AgentError("generic", "Consul's answer is not an entry of a key.");
+    throw new AgentError("generic", "Consul's response is not a key-value entry.");
   return { ModifyIndex: entry.ModifyIndex, Value: entry.Value };
 }
 
@@ -23,7 +23,7 @@ function decoded(base64: string): string {
 
 export default defineArbiter({
   name: "example-arbiter",
-  summary: "A register in Consul's store of keys, by check-and-set",
+  summary: "A register in Consul's key-value store, with check-and-set",
   strict: true,
   parameters: Type.Object({
     url: Type.String({

@@ -19,7 +19,7 @@ export default defineTransport({
     timeoutMs: Type.Integer({
       default: 1_000,
       minimum: 100,
-      description: "For connecting, and for an acknowledgement",
+      description: "Timeout of a connection attempt or an acknowledgement",
     }),
   }),
   // {self} and {peers} stand for the addresses in the node's configuration.

@@ -28,7 +28,7 @@ test("filesystem names the processes that keep it busy before the timeout, and n
   await filesystem.spec.start(world.context(params));
   await assert.rejects(filesystem.spec.stop(world.context(params)), {
     message:
-      "/srv/data cannot be unmounted (umount: /srv/data: target is busy.). These processes use it and do not end: 200 (worker).",
+      "/srv/data cannot be unmounted (umount: /srv/data: target is busy.). These processes use it and do not terminate: 200 (worker).",
   });
   assert.equal(await filesystem.spec.monitor(world.context(params)), "running");
   assert.deepEqual(
@@ -92,7 +92,7 @@ test("http-check accepts only the expected response", async () => {
   for (const status of [199, 300, 400, 500])
     assert.deepEqual(await monitorWith([{ status }], {}), { failed: `${READY_URL} answered with status ${status}` });
   assert.deepEqual(await monitorWith([{ text: "not now" }], { text: "ready" }), {
-    failed: `the answer of ${READY_URL} does not have "ready" in it: "not now"`,
+    failed: `the response of ${READY_URL} does not contain "ready": "not now"`,
   });
   const failing = [{ status: 500 }, { status: 500 }, { status: 200 }];
   assert.notEqual(await monitorWith(failing, { tries: 2 }), "running");
@@ -156,7 +156,7 @@ for (const agent of [nginx, haproxy]) {
     await agent.spec.reload?.(context());
     assert.equal(world.signals.length, 1);
     verdict = { code: 1, stderr: "unknown directive in line 7" };
-    await assert.rejects(async () => await agent.spec.reload?.(context()), /refuses its configuration.*in line 7/);
+    await assert.rejects(async () => await agent.spec.reload?.(context()), /rejects its configuration.*in line 7/);
     assert.equal(world.signals.length, 1);
     assert.equal(await agent.spec.monitor(context()), "running");
     await agent.spec.stop(context());

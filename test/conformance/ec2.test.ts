@@ -68,7 +68,7 @@ function testStates(): void {
     const { mock, origins, power } = setUp();
     mock.outlets.switch(ID, "off");
     origins[PLACE.endpoint] = (request) => ({ text: mock.respond(request).text?.replace(/<tagSet>.*/s, "") ?? "" });
-    await assert.rejects(power(ID), /unexpected answer/);
+    await assert.rejects(power(ID), /unexpected response/);
   });
 }
 

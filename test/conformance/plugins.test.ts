@@ -267,7 +267,7 @@ test("http reports neither on nor off for a response that matches both texts or 
     return await http.spec.power("1", world.context(params));
   };
   assert.deepEqual([await read("POWER ON"), await read("POWER OFF")], ["on", "off"]);
-  await assert.rejects(read("ON? OFF?"), /both onText and offText in it: "ON\? OFF\?"/);
+  await assert.rejects(read("ON? OFF?"), /contains both onText and offText: "ON\? OFF\?"/);
   await assert.rejects(read(""), /neither onText nor offText/);
 });
 

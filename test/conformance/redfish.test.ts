@@ -99,7 +99,7 @@ test("each problem has its own error message", async () => {
     ["not-configured", {}, { addresses: ["192.0.2.8"] }, /pcmk_host_map/],
     ["generic", { alter: () => ({ status: 503 }) }, {}, /busy or starting/],
     ["generic", { alter: () => ({ status: 500, text: "no" }) }, {}, /answered 500: no/],
-    ["generic", { alter: () => ({ text: "<html>" }) }, {}, /no Redfish/],
+    ["generic", { alter: () => ({ text: "<html>" }) }, {}, /not Redfish/],
   ];
   for (const [code, options, changes, message] of wrong)
     await assert.rejects(power(new FakeRedfish(options), changes), { code, message });

@@ -94,7 +94,7 @@ test("the recipe of container", { skip }, async (t) => {
   await t.test("a failed start has the program's message", async () => {
     const agent = `container --resource bad --params ${IMAGE} network=none 'command=/bin/busybox cat /shop.conf' readyUrl=http://127.0.0.1:1/`;
     const output = await site.agentRun(first, `start ${agent}`, EXIT.failure);
-    assert.match(output, /has ended.*its last output: `cat: can't open '\/shop.conf'/);
+    assert.match(output, /has exited.*its last output: `cat: can't open '\/shop.conf'/);
   });
 
   await t.test("a frozen container is restarted", async () => {

@@ -94,7 +94,7 @@ http { access_log off; client_header_timeout 1h; server { listen 127.0.0.1:${por
       // On a busy machine, the deadline can pass before the agent has a response to report.
       const namesIt = async () => {
         const { reason = "" } = await check.call("start", { timeoutMs: 4_000 });
-        return /did not answer as wanted in time\. Last problem: .* does not have "two" in it: "one"/.test(reason);
+        return /did not respond as expected in time\. Last problem: .* does not contain "two": "one"/.test(reason);
       };
       await eventually(namesIt, "a start names the wrong response", { timeoutMs: 120_000 });
 
@@ -122,7 +122,7 @@ http { access_log off; client_header_timeout 1h; server { listen 127.0.0.1:${por
       assert.equal(refused.outcome, "error");
       assert.match(
         refused.reason ?? "",
-        /refuses its configuration on this node.*no configuration|unknown keyword|unexpected/,
+        /rejects its configuration on this node.*no configuration|unknown keyword|unexpected/,
       );
       assert.equal(await fetchPage(port), "200 two");
       assert.equal(await resource.state(), "running");
@@ -130,7 +130,7 @@ http { access_log off; client_header_timeout 1h; server { listen 127.0.0.1:${por
       assert.equal(await resource.state(), "stopped");
       assert.match(await check.state(), /^state: .*cannot be reached|ECONNREFUSED/);
       await check.does("stop");
-      assert.match((await resource.call("start")).reason ?? "", /refuses its configuration/);
+      assert.match((await resource.call("start")).reason ?? "", /rejects its configuration/);
     });
 
     test(`${name} says that its port is taken`, async () => {

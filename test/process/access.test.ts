@@ -109,7 +109,7 @@ test("a configuration without its secrets is not applied", { skip }, async (t) =
   writeFileSync(file, seen);
   const { code, err } = await cluster.systole(node, "cib", "apply", file);
   assert.equal(code, 65);
-  assert.match(err, /Nothing was changed: .* has "\*{6}" in the place of secrets/);
+  assert.match(err, /Nothing was changed: .* has "\*{6}" instead of secrets/);
 });
 
 test("SIGHUP reopens a renamed audit log", { skip }, async (t) => {

@@ -55,7 +55,10 @@ test("one command stops a cluster, and one starts it with the same placement", a
   const ended = once(starting, "close");
   const out = text(starting.stdout);
   const [output] = await once(starting.stderr, "data");
-  assert.equal(`${output}`, "Waiting for n2. Start this node, or go on without: systole cluster start --without n2\n");
+  assert.equal(
+    `${output}`,
+    "Waiting for n2. Start this node, or continue without: systole cluster start --without n2\n",
+  );
   cluster.start(n2);
   assert.equal((await ended)[0], 0);
   assert.match(await out, /All 4 run now, on n2 and n3\.\n$/);

@@ -29,7 +29,7 @@ test("a correct plugin in a directory passes all rules, with parameters and fake
   ] as const)
     writeFileSync(join(directory, name), text);
   const { status, out, err } = conform(directory);
-  assert.match(out, /^fence device example-device keeps all \d+ rules\.\n$/, err);
+  assert.match(out, /^fence device example-device passes all \d+ rules\.\n$/, err);
   assert.equal(status, 0);
 
   const empty = conform(join(directory, ".."));
@@ -40,7 +40,7 @@ test("a violated rule is reported with its id, the observation, the position and
   const { status, out } = conform("test/conformance/planted/agents/ignores-what-is-left.ts");
   assert.match(
     out,
-    /^resource agent ignores-what-is-left breaks 1 of \d+ rules\.\n\nsees-what-is-left: .+\n {2}seen: .+\n/,
+    /^resource agent ignores-what-is-left violates 1 of \d+ rules\.\n\nsees-what-is-left: .+\n {2}seen: .+\n/,
   );
   assert.match(out, /\n {2}at: {3}test\/conformance\/planted\/agents\/ignores-what-is-left\.ts:\d+:\d+\n {2}why: /);
   assert.match(out, /\n\nThere is no test beside /);
@@ -49,9 +49,9 @@ test("a violated rule is reported with its id, the observation, the position and
 
 test("a transport is tested with its own addresses, or with those of its test", () => {
   const good = conform("templates/transport/example-transport.ts");
-  assert.match(good.out, /^transport example-transport keeps all \d+ rules\.\n$/, good.err);
+  assert.match(good.out, /^transport example-transport passes all \d+ rules\.\n$/, good.err);
   const { status, out, err } = conform("test/conformance/planted/transports/claims-order.ts");
-  assert.match(out, /^transport claims-order breaks 1 of \d+ rules\.\n\nkeeps-order: /, err);
+  assert.match(out, /^transport claims-order violates 1 of \d+ rules\.\n\nkeeps-order: /, err);
   assert.match(out, /\n {2}at: {3}test\/conformance\/planted\/transports\/claims-order\.ts:\d+:\d+\n/);
   assert.match(out, /its nodes had addresses such as 192\.0\.2\.1:7001/);
   assert.equal(status, 1);

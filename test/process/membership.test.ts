@@ -66,7 +66,7 @@ test("three processes agree on a view, detect a killed node, and readmit a suspe
     after?.standing?.view.departures.map(({ id, cause }) => [id, cause]),
     [[3, "silent"]],
   );
-  assert.match(await closed, /ended the connection/);
+  assert.match(await closed, /closed the connection/);
 
   cluster.signal(two, "SIGSTOP");
   await statusWhen(cluster, one, (status) => String(members(status)) === "n1", "one member");

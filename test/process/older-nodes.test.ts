@@ -103,7 +103,7 @@ test("DNS and newer TLS options are refused beside a node of level 5", {
   await eventually(isShown, "n2 grants the permission");
 
   const { out } = await cluster.systole(fresh, "plugin", "approve", "newer", "--yes", "--without", "legacyTls");
-  assert.match(out, /is refused what it asks for besides:\s+- +legacyTls +use obsolete TLS/);
+  assert.match(out, /denied its other requests:\s+- +legacyTls +use obsolete TLS/);
   await eventually(async () => !(await isShown()), "n2 has withdrawn the permission");
 });
 

@@ -67,7 +67,7 @@ async function lostLinks(cluster: Cluster, victim: ClusterNode): Promise<void> {
   const reported = await cluster.until("the lost link in the status", () =>
     cluster.status(other)?.problems.find((problem) => problem.includes(`10.99.1.${victim.id}`)),
   );
-  assert.match(reported, new RegExp(`${victim.name}.*10\\.99\\.1\\.${victim.id}.*other link`));
+  assert.match(reported, new RegExp(`${victim.name}.*10\\.99\\.1\\.${victim.id}.*redundancy`));
 
   const since = cluster.watch.events.length;
   networks.cable(victim.id, 1, false);

@@ -23,7 +23,7 @@ export const parameters = Type.Object({
   ),
   options: Type.String({
     description: "Comma-separated options of `mount`, such as `noatime,ro`",
-    title: "options of mount with commas between them, such as noatime,ro",
+    title: "comma-separated mount options, such as noatime,ro",
     pattern: "^([^\\s,-][^\\s]*)?$",
     default: "",
   }),

@@ -42,7 +42,7 @@ class Eviction {
       const who =
         pids.length === 0
           ? "No process uses it: look for swap files, loop devices and NFS exports."
-          : `These processes use it and do not end: ${await describeProcesses(ctx, pids)}.`;
+          : `These processes use it and do not terminate: ${await describeProcesses(ctx, pids)}.`;
       throw new AgentError("generic", `${directory} cannot be unmounted (${why}). ${who}`);
     }
     const overdue = pids.filter(

@@ -38,7 +38,7 @@ function reannounceReason(now: string, announced: string): string | undefined {
   const [[links, nodes = ""], [linksThen, nodesThen = ""]] = [now.split("|"), announced.split("|")];
   if (links !== linksThen) return "the link was lost meanwhile";
   const back = nodes.split(" ").filter((node) => !nodesThen.split(" ").includes(node));
-  return back.length === 0 ? undefined : `${back.join(" and ")} came back into the cluster`;
+  return back.length === 0 ? undefined : `${back.join(" and ")} rejoined the cluster`;
 }
 
 export function linkOf({ params, run }: Ctx): Link {

@@ -73,7 +73,7 @@ export async function urlProblem(
     }
     if (part === undefined || text.includes(part)) return undefined;
     const shown = JSON.stringify(text.slice(0, SHOWN_CHARACTERS));
-    return { reason: `the answer of ${url} does not have "${part}" in it: ${shown}` };
+    return { reason: `the response of ${url} does not contain "${part}": ${shown}` };
   } catch (error) {
     const symptom = isAgentError(error) ? SYMPTOMS.get(error.systemCode) : undefined;
     return { reason: error instanceof Error ? error.message : String(error), symptom };
@@ -129,7 +129,7 @@ export async function untilReady(url: string, { daemon, fetch, sleep, remainingM
     await sleep(delayMs);
     waitedMs += delayMs;
     const { identity, ended } = await daemon.adopt();
-    if (identity === undefined) throw new AgentError("generic", `${ended ?? "It ended"}, before ${url} answered.`);
+    if (identity === undefined) throw new AgentError("generic", `${ended ?? "It exited"}, before ${url} answered.`);
 
     const limitMs = EARLY_TIMEOUTS_MS[timeouts] ?? MAX_TIMEOUT_MS;
     const timeoutMs = Math.max(1, Math.min(limitMs, Math.ceil(remainingMs() - reserveMs)));
@@ -139,5 +139,5 @@ export async function untilReady(url: string, { daemon, fetch, sleep, remainingM
     // A request that the deadline cut short is less informative than the previous one.
     if (lastProblem === undefined || remainingMs() > reserveMs + 1) lastProblem = problem.reason;
   }
-  throw new AgentError("generic", `It did not become ready in time. Last answer: ${lastProblem ?? "none"}`);
+  throw new AgentError("generic", `It did not become ready in time. Last result: ${lastProblem ?? "none"}`);
 }

@@ -74,5 +74,8 @@ export async function terminate(ctx: Ctx, target: LiveProcess, graceMs: number):
 
   const { stderr } = await signal("-KILL");
   if (await exitsWithin(ctx, target, gracePeriodMs(ctx))) return;
-  throw new AgentError("generic", `Process ${target.pid} does not end: ${stderr.trim() || "it survives SIGKILL"}.`);
+  throw new AgentError(
+    "generic",
+    `Process ${target.pid} does not terminate: ${stderr.trim() || "it survives SIGKILL"}.`,
+  );
 }

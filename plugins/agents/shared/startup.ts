@@ -18,7 +18,7 @@ export async function untilRunning(
 ): Promise<void> {
   for (let waitedMs = 0; ; waitedMs += POLLING(waitedMs)) {
     const seen = await observe(Math.min(CHECK_TIMEOUT_MS, checkTimeMs(remainingMs())));
-    if (seen === "stopped") throw new AgentError("generic", "It has ended right after its start.");
+    if (seen === "stopped") throw new AgentError("generic", "It exited right after its start.");
     if (typeof seen === "string") return;
 
     if ("state" in seen) {

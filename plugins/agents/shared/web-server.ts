@@ -98,7 +98,7 @@ export async function stopServer({ daemon, params }: Service, signal: string): P
 /** The error for a configuration that fails the server's own check. */
 export function refusal(server: string, why: string, action: "start" | "reload"): AgentError {
   const consequence = action === "reload" ? ", so a restart would fail too" : "";
-  return new AgentError("arguments", `${server} refuses its configuration on this node${consequence}: ${why.trim()}`);
+  return new AgentError("arguments", `${server} rejects its configuration on this node${consequence}: ${why.trim()}`);
 }
 
 /** For `preflight`: what the server's refusal of its configuration says is missing. Rethrows any other error. */
@@ -145,7 +145,7 @@ export async function reloadServer(
   if (params.url === undefined) return;
   await untilReady(params.url, service).catch((error: unknown) => {
     if (!isAgentError(error)) throw error;
-    throw new AgentError("generic", `It has taken the new configuration, but its url fails. ${error.message}`);
+    throw new AgentError("generic", `It has loaded the new configuration, but its url fails. ${error.message}`);
   });
 }
 
@@ -158,7 +158,7 @@ export async function serverState(
   const { identity, leftBehind, ended } = await daemon.adopt();
   if (identity === undefined && leftBehind.length === 0) return "stopped";
   if (identity === undefined)
-    return { failed: `${ended ?? "It ended"}, and left pids ${leftBehind.join(", ")} behind` };
+    return { failed: `${ended ?? "It exited"}, and left pids ${leftBehind.join(", ")} behind` };
   return url === undefined ? "running" : await urlHealth(fetch, url, { timeoutMs: checkTimeMs(remainingMs()) }, isFull);
 }
 
@@ -181,7 +181,7 @@ async function untilStarted(deps: PollingDeps): Promise<Sockets | undefined> {
   if (sockets !== undefined && listening(sockets).length > 0) return sockets;
   await deps.sleep(MIN_UPTIME_MS);
   const { identity, ended } = await deps.daemon.adopt();
-  if (identity === undefined) throw new AgentError("generic", `${ended ?? "It ended"}.`);
+  if (identity === undefined) throw new AgentError("generic", `${ended ?? "It exited"}.`);
   return sockets;
 }
 

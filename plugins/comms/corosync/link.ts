@@ -137,7 +137,7 @@ export class Link implements TransportConnection {
     if (!this.#open) return;
     if (link === 0 && id !== undefined && to !== this.#ctx.self.id) this.#group?.send(packMessage(id, bytes));
     else
-      this.#drop("unknown receiver", `"${to}" on link ${link} is no configured node, so nothing is sent there`, {
+      this.#drop("unknown receiver", `"${to}" on link ${link} is not a configured node, so nothing is sent there`, {
         node: 0,
         pid: 0,
       });

@@ -5,7 +5,7 @@ import { Link } from "./link.ts";
 
 export default defineTransport({
   name: "corosync",
-  summary: "Messages, members and quorum by the corosync daemon of each node",
+  summary: "Messaging, membership and quorum through the corosync daemon of each node",
   parameters: Type.Object({
     group: Type.String({
       default: "cluster",

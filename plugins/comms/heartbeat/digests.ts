@@ -34,11 +34,11 @@ export function readKeys(file: string): Keys | string {
       return `line ${index + 1} has no number from 0 to ${HIGHEST_NUMBER}`;
     if (first === "auth") sending = number;
     else if (!isMethod(second)) return `line ${index + 1} names no method: write crc, md5 or sha1`;
-    else if (second !== "crc" && secret === "") return `line ${index + 1} has no key behind ${second}`;
+    else if (second !== "crc" && secret === "") return `line ${index + 1} has no key after ${second}`;
     else byNumber.set(number, { method: second, secret });
   }
   if (sending === undefined) return `there is no line "auth 1" that says which key to send with`;
-  return byNumber.has(sending) ? { sending, byNumber } : `"auth ${sending}" names a key that is not there`;
+  return byNumber.has(sending) ? { sending, byNumber } : `"auth ${sending}" names a key that is not defined`;
 }
 
 /** Returns the key number and the digest. */

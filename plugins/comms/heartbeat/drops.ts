@@ -6,15 +6,15 @@ import type { Refusal } from "./digests.ts";
 export type Drop = "foreign" | "incomplete" | "not-a-node" | Refusal | Unreadable;
 
 const REASONS: Readonly<Record<Drop, string>> = {
-  foreign: "are no messages of Heartbeat. Stop what sends them, or use another port in ha.cf",
+  foreign: "are not Heartbeat messages. Stop the sender, or use another port in ha.cf",
   "unknown-key": "are signed with a key number that is not in authkeys here. Copy authkeys to all nodes",
   "wrong-key":
     "are signed with another key than this node has. Copy authkeys to all nodes, then restart the nodes where it was wrong",
-  malformed: "are broken, though their key is right",
-  incomplete: "lack a sender, type, time or number, though their key is right",
+  malformed: "are malformed, though their signature is valid",
+  incomplete: "lack a sender, type, time or number, though their signature is valid",
   bz2: 'are compressed with bz2, which this node cannot read. Write "compression zlib" into ha.cf on all nodes',
   "too-much":
-    "are compressed and too many to read them all. They are asked for again; if this goes on, find the program that sends them",
+    "are compressed and too many to read them all. Their retransmission is requested; if this lasts, find the program that sends them",
   "not-a-node":
     'come from a node that is not in "nodes" of Systole\'s configuration. Add it there, or stop Systole on it',
 };

@@ -157,7 +157,7 @@ export class Members {
     this.#log(
       "warn",
       wasSeen
-        ? `Heartbeat node ${peer.name} is dead: it has stopped, or the network is cut.`
+        ? `Heartbeat node ${peer.name} is dead: it has stopped, or the network is partitioned.`
         : `Heartbeat node ${peer.name} has sent nothing since this node started. If it runs, compare ha.cf and authkeys there and here.`,
     );
   }
@@ -171,7 +171,7 @@ export class Members {
     if (lost > 0) {
       this.#log(
         "info",
-        `Messages of Heartbeat node ${peer.name} are lost (${lost}): they did not come when asked for.`,
+        `Messages of Heartbeat node ${peer.name} are lost (${lost}): they were not retransmitted on request.`,
       );
       this.#acknowledge(peer, nowMs);
     }

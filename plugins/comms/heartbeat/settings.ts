@@ -42,7 +42,7 @@ export function refuseNameCollisions(names: readonly string[]): void {
   const first = names[lower.indexOf(lower[at] ?? "")];
   throw new AgentError(
     "arguments",
-    `Heartbeat does not tell upper from lower case, so the nodes ${first} and ${names[at]} are one for it. Rename one of them.`,
+    `Heartbeat's node names are case-insensitive, so ${first} and ${names[at]} collide. Rename one of them.`,
   );
 }
 

@@ -59,7 +59,7 @@ export class Ec2Error extends AgentError {
     const code = errorOf(text, "Code");
     // This message can quote the signed request, and with it the session token.
     const message = code === "SignatureDoesNotMatch" ? "Check the access key." : errorOf(text, "Message");
-    const reason = code === "" ? "an unexpected answer" : `${code}: ${message.slice(0, QUOTED_CHARACTERS)}`;
+    const reason = code === "" ? "an unexpected response" : `${code}: ${message.slice(0, QUOTED_CHARACTERS)}`;
     super("generic", `EC2 answered ${action} with ${status}, ${reason}`);
     this.ec2Code = code;
   }

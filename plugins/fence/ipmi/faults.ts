@@ -17,7 +17,7 @@ export function timeoutError(account: Account, what?: string): AgentError {
 export function busyFault(account: Account, completion: number): AgentError {
   return new AgentError(
     "generic",
-    `${at(account)} is busy or starting (code ${hex(completion)}). It is tried again later.`,
+    `${at(account)} is busy or starting (code ${hex(completion)}). The request is retried later.`,
   );
 }
 
@@ -38,7 +38,7 @@ export function openFault(account: Account, refusals: readonly number[]): AgentE
     return new AgentError("not-configured", `${at(account)} offers ${which}. ${next}`);
   }
   const { code, message } = loginFault(account, other);
-  return new AgentError(code, `${message} Some BMCs also answer so when the cipher suite is disabled.`);
+  return new AgentError(code, `${message} Some BMCs also report this when the cipher suite is disabled.`);
 }
 
 /** Status codes of the login; IPMI 2.0 specification, table 13-15. */

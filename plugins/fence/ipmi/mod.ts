@@ -18,7 +18,7 @@ const REST_OF_STATUS = 2;
 const DEFAULT_PORT = 623;
 
 const parameters = Type.Object({
-  addresses: Words("IP addresses or host names of the BMCs; pcmk_host_map says which node has which"),
+  addresses: Words("IP addresses or host names of the BMCs; pcmk_host_map maps the nodes to them"),
   port: Type.Integer({ description: "UDP port of the BMCs", default: DEFAULT_PORT, minimum: 1, maximum: 65_535 }),
   username: Type.String({ description: "User of the BMCs, at most 16 characters" }),
   password: Secret("Password of that user, at most 20 characters"),
@@ -41,7 +41,7 @@ function accountFor(target: string, params: Static<typeof parameters>): Account 
   if (!addresses.includes(target)) {
     throw new AgentError(
       "not-configured",
-      `"${target}" is not one of the BMC addresses (${addresses.join(", ")}). Write into pcmk_host_map which node has which BMC, as NODE:ADDRESS.`,
+      `"${target}" is not one of the BMC addresses (${addresses.join(", ")}). Map each node to its BMC in pcmk_host_map, as NODE:ADDRESS.`,
     );
   }
   return { address: target, port, username, password, bmcKey, privilege, cipherSuite, timeoutMs: answerTimeout };

@@ -14,7 +14,7 @@ export interface Access {
 const at = ({ address, port }: Access): string => `The power switch at ${address} port ${port}`;
 
 export function timeoutError(access: Access): AgentError {
-  const login = "name" in access.as ? "its user and passwords" : "the community, to which a wrong one gets no answer";
+  const login = "name" in access.as ? "its user and passwords" : "the community (a wrong one gets no response)";
   return new AgentError(
     "generic",
     `${at(access)} does not answer. Check its address, that SNMP is on there, and ${login}.`,
@@ -28,7 +28,7 @@ export function loginFault(access: Access, counter: number): AgentError {
     case 1:
       return new AgentError(
         "not-configured",
-        `${at(access)} does not let "${name}" talk like this. Set password and privacyPassword as that user has them there.`,
+        `${at(access)} rejected the SNMP security level of "${name}". Set password and privacyPassword to match that user.`,
       );
     case 3:
       return new AgentError(
@@ -38,12 +38,12 @@ export function loginFault(access: Access, counter: number): AgentError {
     case 5:
       return new AgentError(
         "not-configured",
-        `${at(access)} refuses the password of "${name}". Correct password, or authProtocol if it is another one there.`,
+        `${at(access)} refuses the password of "${name}". Correct password or authProtocol.`,
       );
     case 6:
       return new AgentError(
         "not-configured",
-        `${at(access)} cannot decrypt what "${name}" says. Correct privacyPassword, or privacyProtocol if it is another one there.`,
+        `${at(access)} cannot decrypt the requests of "${name}". Correct privacyPassword or privacyProtocol.`,
       );
     default:
       return new AgentError("generic", `${at(access)} refuses the message (usmStats ${counter}).`);

@@ -20,12 +20,14 @@ const DEFAULT_PORT = 161;
 const parameters = Type.Object({
   address: Type.String({ description: "IP address or host name of the power switch" }),
   port: Type.Integer({ description: "UDP port for SNMP", default: DEFAULT_PORT, minimum: 1, maximum: 65_535 }),
-  username: Type.Optional(Type.String({ description: "User of SNMP version 3, the only one that is protected" })),
+  username: Type.Optional(
+    Type.String({ description: "User for SNMP version 3, the only version with authentication and encryption" }),
+  ),
   password: Type.Optional(Secret("Password of that user, for authentication")),
   privacyPassword: Type.Optional(Secret("Password of that user, for encryption")),
   authProtocol: Type.Enum([...HASHES], { description: "Authentication protocol of that user", default: "sha1" }),
   privacyProtocol: Type.Enum([...CIPHERS], { description: "Encryption protocol of that user", default: "aes" }),
-  community: Type.Optional(Secret("Without a user: the community that may write, of version 1 or 2c")),
+  community: Type.Optional(Secret("Without a user: the write community of version 1 or 2c")),
   version: Type.Enum(["1", "2c"], { description: "Version of SNMP for a community", default: "1" }),
   answerTimeout: Duration("Timeout of the first attempt; each retry waits longer", { defaultMs: 1_000 }),
 });
@@ -64,7 +66,7 @@ async function readPower(target: string, ctx: Deps & { readonly params: Settings
 
 export default defineFenceDevice({
   name: "pdu",
-  summary: "Switches outlets of power switches in the rack (APC, Eaton, Raritan and others), by SNMP",
+  summary: "Switches the outlets of rack PDUs (APC, Eaton, Raritan and others), by SNMP",
   parameters,
   permissions: { net: ["{address}:{port}/udp", "0.0.0.0:0/udp", "[::]:0/udp"] },
   timeouts: { power: "20s", setPower: "20s", check: "20s" },

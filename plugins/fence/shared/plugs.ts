@@ -4,7 +4,7 @@
 import { AgentError, Duration, type Power, powerOfAll, Secret, type Static, Type, Words } from "systole/sdk";
 
 export const plugParameters = Type.Object({
-  addresses: Words("IP addresses or host names of the plugs; pcmk_host_map says which node has which"),
+  addresses: Words("IP addresses or host names of the plugs; pcmk_host_map maps the nodes to them"),
   port: Type.Integer({ description: "HTTP port of the plugs", default: 80, minimum: 1, maximum: 65_535 }),
   username: Type.String({ description: "User of the plugs", default: "admin" }),
   password: Type.Optional(Secret("Password of that user")),
@@ -48,7 +48,7 @@ async function relaysOf(target: string, { params }: PlugContext, connect: (addre
     if (!params.addresses.includes(address))
       throw new AgentError(
         "not-configured",
-        `"${address}" is not one of the addresses (${params.addresses.join(", ")}). Write into pcmk_host_map which node has which plug, as NODE:ADDRESS.`,
+        `"${address}" is not one of the addresses (${params.addresses.join(", ")}). Map each node to its plug in pcmk_host_map, as NODE:ADDRESS.`,
       );
     relays.push(await relayOf(connect(address), address, channel));
   }

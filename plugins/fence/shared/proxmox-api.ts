@@ -113,7 +113,7 @@ export class Api {
 
     const name = `Proxmox VE at ${this.#address}`;
     const { username } = this.#ctx.params;
-    if (status === 200) throw new AgentError("generic", `${name} gave an unexpected answer to ${path}.`);
+    if (status === 200) throw new AgentError("generic", `${name} sent an unexpected response to ${path}.`);
     if (status === 401) throw new AgentError("not-configured", `${name} refuses ${username} or its password.`);
 
     // The reason is in the status line.

@@ -132,7 +132,7 @@ export class Session {
 
     const error = this.#valueOf(response);
     const messages = matchesSchema(Messages, error) ? error.messages.map((one) => one.default_message) : [];
-    const reason = messages.join(" ").slice(0, QUOTED_CHARACTERS) || "an unexpected answer";
+    const reason = messages.join(" ").slice(0, QUOTED_CHARACTERS) || "an unexpected response";
     return new AgentError("generic", `${name} answered ${what} with ${status}: ${reason}`);
   }
 }

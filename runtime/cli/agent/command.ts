@@ -8,7 +8,7 @@ import type { RunFlags } from "./run.ts";
 import { AGENT_VERBS, DEVICE_VERBS } from "./verbs.ts";
 
 export function agentCommand(io: CliIo): Command {
-  return commandGroup("agent", "try a resource agent or a fence device on this machine, without a cluster", [
+  return commandGroup("agent", "run a resource agent or fence device without a cluster", [
     verb(
       "run",
       "run one operation of an agent or a fence device as the cluster would, and show everything that it does",
@@ -29,7 +29,7 @@ export function agentCommand(io: CliIo): Command {
       )
       .option("--resource <id>", "the resource id; by default the name of the agent")
       .option("--node <name>", "the simulated node; each has its own state", "n1")
-      .option("--timeout <duration>", "the timeout; by default the agent's advice, or 20s")
+      .option("--timeout <duration>", "the timeout; by default the one that the agent recommends, or 20s")
       .option("--state <folder>", "the state directory; the first line of output names the default")
       .addOption(
         new Option("--event <event>", "for notify: the event").choices(

@@ -112,7 +112,7 @@ async function announce(io: CliIo, { verb, yes }: DeviceRun, name: string, targe
   if (verb === "on") io.err(`This switches the real power of ${target} on, through ${name}.\n`);
   if (verb !== "off") return;
 
-  io.err(`This cuts the real power of ${target} through ${name}, without a shutdown. No cluster is told.\n`);
+  io.err(`This cuts the real power of ${target} through ${name}, without a shutdown. No cluster is notified.\n`);
   if (!yes) await askForName(io, "the target", target, "Unsaved data is lost.", "nothing was switched");
 }
 

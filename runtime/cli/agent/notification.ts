@@ -11,7 +11,7 @@ export function notificationMeta(
 ): Record<string, string> {
   const [type, operation] = event?.split("-") ?? [];
   if (type === undefined || operation === undefined)
-    throw new SystoleError("request-invalid", "Say what happens with --event, such as --event pre-promote.");
+    throw new SystoleError("request-invalid", "Name the event with --event, such as --event pre-promote.");
   const running = cluster.instances(resource);
   const meta: Record<string, string> = { notify_type: type, notify_operation: operation };
   const put = (kind: string, nodes: readonly string[]): void => {

@@ -7,7 +7,7 @@ import type { SessionOptions } from "../session.ts";
 import type { RestoreFlags } from "./backup/handlers.ts";
 
 export function nodeCommand(io: CliIo): Command {
-  return verb("node", "run a node in this process until it is stopped (SIGTERM, or systole stop)", [
+  return verb("node", "run a node in the foreground", [
     "systole node /etc/systole/node1.json",
     "systole node /etc/systole/node1.json --check",
   ])
@@ -38,7 +38,7 @@ export function backupCommands(io: CliIo): Command[] {
     verb("restore", "restore a backup to a stopped node, for a new cluster", [
       "systole restore cluster.backup /etc/systole/node1.json",
     ])
-      .argument("<file>", "what systole backup wrote")
+      .argument("<file>", "a file from systole backup")
       .argument("<config>", "the node's configuration, as for systole node")
       .option("--overwrite", "restore even if the node has data; the old data is moved aside")
       .option("--other-cluster", "restore even if the backup is from a cluster with another name")
@@ -49,7 +49,7 @@ export function backupCommands(io: CliIo): Command[] {
 }
 
 export function keyCommand(io: CliIo): Command {
-  return commandGroup("key", "cluster keys, which authenticate and encrypt the traffic between nodes", [
+  return commandGroup("key", "create and rotate the key that encrypts cluster traffic", [
     verb("new", "create a new key in a file that only its owner may read; copy it to every node", [
       "systole key new /etc/systole/cluster.key",
     ])

@@ -25,7 +25,7 @@ function templatesText(): string {
 }
 
 export function newCommand(io: CliIo): Command {
-  return verb("new", "create a project with tests from a working template: a plugin, or a cluster's configuration", [
+  return verb("new", "create a plugin or cluster project from a template", [
     "systole new resource-agent my-agent",
     "systole new resource-agent my-pool --template command",
     "systole new resource-agent my-database --template promotable",
@@ -34,7 +34,7 @@ export function newCommand(io: CliIo): Command {
     "cd my-agent && npm test",
     "systole new cluster my-cluster",
   ])
-    .addArgument(new Argument("<kind>", "what it is for").choices([...PROJECT_KINDS]))
+    .addArgument(new Argument("<kind>", "the kind of project").choices([...PROJECT_KINDS]))
     .argument("<name>", "its name: lower-case words joined by hyphens")
     .option("--directory <path>", "where to put it", ".")
     .addOption(new Option("--template <name>", "begin with a realistic example, not the minimal one").conflicts("from"))
@@ -52,7 +52,7 @@ export function newCommand(io: CliIo): Command {
 }
 
 export function vendorCommand(io: CliIo): Command {
-  return verb("vendor", "copy this release of Systole into a project, for its tests and types, as after an upgrade", [
+  return verb("vendor", "copy this release into a project, for its tests and types", [
     "systole vendor my-agent",
     "cd my-agent && systole vendor && npm install",
   ])

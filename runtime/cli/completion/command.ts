@@ -7,7 +7,7 @@ import type { SessionOptions } from "../session.ts";
 import { type Outline, SHELLS, type Shell } from "./types.ts";
 
 export function completionCommand(io: CliIo, outline: Outline): Command {
-  return nodeVerb("completion", "print a script that lets your shell complete commands, resources and nodes", [
+  return nodeVerb("completion", "print a shell completion script", [
     "source <(systole completion bash)    # in ~/.bashrc",
     "source <(systole completion zsh)     # in ~/.zshrc, after compinit",
     "systole completion fish | source     # in ~/.config/fish/config.fish",

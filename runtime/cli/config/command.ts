@@ -19,7 +19,7 @@ export function configCommand(io: CliIo): Command {
     "after",
     "\nExit status: 0 if the cluster matches the file, 2 if it differs, any other on an error.",
   );
-  return commandGroup("config", "the whole configuration as a TypeScript file", [
+  return commandGroup("config", "manage the whole configuration as a TypeScript file", [
     nodeVerb("export", "print the configuration of the cluster as a TypeScript file", [
       "systole config export > cluster.ts",
     ]).action(async (options: SessionOptions) => (await handlers()).printFile(io, options, "export")),
@@ -32,7 +32,7 @@ export function configCommand(io: CliIo): Command {
       .argument("<file>", FILE)
       .option("--yes", "do not ask; this approves the permissions of pinned plugins")
       .option("--wait", WAIT_HELP)
-      .option("--force", "also when agents cannot run it")
+      .option("--force", "apply it even if its agents cannot run it")
       .addOption(forceSwitchover())
       .action(async (file: string, options: ApplyFlags) => (await handlers()).applyConfiguration(io, options, file)),
     nodeVerb("types", "print the type declarations for such a file: all agents of the cluster with their parameters", [

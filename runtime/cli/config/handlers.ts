@@ -48,8 +48,8 @@ export async function planConfiguration(io: CliIo, options: SessionOptions, file
   const { lines, data } = await renderRedacted(io, change, preview);
   const isSame = preview.edits.length === 0;
   const text = isSame
-    ? `The cluster is as ${file} says.`
-    : `The cluster differs from ${file}. To make it the same: systole config apply ${file}`;
+    ? `The cluster matches ${file}.`
+    : `The cluster differs from ${file}. To apply the file: systole config apply ${file}`;
   printResult(
     io,
     options,
@@ -82,7 +82,7 @@ export async function applyConfiguration(io: CliIo, options: ApplyFlags, file: s
       lines: ({ changed, version, warnings }) =>
         changed
           ? [`Applied; the configuration is now ${formatVersion(version)}.`]
-          : [...warnings, `Nothing to change: the cluster is as ${file} says.`],
+          : [...warnings, `Nothing to change: the cluster matches ${file}.`],
     });
   });
 }
@@ -101,5 +101,5 @@ async function confirmInterruptions(
       `Nothing was changed. ${what} There is no terminal to ask, so add --yes if you want that.`,
     );
   }
-  if (!(await askYes(io, `${what} Go on?`))) throw refused("not-confirmed", "Nothing was changed.");
+  if (!(await askYes(io, `${what} Continue?`))) throw refused("not-confirmed", "Nothing was changed.");
 }

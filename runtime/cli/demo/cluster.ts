@@ -228,7 +228,7 @@ async function freeUdpPort(): Promise<number> {
   }
   throw new SystoleError(
     "port-used",
-    `No UDP port is free on ${addresses[0]} and its neighbours after ${PORT_ATTEMPTS} tries, so the nodes cannot talk. Close what listens there and start again.`,
+    `No UDP port is free on ${addresses[0]} and its neighbours after ${PORT_ATTEMPTS} tries, so the nodes cannot communicate. Stop the programs that listen there, and try again.`,
   );
 }
 

@@ -24,20 +24,17 @@ function ignoreStreamErrors(): void {
 
 export function demoCommand(): Command {
   return new Command("demo")
-    .description("start three nodes on this machine with resources and fencing, and show them live")
+    .description("run a three-node demo cluster on this machine")
     .option(
       "--once",
       "no interaction: start, kill the node that runs web, wait for the failover, bring it back, stop; last line is JSON",
     )
     .addOption(
-      new Option(
-        "--kill <how>",
-        "with --once: how the node is broken; coordinator kills the node that is coordinator too",
-      )
+      new Option("--kill <how>", "with --once: the fault to inject; coordinator kills the node that is coordinator too")
         .choices(["kill", "stop", "coordinator"])
         .default("kill"),
     )
-    .option("--detection-timeout <ms>", "silence after which a node counts as failed (default 1000)", detection)
+    .option("--detection-timeout <ms>", "the failure detection timeout (default 1000)", detection)
     .option("--json", "with --once: print the JSON line only")
     .addHelpText(
       "after",

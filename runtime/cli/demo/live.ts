@@ -204,7 +204,7 @@ class Screen {
     else if (key === "f") this.#perform(state.process === "frozen" ? "resume" : "freeze", node);
     else if (key === "c") this.#perform(state.isCut ? "heal" : "cut", node);
     else if (key === "s") {
-      if (cluster.isRunning(node)) note(`${node.name} runs already.`);
+      if (cluster.isRunning(node)) note(`${node.name} is already running.`);
       else this.#perform("restart", node);
     } else if (key === "m") {
       const other = watch.reports()[0];

@@ -6,7 +6,7 @@ import { verb } from "../options.ts";
 import type { DocsFlags } from "./handlers.ts";
 
 export function docsCommand(io: CliIo): Command {
-  return verb("docs", "generate the Markdown page and the man page of a plugin", [
+  return verb("docs", "generate the Markdown and man pages of a plugin", [
     "systole docs ./my-agent",
     "systole docs ./my-agent --check",
   ])

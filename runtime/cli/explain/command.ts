@@ -6,11 +6,11 @@ import { nodeVerb } from "../options.ts";
 import type { ExplainOptions } from "./explain.ts";
 
 export function explainCommand(io: CliIo): Command {
-  return nodeVerb("explain", "say why resources are where they are", [
+  return nodeVerb("explain", "explain the placement of resources", [
     "systole explain cib.xml --resource db",
     "systole explain --live --resource db --node n1",
   ])
-    .argument("[cib]", "a CIB in XML, or what systole report wrote; - reads standard input")
+    .argument("[cib]", "a CIB in XML, or an archive from systole report; - reads standard input")
     .option("--live", "explain the CIB of the running cluster")
     .option("--resource <id>", "only this resource and its members")
     .option("--node <name>", "of the nodes that were not chosen, only this one")

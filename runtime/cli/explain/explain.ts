@@ -50,7 +50,7 @@ async function readSubject(io: CliIo, file: string | undefined, options: Explain
     throw new SystoleError("usage", "A file and --live are two different CIBs. Give one of the two.");
   }
   if (file === undefined) {
-    throw new SystoleError("usage", "No CIB was named. Name a file (- for standard input), or say --live.");
+    throw new SystoleError("usage", "No CIB was named. Name a file (- for standard input), or give --live.");
   }
   const cib = await readCibFile(io, file);
   refuseInvalid(cib, file);
@@ -64,7 +64,7 @@ function effectiveTime(cib: Element, options: ExplainOptions): number {
   }
   const moment = parseInstant(options.setDatetime, localZone);
   if (moment === undefined) {
-    const text = `"${options.setDatetime}" is not a date. Write it like 2026-11-22 08:00:00Z.`;
+    const text = `"${options.setDatetime}" is not a date. Use a format such as 2026-11-22 08:00:00Z.`;
     throw new SystoleError("invalid-date", text);
   }
   return moment;

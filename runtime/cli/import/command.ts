@@ -26,17 +26,13 @@ function addPeer(text: string, before: ReadonlyMap<string, string> = new Map()):
 }
 
 export function importCommand(io: CliIo): Command {
-  return verb(
-    "import",
-    "convert the configuration files of Corosync, Heartbeat or keepalived, and report on each line",
-    [
-      "systole import /etc/corosync/corosync.conf --out /etc/systole/node.json",
-      "systole import /etc/corosync/corosync.conf --transport corosync --out /etc/systole/node.json",
-      "systole import /etc/ha.d/ha.cf --out /etc/systole/node.json --address n2=192.0.2.2",
-      "systole import /etc/ha.d/haresources --out cib.xml",
-      "systole import /etc/keepalived/keepalived.conf --peer n2=keepalived-n2.conf --out cib.xml",
-    ],
-  )
+  return verb("import", "convert a Corosync, Heartbeat or keepalived configuration", [
+    "systole import /etc/corosync/corosync.conf --out /etc/systole/node.json",
+    "systole import /etc/corosync/corosync.conf --transport corosync --out /etc/systole/node.json",
+    "systole import /etc/ha.d/ha.cf --out /etc/systole/node.json --address n2=192.0.2.2",
+    "systole import /etc/ha.d/haresources --out cib.xml",
+    "systole import /etc/keepalived/keepalived.conf --peer n2=keepalived-n2.conf --out cib.xml",
+  ])
     .argument(
       "<file>",
       "a corosync.conf, ha.cf, haresources or keepalived.conf; it is only read; - reads standard input",

@@ -47,7 +47,7 @@ export function parseCorosyncFile(text: string): CorosyncFile {
     const path = (name: string): string => (inside === undefined ? "" : `${inside.path}.`) + name.trim().toLowerCase();
     if (content === "") continue;
     if (content === "}") {
-      if (open.pop() === undefined) throw lineError(line, `This "}" ends no section. Take it out.`);
+      if (open.pop() === undefined) throw lineError(line, `This "}" closes no section. Remove it.`);
       continue;
     }
     const section = /^([^:{}]+)\{$/.exec(content)?.[1];
@@ -65,6 +65,6 @@ export function parseCorosyncFile(text: string): CorosyncFile {
   }
   const unfinished = open.at(-1);
   if (unfinished !== undefined)
-    throw lineError(unfinished.line, `The section "${unfinished.path}" does not end. Is the file whole?`);
+    throw lineError(unfinished.line, `The section "${unfinished.path}" is not closed. Is the file truncated?`);
   return { entries, openings };
 }

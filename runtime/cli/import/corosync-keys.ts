@@ -12,10 +12,10 @@ type Rule = Judgement | ((entry: Entry, settings: CorosyncSettings) => Judgement
 
 const PROTOCOL = unneeded("This tunes Corosync's own protocol.");
 const ENCRYPTED = unneeded("Systole always encrypts.");
-const NEW_KEY = changed("A key of Corosync has another form. Make a new one (see below).");
+const NEW_KEY = changed("A Corosync key has another format. Create a new one (see below).");
 const NETWORK = unneeded("The nodes have fixed addresses.");
 const IGNORED = unneeded("Corosync 3 ignores this, too.");
-const IN_LOG = unneeded("The log has this always.");
+const IN_LOG = unneeded("The log always includes this.");
 
 const OWN_PROTOCOL =
   "version config_version cluster_uuid clear_node_high_bit vsftype token_warning token_retransmit hold consensus merge downcheck " +
@@ -45,7 +45,7 @@ function twoNode({ value }: Entry, { twoNode: possible, hasDevice }: CorosyncSet
   if (!isOn(value)) return unneeded("This is off, as in Systole.");
   if (possible) return taken('"twoNode" is on. It needs a fence device for each node: docs/fencing.md.');
   if (hasDevice) return unneeded("The quorum device takes its place.");
-  return unsupported("This is for exactly two nodes with one vote each, and these are others.");
+  return unsupported("This applies only to exactly two nodes with one vote each.");
 }
 
 function waitForAll({ value }: Entry, settings: CorosyncSettings): Judgement {
@@ -121,7 +121,7 @@ const QUORUM: Readonly<Record<string, Rule>> = {
   ...all("quorum", "last_man_standing last_man_standing_window allow_downscale", ({ value }) =>
     value === "0"
       ? unneeded("This is off, as in Systole.")
-      : unsupported("It can lose changes. Take a node that is permanently gone out of all configuration files."),
+      : unsupported("It can lose changes. Remove a node that is permanently gone from all configuration files."),
   ),
   "quorum.expected_votes_tracking": unneeded("The cluster itself remembers whose votes count."),
 };
@@ -161,13 +161,13 @@ const SECTIONS: Readonly<Record<string, Judgement>> = {
     "Use an arbiter in its place: docs/quorum.md. Until then, half of the nodes have no quorum.",
   ),
   "logging.logger_subsys": unsupported('There is one level for the whole log ("log.level").'),
-  nozzle: unsupported("Make the tunnel with the tools of your system."),
-  uidgid: unneeded("Only the user that runs the node may use its socket."),
+  nozzle: unsupported("Create the tunnel with your system's network tools."),
+  uidgid: unneeded("The groups systole and systole-admin control access to the node."),
   service: unneeded("Systole runs the services itself."),
   amf: IGNORED,
   event: IGNORED,
   aisexec: unneeded("Systole runs as the user that starts it."),
-  "totem.interface.member": unsupported("Say which node has this address: --address NAME=IP."),
+  "totem.interface.member": unsupported("Name the node that has this address: --address NAME=IP."),
 };
 
 const KNOWN_SECTIONS = [

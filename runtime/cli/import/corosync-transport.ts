@@ -18,7 +18,7 @@ function judge(path: string): Judgement | undefined {
   if (TRANSPORT_INDEPENDENT.test(path)) return undefined;
   if (TIMES.test(path)) return taken('This is part of "detectionTimeoutMs", and stays with Corosync.');
   if (path.startsWith("quorum."))
-    return stays("Corosync counts with it, and the cluster acts only when Corosync has a quorum, too.");
+    return stays("Corosync uses it to count votes, and the cluster acts only when Corosync has a quorum, too.");
   return stays("Corosync keeps using it.");
 }
 

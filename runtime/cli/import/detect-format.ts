@@ -20,7 +20,7 @@ const OTHERS: readonly { readonly sign: RegExp; readonly is: string }[] = [
     sign: /^(<\?xml[^>]*>\s*)?(<!--[\s\S]*?-->\s*)*<(cib|configuration)[\s>]/,
     is: 'a CIB. Give it to the cluster with "systole cib apply FILE"',
   },
-  { sign: /^</, is: "XML, and no CIB. Check what it is" },
+  { sign: /^</, is: "XML, but not a CIB. Check the file" },
   {
     sign: /^auth\s+\d+$/m,
     is: 'the authkeys of Heartbeat. Systole needs a key of its own: "systole key new FILE"',
@@ -96,7 +96,9 @@ export function kindOf(
   if (malformed === undefined && hasSignOfHaresources(lines, hostName)) return { kind: "haresources" };
   if (lines.every(({ words }) => words[0]?.toLowerCase() === "node")) return { kind: "ha.cf" };
   if (malformed !== undefined && isNamed)
-    return { other: `no haresources: line ${malformed.line} is not a node name followed by resources. Correct it` };
+    return {
+      other: `not a haresources file: line ${malformed.line} is not a node name followed by resources. Correct it`,
+    };
   const hint = malformed === undefined ? " (a haresources as plain as this must have that name)" : "";
   return { other: `none of these: corosync.conf, ha.cf, haresources, keepalived.conf. Check what it is${hint}` };
 }

@@ -52,7 +52,7 @@ const OWN_BACKEND: Readonly<Record<Kind, Backend | undefined>> = {
 
 function wrongTransportText(kind: Kind, file: string): string {
   const own = OWN_BACKEND[kind];
-  if (own === undefined) return `${file} is a ${kind}, which says nothing of a transport. Leave out --transport.`;
+  if (own === undefined) return `${file} is a ${kind}, which does not configure a transport. Leave out --transport.`;
   return `${file} is a ${kind}. Use --transport ${own}, or leave it out.`;
 }
 
@@ -66,7 +66,7 @@ export function decodeFile(bytes: Uint8Array, file: string): string {
     const isText = bytes.every((byte) => byte >= 0x20 || byte === 0x09 || byte === 0x0a || byte === 0x0d);
     if (isText) return new TextDecoder("windows-1252").decode(bytes);
     const explanation =
-      'is no text. If it is the authkey of Corosync: Systole needs a key of its own ("systole key new FILE").';
+      'is not a text file. If it is the authkey of Corosync: Systole needs a key of its own ("systole key new FILE").';
     throw invalidData("import-unknown", `${file} ${explanation}`);
   }
 }
@@ -101,7 +101,7 @@ export async function importText(
 }
 
 export async function importFile(io: CliIo, file: string, options: ImportFlags): Promise<void> {
-  const called = file === "-" ? "The standard input" : file;
+  const called = file === "-" ? "Standard input" : file;
   const text = decodeFile(await readInput(io, file), called);
   const readFile = async (path: string): Promise<string> => decodeFile(await readInput(io, path), path);
   const peers = new Map<string, SourceFile>();

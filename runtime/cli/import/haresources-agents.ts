@@ -52,7 +52,7 @@ function prefixLength(mask: string): string {
 /** `ADDRESS[/PREFIX[/DEVICE][/BROADCAST]]` */
 function address(text: string): Service | NoService {
   const [ip = "", mask = "", ...rest] = text.split("/");
-  if (isIP(ip) === 0) return { instead: `${ip} is no IP address. Correct it` };
+  if (isIP(ip) === 0) return { instead: `${ip} is not an IP address. Correct it` };
   const device = rest.find((part) => part !== "" && !/^\d/.test(part))?.split(":")[0];
   const broadcast = rest.find((part) => /^\d/.test(part));
   const parameters = {

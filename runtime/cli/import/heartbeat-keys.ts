@@ -33,7 +33,7 @@ const PING = unsupported(
   "Use the agent ping, and a rule that keeps services off nodes without a network: docs/agents/ping.md.",
 );
 const FENCING = unsupported("Write a fence device for each node into the CIB: docs/fencing.md. Two nodes need one.");
-const CLIENTS = unneeded("Only the user that runs the node may use its socket.");
+const CLIENTS = unneeded("The groups systole and systole-admin control access to the node.");
 const PACEMAKER: Rule = ([value = ""]) =>
   isOff(value)
     ? changed("The services are in the file haresources: systole import haresources")

@@ -133,7 +133,7 @@ export async function findMembers(
 }
 
 function nameGap(node: FoundNode, name: string | undefined, addresses: Addresses): string {
-  const how = `Say what "uname -n" prints there: --address NAME=${addressList(addresses)}`;
+  const how = `Give the name that "uname -n" prints there: --address NAME=${addressList(addresses)}`;
   if (name !== undefined)
     return `${place(node)}"${name}" cannot be the name of a node (letters, digits, ".", "_" and "-"). ${how}`;
   const host = node.hosts.find((each) => each !== undefined);
@@ -152,7 +152,7 @@ function addressGap(
   const wanted = Array.from({ length: Math.max(rings, addresses.length) }, (_, at) => addresses[at]);
   const what =
     known === 0 ? `The address of ${name}` : `The file has ${wanted.length} networks, and an address of ${name}`;
-  return `${place(node)}${what} is not known${why}. Say it: --address ${name}=${known === 0 && rings < 2 ? "IP" : addressList(wanted)}`;
+  return `${place(node)}${what} is not known${why}. Give it: --address ${name}=${known === 0 && rings < 2 ? "IP" : addressList(wanted)}`;
 }
 
 /** Identifies the local node by `--node`, the host name or an address. */
@@ -168,5 +168,5 @@ export function ownName(
   const name = nameAmong(wanted ?? local.hostName, names) ?? (wanted === undefined ? byAddress?.name : undefined);
   if (name !== undefined) return { name };
   const who = wanted === undefined ? `This machine (${local.hostName})` : `The node ${wanted}`;
-  return { gap: `${who} is not among the nodes (${names.join(", ")}). Say which of them it is: --node NAME` };
+  return { gap: `${who} is not among the nodes (${names.join(", ")}). Select one of them: --node NAME` };
 }

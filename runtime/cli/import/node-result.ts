@@ -49,7 +49,7 @@ export function finishNodeFile(found: FoundCluster): Imported {
     summary: `the configuration of node ${own.name}`,
     steps: [
       ...(found.firstStep === undefined ? [] : [found.firstStep]),
-      `Make the key of the cluster on one node, and copy it to the others: systole key new ${key}`,
+      `Create the cluster key on one node, and copy it to the others: systole key new ${key}`,
       `Copy the configuration to the other nodes, and change only "node" there.`,
       `Check it on each node: systole node --check ${request.out}`,
       lastStep,

@@ -61,7 +61,7 @@ export async function checkRealService(
   if ("report" in last) return last.report;
   if ("checking" in last) {
     const cause = oneLine(stderr) || "Perhaps the agent kills processes that are not its service's.";
-    throw new SystoleError("conform-failed", `The check has ended during ${last.checking}. ${cause}`);
+    throw new SystoleError("conform-failed", `The check was aborted during ${last.checking}. ${cause}`);
   }
   if (last.code === "isolation-failed") throw refusal(last.problem);
   throw new SystoleError({ relayed: last.code }, last.problem);

@@ -62,8 +62,8 @@ export function reportFiles(data: ReportData, time: ReportTime, directory: strin
   const files: Readonly<Record<string, string>> = {
     [REPORT_CIB]: formatXml(atMoment(cib, takenEpochMs), { indent: "  " }),
     "README.txt": about(data, time),
-    "doctor.txt": lines(findings.flatMap(findingLines), "Nothing is wrong."),
-    "events.txt": lines(events.map(lineOf), "No events in that time."),
+    "doctor.txt": lines(findings.flatMap(findingLines), "No problems found."),
+    "events.txt": lines(events.map(lineOf), "No events in that period."),
     "events.jsonl": events.map((event) => `${JSON.stringify(event)}\n`).join(""),
     "history.txt": lines(
       history.flatMap((change) => [...changeLines(change), ...diffLines(change)]),

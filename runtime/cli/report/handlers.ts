@@ -88,7 +88,7 @@ function write(path: string, bytes: Uint8Array): void {
   } catch (error) {
     if (systemCode(error) === "EEXIST")
       throw new SystoleError("file-exists", `${path} exists already and was left as it is. Choose another name.`);
-    const text = `No report was written: ${path} cannot be made (${errorText(error)}). Name a place with room that this user may write to.`;
+    const text = `No report was written: ${path} cannot be created (${errorText(error)}). Choose a writable directory with free space.`;
     throw new SystoleError("directory-unwritable", text);
   }
 }

@@ -128,7 +128,7 @@ function makeDirectory(directory: string): void {
   try {
     mkdirSync(directory, { recursive: true });
   } catch (error) {
-    const message = `${directory} cannot be made (${errorText(error)}). Choose a place for --out-dir that this user may write to.`;
+    const message = `${directory} cannot be created (${errorText(error)}). Choose a writable directory for --out-dir.`;
     throw new SystoleError("file-unwritable", message);
   }
 }

@@ -29,7 +29,7 @@ wrong, 65 the data is not a CIB or has no such node, 73 a file cannot be written
 export function simulateCommand(io: CliIo): Command {
   const command = new Command("simulate")
     .description("show what the cluster would do: the state of a CIB, the plan for it, and the state after it")
-    .argument("[cib]", "a CIB in XML, or what systole report wrote; the same as --xml-file")
+    .argument("[cib]", "a CIB in XML, or an archive from systole report; the same as --xml-file")
     .addHelpText("after", HELP)
     .action(async (file: string | undefined, options: SimulateCommandOptions) => {
       throw new CommandExit(await dispatch(io, file === undefined ? options : { xmlFile: file, ...options }));
@@ -43,17 +43,17 @@ export function simulateCommand(io: CliIo): Command {
 
 function addSourceOptions(command: Command): void {
   command
-    .optionsGroup("Where the CIB is from:")
+    .optionsGroup("Input:")
     .option("-x, --xml-file <file>", "read this file (- for standard input)")
     .option("-p, --xml-pipe", "read standard input")
     .addOption(new Option("-L, --live-check", "read the running cluster").hideHelp())
-    .addOption(new Option("-j, --pending", "show what is going on (always done)").hideHelp())
-    .optionsGroup("What to do (without any of these: show the state):")
-    .option("-R, --run", "make the plan")
-    .option("-S, --simulate", "make the plan and run it, pretending that everything goes well")
+    .addOption(new Option("-j, --pending", "show pending operations (the default)").hideHelp())
+    .optionsGroup("Actions (by default, show the state):")
+    .option("-R, --run", "compute the plan")
+    .option("-S, --simulate", "compute the plan and simulate its successful execution")
     .option("-X, --in-place", "like --simulate, and write the resulting CIB back to the file")
     .option("-P, --profile <path>", "time the planning of a CIB, or of all .xml files in a directory")
-    .option("-N, --repeat <n>", "plan each file of --profile that often", parseRepeat, 1)
+    .option("-N, --repeat <n>", "the number of times to plan each file of --profile", parseRepeat, 1)
     .option("--batch <folder>", "simulate all cases in a directory with an index.json")
     .option("--out-dir <folder>", "where --batch writes")
     .option("--family <name>", "only that family of --batch");
@@ -63,9 +63,9 @@ function addShowOptions(command: Command): void {
   command
     .optionsGroup("What to show:")
     .option("-A, --show-attrs", "show node attributes")
-    .option("-c, --show-failcounts", "show counted failures and failed operations")
+    .option("-c, --show-failcounts", "show fail counts and failed operations")
     .option("-s, --show-scores", "show the score of each resource on each node")
-    .option("-U, --show-utilization", "show what nodes have and resources use up")
+    .option("-U, --show-utilization", "show the capacity of nodes and the utilization of resources")
     .option("-Q, --quiet", "show scores and utilization, when asked for, and nothing else")
     .option("--json", "print the plan and all that was asked for as JSON");
 }
@@ -73,29 +73,29 @@ function addShowOptions(command: Command): void {
 function addEventOptions(command: Command): void {
   const names = (flags: string, text: string) => command.option(flags, text, collect);
   const operations = (flags: string, text: string) => command.option(flags, text, collectOperation);
-  command.optionsGroup("What to pretend:").option("-t, --set-datetime <date>", "that it is that moment (ISO 8601)");
-  names("-u, --node-up <node>", "that the node is online; a node that is not configured is added");
-  names("-d, --node-down <node>", "that the node left");
-  names("-f, --node-fail <node>", "that the node failed");
-  operations("-i, --op-inject <operation>", "that the operation had that result before the plan is made");
-  operations("-F, --op-fail <operation>", "that the operation has that result when the plan is run");
+  command.optionsGroup("Simulated events:").option("-t, --set-datetime <date>", "use this date and time (ISO 8601)");
+  names("-u, --node-up <node>", "bring the node online; a node that is not configured is added");
+  names("-d, --node-down <node>", "take the node offline");
+  names("-f, --node-fail <node>", "fail the node");
+  operations("-i, --op-inject <operation>", "inject this operation result before the plan is computed");
+  operations("-F, --op-fail <operation>", "inject this operation result while the plan is executed");
   command
-    .option("-q, --quorum <bool>", "that there is quorum or not, together with another of these", parseYes("--quorum"))
-    .option("-w, --watchdog <bool>", "that there is an active watchdog or not", parseYes("--watchdog"));
-  names("-g, --ticket-grant <ticket>", "that the ticket was granted");
-  names("-r, --ticket-revoke <ticket>", "that the ticket was revoked");
-  names("-b, --ticket-standby <ticket>", "that the ticket was made standby");
-  names("-e, --ticket-activate <ticket>", "that the ticket was made active again");
+    .option("-q, --quorum <bool>", "set the quorum state; needs another of these events", parseYes("--quorum"))
+    .option("-w, --watchdog <bool>", "set whether a watchdog is active", parseYes("--watchdog"));
+  names("-g, --ticket-grant <ticket>", "grant the ticket");
+  names("-r, --ticket-revoke <ticket>", "revoke the ticket");
+  names("-b, --ticket-standby <ticket>", "put the ticket in standby");
+  names("-e, --ticket-activate <ticket>", "activate the ticket");
 }
 
 function addFileOptions(command: Command): void {
   command
     .optionsGroup("What to write:")
-    .option("-I, --save-input <file>", "write the CIB with what is pretended, before the plan is run")
+    .option("-I, --save-input <file>", "write the CIB with the simulated events, before the plan is run")
     .option("-O, --save-output <file>", "write the CIB after the plan was run")
     .option("-G, --save-graph <file>", "write the transition graph")
-    .option("-D, --save-dotfile <file>", "write the graph as a drawing for Graphviz")
-    .option("-a, --all-actions", "draw also the steps that are blocked");
+    .option("-D, --save-dotfile <file>", "write the transition graph for Graphviz")
+    .option("-a, --all-actions", "include blocked actions in the Graphviz file");
   command.optionsGroup("Help:");
 }
 
@@ -111,7 +111,7 @@ const MAX_REPEAT = 1_000_000;
 function parseRepeat(text: string): number {
   const count = Number(text);
   if (/^\d+$/.test(text) && count <= MAX_REPEAT) return count;
-  throw usage(`--repeat says how often each file is planned, and "${text}" is not a whole number up to ${MAX_REPEAT}.`);
+  throw usage(`--repeat needs a whole number up to ${MAX_REPEAT}, not "${text}".`);
 }
 
 function usage(text: string): SystoleError {
@@ -151,7 +151,7 @@ async function dispatch(io: CliIo, options: SimulateCommandOptions): Promise<num
   for (const setting of SHORT_RUN_FLAGS) setFlagsFromString(setting);
   if (batch === undefined) for (const setting of SINGLE_CIB_FLAGS) setFlagsFromString(setting);
   if (batch !== undefined) {
-    if (options.outDir === undefined) throw usage("--batch needs --out-dir FOLDER to write to.");
+    if (options.outDir === undefined) throw usage("--batch needs --out-dir DIRECTORY to write to.");
     return runBatchCommand(io, batch, options.outDir, options.family);
   }
   if (profile !== undefined) return await runProfile(io, profile, options);
@@ -165,7 +165,7 @@ async function dispatch(io: CliIo, options: SimulateCommandOptions): Promise<num
     throw usage("No CIB was named. Name one with --xml-file FILE, or pipe it in with --xml-pipe.");
   if (source === "-" && options.inPlace) {
     throw usage(
-      "--in-place writes back to the file that was read, and standard input is none. Name it with --xml-file.",
+      "--in-place writes back to the file that was read, so it cannot use standard input. Name it with --xml-file.",
     );
   }
   return await runSimulation(io, source, options);

@@ -66,7 +66,7 @@ function writeText(file: string, text: string): void {
   try {
     replaceFile(file, text);
   } catch (error) {
-    const message = `${file} cannot be written (${errorText(error)}). Choose a place that this user may write to.`;
+    const message = `${file} cannot be written (${errorText(error)}). Choose a writable directory.`;
     throw new SystoleError("file-unwritable", message);
   }
 }

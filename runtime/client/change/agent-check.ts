@@ -122,7 +122,7 @@ export function refuseRedacted(changes: readonly CibChange[], file: string): voi
   }
   // Also inside a value, as in `--password ******`. A longer row of asterisks is the user's own text.
   if (!setsValue(changes, (value) => value.split(/[^*]+/).includes(BLOT))) return;
-  const text = `Nothing was changed: ${file} has "${BLOT}" in the place of secrets. Take a file that root has written with "systole cib query", or write the secrets into this one.`;
+  const text = `Nothing was changed: ${file} has "${BLOT}" instead of secrets. Use a file that root has written with "systole cib query", or write the secrets into this one.`;
   throw invalidData("secrets-missing", text);
 }
 

@@ -83,7 +83,11 @@ export class Change {
     if (!edited.ok) throw refused(edited.code, edited.reason);
     // A whole file only gets a warning, so that existing files stay valid.
     const cycle = base === undefined ? newCycle(cib, edited.cib) : undefined;
-    if (cycle) throw refused("circle", `This change would close a cycle of orders: ${cycle.text} Nothing was changed.`);
+    if (cycle)
+      throw refused(
+        "circle",
+        `This change would create a cycle of order constraints: ${cycle.text} Nothing was changed.`,
+      );
     const checked = (await check?.(cib, edited.cib)) ?? [];
     const removals = [...checkRemovals(cib, edited.cib, forceRemoval), ...checkRemoteNodes(cib, edited.cib)];
     const size = aboveMeasuredSize(edited.cib, cib);

@@ -85,7 +85,7 @@ function exchange({ address, port, secret }: Token, identity: string, request: s
       response += part;
       if (response.length > MAX_JOIN_CHARACTERS) socket.destroy(new Error("the response is too long"));
     });
-    socket.once("timeout", () => socket.destroy(new Error("no answer in time")));
+    socket.once("timeout", () => socket.destroy(new Error("the request timed out")));
     socket.once("error", reject);
     socket.once("end", () => resolve(response));
     socket.once("close", () => resolve(response));

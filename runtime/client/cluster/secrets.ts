@@ -19,7 +19,7 @@ export function checkSecretName(name: string): void {
 
 function valueProblem(value: string): string | undefined {
   if (value === "") return "is empty";
-  if (value.includes("\0")) return "has a zero byte, which no program could be given";
+  if (value.includes("\0")) return "contains a NUL byte, which cannot be passed to a program";
   return Buffer.byteLength(value) > MAX_SECRET_BYTES ? `has more than ${MAX_SECRET_BYTES} bytes` : undefined;
 }
 

@@ -78,12 +78,12 @@ async function awaitNodes(session: Session, skipped: readonly string[], options:
     if (missing.length === 0) return;
     names = missing.map(({ name }) => name);
     const all = [...nodes.filter(({ id }) => skipped.includes(id)), ...missing].map(({ name }) => name).join(",");
-    const text = `Waiting for ${names.join(", ")}. Start ${names.length === 1 ? "this node" : "these nodes"}, or go on without: systole cluster start --without ${all}`;
+    const text = `Waiting for ${names.join(", ")}. Start ${names.length === 1 ? "this node" : "these nodes"}, or continue without: systole cluster start --without ${all}`;
     if (text !== reported) onProgress?.({ kind: "waiting", text });
     reported = text;
   }
   throw new SystoleError(
     "nodes-missing",
-    `Nothing was started: ${names.join(", ")} ${names.length === 1 ? "is" : "are"} not here.`,
+    `Nothing was started: ${names.join(", ")} ${names.length === 1 ? "is" : "are"} offline.`,
   );
 }

@@ -25,7 +25,7 @@ export interface BundledConfiguration {
 /** @throws ConfigurationFault */
 export async function bundleConfiguration(file: string): Promise<BundledConfiguration> {
   const path = resolve(file);
-  if (!existsSync(path)) throw new ConfigurationFault(`${file} is not there. Name the file that you mean.`);
+  if (!existsSync(path)) throw new ConfigurationFault(`${file} does not exist. Check the path.`);
   const real = realpathSync(path);
   const directory = dirname(real);
   const own = new Map([
@@ -67,7 +67,7 @@ export default { kind: "configuration", api: 1, spec: said };`;
   );
   const open = moduleProblem(source, file);
   if (open !== undefined)
-    throw new ConfigurationFault(`${file} is refused: it ${open}. A configuration only says things.`);
+    throw new ConfigurationFault(`${file} is refused: it ${open}. A configuration must be declarative.`);
   return { source, placeOf: placesIn(map, shown) };
 }
 

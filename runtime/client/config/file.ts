@@ -75,7 +75,7 @@ async function specOf(
   const next = { ...cib, children: cib.children.map((child) => (child === running ? configuration : child)) };
   const problems = validateChangedView(next, cib);
   const wrong = problems.filter(({ severity }) => severity === "error");
-  if (wrong.length > 0) throw invalidData("invalid", `The cluster cannot be what ${file} says:`, wrong.map(format));
+  if (wrong.length > 0) throw invalidData("invalid", `${file} cannot be applied to this cluster:`, wrong.map(format));
   const changes = diffElements(running, configuration);
   refuseRedacted(changes, file);
   const warnings = await refuseUnusable(session, configuration, running, {
@@ -147,6 +147,6 @@ function lostSecrets(lost: readonly LostSecret[], file: string): SystoleError {
   const text =
     ambiguous.length > 0
       ? `In ${file}, secret:kept does not identify one value of the cluster. Export again and repeat your change, keeping the ids of the export; or write the value itself.`
-      : `${file} keeps secrets that this cluster does not have. Write each value in the place of secret:kept, or put a parameter into a file on every node and name the file: secret:file:/etc/systole/NAME`;
+      : `${file} keeps secrets that this cluster does not have. Write each value instead of secret:kept, or put a parameter into a file on every node and name the file: secret:file:/etc/systole/NAME`;
   return invalidData("invalid", text, [...new Set(lines)]);
 }

@@ -139,7 +139,7 @@ async function changeOfCode(session: Session, pin: Pin, cib: Element, file: stri
 
 async function fetchPinned({ from, sha512, signatures = [] }: Pin, file: string): Promise<SignedBundle> {
   if (from === undefined)
-    throw new ConfigFileError('The cluster does not have this digest. Say in "from" where to get it.');
+    throw new ConfigFileError('The cluster does not have this digest. Give its source in "from".');
   if (!isPath(from) && !NPM_VERSION.test(from))
     throw new ConfigFileError(
       `"from" must be a path such as ./my-agent, or an npm package with an exact version such as my-agent@1.2.0.`,

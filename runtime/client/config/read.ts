@@ -22,7 +22,7 @@ export async function readConfigurationFile(file: string): Promise<ReadConfigura
   const bundle = await bundleConfiguration(file);
   const located = (at: string | undefined): string | undefined => (at === undefined ? undefined : bundle.placeOf(at));
   const notes: string[] = [];
-  const log = (text: string): void => void notes.push(`${file} says: ${text}`);
+  const log = (text: string): void => void notes.push(`${file} logged: ${text}`);
   const { spec, held } = await loadOnce({ name: file, source: bundle.source, kind: "configuration", log }).catch(
     (error: unknown) => {
       if (error instanceof GuestGone || error instanceof GuestFailure)
@@ -47,5 +47,5 @@ function textOf(spec: unknown, { placeOf }: BundledConfiguration): string {
   const { problem, stack } = isRecord(spec) ? spec : {};
   const places = [...String(stack).matchAll(/:(\d+:\d+)\)?$/gm)].map(([, at = ""]) => at);
   const at = places.find((place) => placeOf(place) !== undefined);
-  throw new ConfigFileError(String(problem ?? "it says nothing"), at);
+  throw new ConfigFileError(String(problem ?? "it produced no configuration"), at);
 }

@@ -14,7 +14,7 @@ import { agentsBelow } from "./known-agents.ts";
 /** The declarations of runtime/config/mod.ts, as they are in the package. */
 function ownDeclarations(): string {
   const file = releaseFile("dist/types/config/mod.d.ts", "types/config/mod.d.ts");
-  if (!existsSync(file)) throw refused("not-found", "This build of Systole has no types. Take a released package.");
+  if (!existsSync(file)) throw refused("not-found", "This build of Systole has no types. Use a released package.");
   // The generated declarations replace these imports.
   return readFileSync(file, "utf8").replace(/^(import|export) (type )?\{[^}]*\} from .*\n/gm, "");
 }

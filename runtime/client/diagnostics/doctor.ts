@@ -71,7 +71,7 @@ async function deprecationsIn(connection: Connection, cib: Element): Promise<str
     return problems.filter(({ code }) => code === "deprecated-parameter").map(({ text }) => text);
   } catch (error) {
     if (!(error instanceof SystoleError)) throw error;
-    return [`Deprecated parameters were not looked for: ${error.message}`];
+    return [`The check for deprecated parameters was skipped: ${error.message}`];
   }
 }
 

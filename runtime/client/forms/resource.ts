@@ -52,7 +52,7 @@ export async function createForm(connection: Connection, kind: AgentKind, agent:
     parameters: parameterFields(parameters),
     hosts: isDevice ? HOST_FIELDS : [],
     meta: metaFields({}),
-    monitor: { ...MONITOR, description: "How often the cluster checks it.", default: isDevice ? "5min" : "10s" },
+    monitor: { ...MONITOR, description: "The monitor interval.", default: isDevice ? "5min" : "10s" },
     isPromotable: verbs.includes("promote"),
   };
 }
@@ -81,7 +81,7 @@ export async function editForm(connection: Connection, id: string): Promise<Edit
   const target = { ...metaTarget(place), set: "instance_attributes" };
   const fields = withValues([...hosts, ...parameterFields(known, readOptions(target))], readOptions(target));
   const monitors = monitorsOf(place.element);
-  const description = "How often the cluster checks it. Without a value, it is not monitored.";
+  const description = "The monitor interval. Without a value, it is not monitored.";
   const monitor = { ...MONITOR, description, ...given({ value: monitors[0]?.attributes["interval"] }) };
   const several = `It has ${monitors.length} monitors. Change them with "systole resource update --op".`;
   return {

@@ -102,7 +102,7 @@ export function readSignatures(files: readonly string[] = []): string[] {
     try {
       signature = readFileBounded(file, MAX_CREDENTIAL_BYTES).toString().trim();
     } catch (error) {
-      const text = `The signature ${file} cannot be read: ${errorText(error)}. Name the file that you mean.`;
+      const text = `The signature ${file} cannot be read: ${errorText(error)}. Check the path.`;
       throw refused("plugin-signature", text);
     }
     if (/^[A-Za-z0-9+/]{86}==$/.test(signature)) return signature;

@@ -40,7 +40,7 @@ export async function findPlugin(connection: Connection, name: string, kind?: st
     if (dropIn !== undefined) throw refused("plugin-approval", dropIn.text);
     const hint = didYouMean(name, [...new Set(plugins.map((plugin) => plugin.name))]);
     const of = kind === undefined ? "" : ` of kind "${kind}"`;
-    const next = hint === "" ? ' "systole plugin list" names all.' : hint;
+    const next = hint === "" ? ' "systole plugin list" shows all plugins.' : hint;
     throw refused("not-found", `There is no plugin "${name}"${of}.${next}`);
   }
   if (same.length > 1) {

@@ -80,7 +80,7 @@ function onlyInstance(cib: Element, id: string): string {
 function timeoutOf(timeout: string): number {
   const timeoutMs = parseMilliseconds(timeout);
   if (timeoutMs !== undefined && timeoutMs >= 1 && timeoutMs <= MAX_AGENT_REQUEST_MS) return timeoutMs;
-  const text = `"${timeout}" is not a length of time of up to an hour, so nothing was done. Give one such as 5min.`;
+  const text = `"${timeout}" is not a duration of up to an hour, so nothing was done. Give one such as 5min.`;
   throw new SystoleError("invalid-duration", text);
 }
 

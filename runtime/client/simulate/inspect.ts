@@ -60,7 +60,7 @@ export function inspectCib(cib: Element, called: string): SimulationProblem[] {
   const [first] = fatal;
   if (first !== undefined) {
     const count = fatal.length === 1 ? "an error" : `${fatal.length} errors`;
-    const message = `${called} has ${count}, so nothing of it was planned:`;
+    const message = `${called} has ${count}, so no plan was computed:`;
     throw invalidData({ relayed: first.code }, message, fatal.map(problemText));
   }
   return faults.map((fault) => ({
@@ -74,7 +74,7 @@ export function inspectCib(cib: Element, called: string): SimulationProblem[] {
 function consequence({ severity, code }: Fault): string {
   if (severity === "warning") return "";
   const counts = TOLERATED_SHAPES.has(code) || FAULTS_OF_UPGRADES.has(code);
-  return counts ? " The plan is made all the same." : " The plan is made without it.";
+  return counts ? " The plan is computed anyway." : " The plan is computed without it.";
 }
 
 export function problemLines(problems: readonly SimulationProblem[]): string[] {

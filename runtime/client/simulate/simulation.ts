@@ -70,7 +70,7 @@ export function simulateDocument(
   { cib, text, source }: SimulatedDocument,
   options: SimulationOptions,
 ): SimulationOutcome {
-  const found = inspectCib(cib, source === "-" ? "The standard input" : source);
+  const found = inspectCib(cib, source === "-" ? "Standard input" : source);
   if (options.setDatetime !== undefined) parseDate(options.setDatetime);
   const injections = injectionsOf(options);
   refuseUnknownNodes(cib, injections);
@@ -102,7 +102,7 @@ export function simulateDocument(
 export function parseDate(date: string): number {
   const moment = parseInstant(date, localZone);
   if (moment !== undefined) return moment;
-  const message = `"${date}" is not a date. Write it like 2026-11-22 08:00:00Z.`;
+  const message = `"${date}" is not a date. Use a format such as 2026-11-22 08:00:00Z.`;
   throw new SystoleError("usage", message);
 }
 
@@ -125,7 +125,7 @@ function refuseUnknownNodes(cib: Element, injections: Injections): void {
   if (name === undefined) return;
   const known = nodeNames(cib);
   const remedy = "Name a node of the CIB, or add this one with --node-up.";
-  const message = `There is no node "${name}" in this CIB, so nothing can happen to it.${didYouMean(name, known)} ${remedy}`;
+  const message = `There is no node "${name}" in this CIB.${didYouMean(name, known)} ${remedy}`;
   throw invalidData("unknown-node", message);
 }
 
@@ -136,8 +136,7 @@ function nodeNames(element: Element): string[] {
 
 function ineffectiveOptions(injections: Injections, result: Simulation): string[] {
   const unmet = (result.run?.unmet ?? []).map(
-    ({ text }) =>
-      `The plan has no operation that --op-fail ${text} means, so nothing failed for it. See what it runs above.`,
+    ({ text }) => `--op-fail ${text} matches no operation of the plan, so no failure was injected.`,
   );
   if (injections.quorum === undefined || hasInjections(injections)) return unmet;
   return [

@@ -67,7 +67,7 @@ export function deviceProspect(input: FenceInput, target: LostNode, survivors: S
     : `the ${devices.length === 1 ? "device" : "devices"} ${devices.join(" and ")}`;
   const skipped = failures.slice(0, at).map((failure) => ({
     code: "level-failing",
-    text: `${failure} The fence takes longer, because a later level has to do it.`,
+    text: `${failure} The fence takes longer, because it falls back to a later level.`,
   }));
   return {
     outlook: { code: "ready", text: `${target.name} can be fenced by ${how}.`, devices },
@@ -101,7 +101,7 @@ function withoutFencing(target: string, { needsFence, standing }: Survivors): Fe
     return withoutDevices("disabled", text);
   }
   const text =
-    "Fencing is disabled. If a node only hangs or is cut off, its services can run twice and destroy their data. Add a fence device, and set stonith-enabled to true.";
+    "Fencing is disabled. If a node only hangs or is partitioned, its services can run twice and destroy their data. Add a fence device, and set stonith-enabled to true.";
   const warnings = standing.quorate ? [{ code: "fencing-disabled", text }] : [];
   return { ...withoutDevices("disabled", `Fencing is disabled, so ${target} is assumed to be off.`), warnings };
 }

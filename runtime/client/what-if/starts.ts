@@ -11,7 +11,7 @@ import type { Finding } from "./types.ts";
 import { someNames } from "./wording.ts";
 
 export const UNCHECKED = "preflight-unavailable";
-const IN_REPLICA = "It runs in a container that does not exist before.";
+const IN_REPLICA = "It runs in a container that does not exist yet.";
 
 /** A start that is not known to work. */
 export interface RiskyStart {

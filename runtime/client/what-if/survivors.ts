@@ -139,7 +139,7 @@ function describe(
   const count = `${votes} of ${expectedVotes} votes`;
   if (!report.standing.quorate) return { code: "already-lost", text: "The cluster has no quorum even now." };
   if (nodes.length === 0) return { code: "last-node", text: "No other node is online." };
-  if (verdict.unfenced) return { code: "kept", text: `The unfenced mode goes on with ${count}.` };
+  if (verdict.unfenced) return { code: "kept", text: `The unfenced mode continues with ${count}.` };
   if (quorate) {
     const isTie = votes < quorumVotes && report.standing.view.backendVotes?.device === undefined;
     const help = votes >= quorumVotes ? "" : `, with the ${isTie ? "tie breaker" : "quorum device"}`;

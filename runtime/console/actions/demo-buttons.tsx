@@ -16,8 +16,8 @@ interface Choice {
 }
 
 const KILL: Choice = { action: "kill", label: "Kill", hint: "Kill its process, as in a crash" };
-const FREEZE: Choice = { action: "freeze", label: "Freeze", hint: "Stop its process, as on a hung machine" };
-const RESUME: Choice = { action: "resume", label: "Resume", hint: "Let its process continue" };
+const FREEZE: Choice = { action: "freeze", label: "Freeze", hint: "Freeze its process, as on a hung machine" };
+const RESUME: Choice = { action: "resume", label: "Resume", hint: "Resume its process" };
 const CUT: Choice = { action: "cut", label: "Cut", hint: "Drop all packets from and to it" };
 const HEAL: Choice = { action: "heal", label: "Heal", hint: "Deliver its packets again" };
 const RESTART: Choice = { action: "restart", label: "Restart", hint: "Stop it cleanly, and start it again" };

@@ -8,7 +8,7 @@ import { CloseButton, Pane } from "./pane.tsx";
 import { closeDialog } from "./task.ts";
 
 const STATES = {
-  running: { tone: "busy", title: "In progress", advice: "The cluster goes on if you close this dialog." },
+  running: { tone: "busy", title: "In progress", advice: "The cluster continues if you close this dialog." },
   done: { tone: "good", title: "Done", advice: "" },
   stale: { tone: "warn", title: "The preview is out of date", advice: "" },
   refused: { tone: "bad", title: "Refused", advice: "" },

@@ -62,7 +62,7 @@ export function ReloadNotice({ reloads }: { reloads: number }) {
   return (
     reloads > 0 && (
       <Callout tone="warn" title="The configuration has changed">
-        The form now shows the present values, with your edits on top. Check them before you go on.
+        The form now shows the present values, with your edits on top. Check them before you continue.
       </Callout>
     )
   );

@@ -36,7 +36,7 @@ function Banner() {
   if (status.quorum.quorate) return null;
   if (!status.quorum.established) {
     return (
-      <Callout tone="warn" title={`${status.localNode ?? "This node"} is agreeing on the members with the other nodes`}>
+      <Callout tone="warn" title={`${status.localNode ?? "This node"} is forming a membership with the other nodes`}>
         Until then, it does not know the state of the cluster, and it refuses changes.
       </Callout>
     );

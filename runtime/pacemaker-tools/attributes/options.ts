@@ -55,7 +55,10 @@ export function parseScope(text: string): Scope | undefined {
 export function requireScope(text: string): Scope {
   const scope = parseScope(text);
   if (scope !== undefined) return scope;
-  throw new ToolError("protocol", `"${text}" is no type (${SCOPES.join(", ")}) and no lifetime (reboot, forever).`);
+  throw new ToolError(
+    "protocol",
+    `"${text}" is neither a type (${SCOPES.join(", ")}) nor a lifetime (reboot, forever).`,
+  );
 }
 
 export function placementOf(options: Given<SharedOption>, scope: Scope | undefined): Placement {

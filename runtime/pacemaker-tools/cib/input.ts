@@ -7,9 +7,9 @@ import { type Exit, ToolError } from "../exit-codes.ts";
 import type { Options } from "../options.ts";
 
 export const INPUT_OPTIONS = {
-  "xml-text": { aliases: "X", value: "XML", help: "Take the XML from this text" },
-  "xml-file": { aliases: "x", value: "FILE", help: "Take the XML from this file" },
-  "xml-pipe": { aliases: "p", help: "Take the XML from the standard input" },
+  "xml-text": { aliases: "X", value: "XML", help: "Read the XML from this text" },
+  "xml-file": { aliases: "x", value: "FILE", help: "Read the XML from this file" },
+  "xml-pipe": { aliases: "p", help: "Read the XML from the standard input" },
 } as const;
 
 /** A file of "-" is the standard input. */

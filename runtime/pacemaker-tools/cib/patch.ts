@@ -93,7 +93,7 @@ interface Placement {
 /** Deletions and attribute changes come first, then creations and moves by position. Checks no version. @throws ToolError */
 export function applyPatch(document: Element, patch: Element): Element {
   if (patch.name !== "diff" || patch.attributes["format"] !== "2")
-    throw new ToolError("invalidData", 'The input is no <diff format="2">. Create it with crm_diff.');
+    throw new ToolError("invalidData", 'The input is not a <diff format="2">. Create it with crm_diff.');
   const changes = childrenNamed(patch, "change");
   let result = document;
   for (const change of changes) result = applyInPlace(result, change);

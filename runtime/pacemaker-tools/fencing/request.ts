@@ -65,5 +65,5 @@ export async function requestFence(
   }
   if (records.some((record) => fulfils(record, { node, action }))) return;
   const failure = records.findLast(({ state }) => state === "failed")?.text;
-  throw new ToolError("error", failure ?? response ?? `Another fencing action on ${node} has taken its place.`);
+  throw new ToolError("error", failure ?? response ?? `Another fencing action on ${node} has superseded it.`);
 }

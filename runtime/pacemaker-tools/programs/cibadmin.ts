@@ -17,7 +17,7 @@ const OPTIONS = {
   query: { aliases: "Q", help: "Print the CIB, or a part of it" },
   create: { aliases: "C", help: "Add the input to the scope; fails if it exists" },
   modify: { aliases: "M", help: "Merge the input into the element with the same name and id" },
-  replace: { aliases: "R", help: "Put the input in the place of the element with the same name and id" },
+  replace: { aliases: "R", help: "Replace the element with the same name and id by the input" },
   delete: { aliases: "D", help: "Delete the first element that matches --xpath, or the input's name and attributes" },
   "delete-all": { aliases: "d", help: "Delete all elements that match --xpath (needs --force)" },
   patch: { aliases: "P", help: "Apply a patch set from crm_diff" },

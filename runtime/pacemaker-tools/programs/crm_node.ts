@@ -20,10 +20,10 @@ export const tool = defineTool({
     partition: { aliases: "p", help: "Show the members of this partition" },
     quorum: { aliases: "q", help: "Show 1 if this partition has quorum, otherwise 0" },
     "name-for-id": { aliases: "N", value: "ID", help: "Show the name of the node with this id" },
-    remove: { aliases: "R", value: "NODE", help: 'Remove a stopped node for good, like "systole member remove"' },
+    remove: { aliases: "R", value: "NODE", help: 'Remove a stopped node permanently, like "systole member remove"' },
     force: { aliases: "f", help: "Confirm --remove" },
-    quiet: { aliases: "Q", help: "Without effect, as in Pacemaker" },
-    corosync: { aliases: "C", help: "Without effect, as in Pacemaker" },
+    quiet: { aliases: "Q", help: "No effect, as in Pacemaker" },
+    corosync: { aliases: "C", help: "No effect, as in Pacemaker" },
   },
   placement: (options) => (options.last(...COMMANDS) === "remove" ? "process" : "node"),
   run: async (options, context) => {

@@ -28,7 +28,7 @@ const OPTIONS = {
   "delete-attr": { aliases: "D", value: "NAME", help: "Delete an attribute; may be repeated" },
   cleanup: { aliases: "C", help: "Delete the whole state of the ticket" },
   force: { aliases: "f", help: "Confirm a grant or a revocation" },
-  quiet: { aliases: "Q", help: "Without effect, as in Pacemaker" },
+  quiet: { aliases: "Q", help: "No effect, as in Pacemaker" },
 } as const;
 
 type Given = Options<keyof typeof OPTIONS | CommonOption>;

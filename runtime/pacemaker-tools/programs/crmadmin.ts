@@ -86,7 +86,7 @@ async function daemon(context: ToolContext): Promise<Answer> {
 function nodeList(cib: Element, types: string, asVariables: boolean): Answer {
   const wanted = types.split(",");
   const unknown = wanted.find((type) => !NODE_TYPES.includes(type));
-  if (unknown !== undefined) throw new ToolError("usage", `"${unknown}" is none of ${NODE_TYPES.join(", ")}.`);
+  if (unknown !== undefined) throw new ToolError("usage", `"${unknown}" is not one of ${NODE_TYPES.join(", ")}.`);
   const nodes = allNodes(cib).filter(({ type }) => wanted.includes("all") || wanted.includes(type));
   const elements = nodes.map((node) => element("node", node));
   return {

@@ -14,7 +14,7 @@ const OPTIONS = {
 } as const;
 
 export const tool = defineTool({
-  summary: "Answers for pcs where that needs pcsd or Pacemaker's files.",
+  summary: "Implements the pcs commands that need pcsd or Pacemaker's files.",
   options: OPTIONS,
   positional: true,
   run: async (options, context) => {

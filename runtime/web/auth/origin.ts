@@ -74,7 +74,7 @@ function baseOf(url: URL, certificate: X509Certificate | undefined, publicUrl: U
     return new URL(url.origin);
 
   const allowed = certificate === undefined ? "localhost or 127.0.0.1" : "a name in its certificate";
-  const text = `The console does not answer to this host name. Open it as ${allowed}. Behind a reverse proxy, give --public-url, and pass the Host header on.`;
+  const text = `The console does not accept this host name. Open it as ${allowed}. Behind a reverse proxy, give --public-url, and pass the Host header on.`;
   throw new SystoleError("foreign-origin", text);
 }
 

@@ -41,7 +41,7 @@ export class TokenStore {
   requireCurrent(id: string): void {
     if (this.#inCluster(id) === undefined || this.#cluster?.copy.hasQuorum) return;
     const text =
-      "This node does not respond or has no quorum, so it cannot tell whether your token was revoked, and lets you only read. Use the console of another node, or the command line.";
+      "This node does not respond or has no quorum, so it cannot tell whether your token was revoked, and allows only read access. Use the console of another node, or the command line.";
     throw new SystoleError("no-quorum", text);
   }
 

@@ -29,7 +29,7 @@ export const REQUEST: OptionTable<RequestOptions> = {
   uniqueHeaders: "supported",
   // For an upgrade. Whether it is one shows only when the request is sent.
   createConnection: "supported",
-  insecureHTTPParser: ignored("Talk to such a server with node:net.", [false]),
+  insecureHTTPParser: ignored("Connect to such a server with node:net.", [false]),
   maxHeaderSize: ignored(`The limit is ${MAX_HEADER_BYTES} bytes.`, (bytes) => Number(bytes) <= MAX_HEADER_BYTES),
   setHost: ignored("Every request has a Host header.", [true]),
 };

@@ -21,7 +21,8 @@ export function failureOfError(error: unknown): Failure {
 
 /** Names the program but not its arguments, which may be secret. */
 export function failureOfExit(output: ProcessOutput, program: string): Failure {
-  const how = output.signal === null ? `failed with exit code ${output.exitCode}` : `was ended by ${output.signal}`;
+  const how =
+    output.signal === null ? `failed with exit code ${output.exitCode}` : `was terminated by ${output.signal}`;
   const text = output.stderr
     .trim()
     .slice(-QUOTED_CHARACTERS - 1)

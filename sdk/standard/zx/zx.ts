@@ -16,7 +16,7 @@ function toMilliseconds(duration: CommandDuration): number {
   if (typeof duration === "number" && duration >= 0) return duration;
   const [, amount, unit = ""] = /^(\d+)(ms|s|m)?$/.exec(String(duration)) ?? [];
   if (amount === undefined)
-    throw new AgentError("generic", `"${duration}" is no duration. Write 500, "500ms" or "5s".`);
+    throw new AgentError("generic", `"${duration}" is not a duration. Write 500, "500ms" or "5s".`);
   return Number(amount) * (UNITS_MS[unit] ?? 1);
 }
 

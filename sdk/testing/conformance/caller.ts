@@ -84,7 +84,7 @@ export async function callPlugin<Context extends DollarContext>(
 ): Promise<CallResult> {
   const call = new CallRecorder(options);
   const { law, why } = CALL_RULES["lets-others-run"];
-  armWatchdog(`lets-others-run: ${law}\n  seen: \`${name}\` never lets go${describeLocation(work)}\n  why:  ${why}`);
+  armWatchdog(`lets-others-run: ${law}\n  seen: \`${name}\` never yields${describeLocation(work)}\n  why:  ${why}`);
   const blocking = new BlockingMeter();
   let outcome: Outcome | undefined;
   const end = (ending: Outcome): void => {
@@ -112,7 +112,7 @@ export async function callPlugin<Context extends DollarContext>(
     const after = last === undefined ? "" : `, after \`${formatCall(last)}\``;
     throw new Violation(
       "lets-others-run",
-      `\`${name}\` computed for ${Math.round(blocking.longestMs)} ms in one piece${after}`,
+      `\`${name}\` computed for ${Math.round(blocking.longestMs)} ms without yielding${after}`,
       { work },
     );
   }

@@ -22,7 +22,7 @@ function deviceProblems(spec: AnySpec): string[] {
   });
   const bmcs: unknown = Reflect.get(spec, "bmcParameter");
   const isKnown = bmcs === undefined || Object.keys(spec.parameters.properties).some((name) => name === bmcs);
-  return isKnown ? times : [...times, `\`bmcParameter\` is ${JSON.stringify(bmcs)}, which is no parameter`];
+  return isKnown ? times : [...times, `\`bmcParameter\` is ${JSON.stringify(bmcs)}, which is not a parameter`];
 }
 
 function agentProblems(spec: AnySpec): string[] {
@@ -69,7 +69,7 @@ function problemsOf(
     ...(kind === "resource-agent" ? agentProblems(spec) : []),
     ...placeholders
       .filter((name) => !known.includes(name))
-      .map((name) => `\`permissions\` has {${name}}, which is no parameter`),
+      .map((name) => `\`permissions\` has {${name}}, which is not a parameter`),
   ];
 }
 

@@ -95,7 +95,7 @@ function problemOf(file: string, error: unknown): string {
   const remedy = /Cannot find module 'systole\//.test(message)
     ? ` Put a package.json with "type": "module" beside it, or make a project with "systole new".`
     : "";
-  return `${file} cannot be tried: ${message.split("\n")[0]}.${remedy}`;
+  return `${file} cannot be tested: ${message.split("\n")[0]}.${remedy}`;
 }
 
 const [, , file = "", home = ""] = process.argv;

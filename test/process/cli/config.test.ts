@@ -46,9 +46,9 @@ test("an exported file matches the cluster", async () => {
   assert.match(exported, /^import \{ cluster, fenceDevice, group, promotable, resource \} from "systole\/config";$/m);
   assert.match(exported, /\{ program: "\/usr\/bin\/shop" \}/);
   write(exported);
-  assert.deepEqual(await run("plan"), { code: 0, out: "The cluster is as cluster.ts says.\n", err: "" });
+  assert.deepEqual(await run("plan"), { code: 0, out: "The cluster matches cluster.ts.\n", err: "" });
   const applied = await run("apply");
-  assert.equal(applied.out, "Nothing to change: the cluster is as cluster.ts says.\n");
+  assert.equal(applied.out, "Nothing to change: the cluster matches cluster.ts.\n");
   assert.equal(node.requests.length, 0);
 });
 
@@ -75,7 +75,7 @@ describe("a difference", () => {
     const { code, out, err } = await run("plan");
     assert.equal(code, 2);
     assert.match(out, /\(program\): value="\/usr\/bin\/shop" becomes "\/usr\/bin\/store"/);
-    assert.match(out, /The cluster differs from cluster.ts. To make it the same: systole config apply cluster.ts\n$/);
+    assert.match(out, /The cluster differs from cluster.ts. To apply the file: systole config apply cluster.ts\n$/);
     assert.equal(err, "");
     const report: unknown = JSON.parse((await run("plan --json")).out);
     assert.ok(typeof report === "object" && report !== null && "same" in report && report.same === false);
@@ -96,7 +96,7 @@ describe("a difference", () => {
     assert.equal(refused.code, 1);
     assert.match(refused.err, /Nothing was changed. This interrupts basket. There is no terminal to ask, so add --yes/);
     const declined = await run("apply", { answer: "no" });
-    assert.equal(declined.err, "This interrupts basket. Go on? (yes or no) \nsystole: Nothing was changed.\n");
+    assert.equal(declined.err, "This interrupts basket. Continue? (yes or no) \nsystole: Nothing was changed.\n");
     assert.equal(node.cib, before);
     assert.equal((await run("apply", { answer: "yes" })).code, 0);
     assert.notEqual(node.cib, before);
@@ -108,7 +108,7 @@ test("settings made by commands or by the cluster are kept", async () => {
   for (const line of ["standby n3", "attribute set n1 rack r7", "resource stop web", "resource unmanage till"])
     assert.equal((await node.run(line)).code, 0, line);
   assert.equal((await node.run("resource move basket n1 --no-wait")).code, 0);
-  assert.equal((await run("plan")).out, "The cluster is as cluster.ts says.\n");
+  assert.equal((await run("plan")).out, "The cluster matches cluster.ts.\n");
   edit("resources: [", 'defaults: { "resource-stickiness": 5 },\n  resources: [');
   assert.equal((await run("apply --yes")).code, 0);
   const { out } = await node.run("cib query");
@@ -171,7 +171,7 @@ test("a stopped cluster stays stopped", async () => {
   const held = applyEdits(node.cib, stopped.edits);
   assert.ok(held.ok);
   node.cib = held.cib;
-  assert.equal((await run("plan")).out, "The cluster is as cluster.ts says.\n");
+  assert.equal((await run("plan")).out, "The cluster matches cluster.ts.\n");
   assert.equal((await node.run("config export")).out, exported);
 });
 

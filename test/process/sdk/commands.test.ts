@@ -191,5 +191,5 @@ test("the agent of docs/zx.md manages a pool", () => {
 
 test("the agent of docs/zx.md passes every rule of the kit, without advice", () => {
   writeFileSync(join(scratch, "zpool.test.ts"), ZPOOL_TEST);
-  assert.match(withZpoolAgent("conform", "zpool.ts"), /^resource agent zpool keeps all \d+ rules\.\n$/);
+  assert.match(withZpoolAgent("conform", "zpool.ts"), /^resource agent zpool passes all \d+ rules\.\n$/);
 });

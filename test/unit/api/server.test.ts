@@ -283,7 +283,7 @@ test("a client reports why it cannot connect", async (t) => {
   const client = await connectApi(path);
   const waiting = client.call("request", { request: fence });
   await server.close();
-  await assert.rejects(waiting, coded("connection-lost", /stopped or died/));
+  await assert.rejects(waiting, coded("connection-lost", /stopped or crashed/));
   assert.ok(!existsSync(path));
   const mute = createServer();
   t.after(() => mute.close());
@@ -305,7 +305,7 @@ test("another API version is distinguished from a server that is not Systole", a
   };
   const hello = { push: "hello", api: 99, version: "9.0", cluster: "c", node: "n", pid: 1, startedEpochMs: 1, more: 1 };
   await assert.rejects(exchange(JSON.stringify(hello)), coded("api-version", /9\.0.*version 99/));
-  await assert.rejects(exchange("220 smtp.example ESMTP"), coded("connection-lost", /does not speak/));
+  await assert.rejects(exchange("220 smtp.example ESMTP"), coded("connection-lost", /does not implement/));
 });
 
 test("a stale socket is replaced; a socket in use or another kind of file is not", async (t) => {

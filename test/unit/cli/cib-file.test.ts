@@ -59,7 +59,7 @@ describe("hostile XML is refused entirely and promptly, with exit code 65", () =
   test("oversized standard input", async () => {
     const { code, err } = await verify(new Uint8Array(64 * 1024 * 1024 + 1), true);
     assert.equal(code, 65);
-    assert.match(err, /The standard input has more than/);
+    assert.match(err, /Standard input has more than/);
   });
 
   test("invalid UTF-8", async () => {

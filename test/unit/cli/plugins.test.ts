@@ -34,7 +34,7 @@ test("the operator sees a plugin's permissions and is prompted; anything but yes
   assert.equal(no.code, 1);
   assert.match(
     no.err,
-    /It asks to be allowed:\n {3}read {2}\{file\} {2}read files\nand nothing else[\s\S]*May lamp do this\? \(yes or no\) [\s\S]*Nothing was changed: it was not approved\./,
+    /It requests these permissions:\n {3}read {2}\{file\} {2}read files\nand nothing else[\s\S]*Grant lamp these permissions\? \(yes or no\) [\s\S]*Nothing was changed: it was not approved\./,
   );
   assert.equal((await node.run(`plugin add ${directory}/first.ts`, { answer: "" })).code, 1);
   assert.equal(locked(), undefined);
@@ -49,7 +49,7 @@ test("withheld permissions stay withheld after an update, and new ones need appr
   await node.run("plugin approve lamp --without read --yes");
   const updated = await node.run(`plugin update ${directory}/second.ts`, { answer: "y" });
   assert.equal(updated.code, 0, updated.err);
-  assert.match(updated.err, /It asks for MORE than before:\n[\s\S]*\+ {2}run/);
+  assert.match(updated.err, /It requests MORE permissions than before:\n[\s\S]*\+ {2}run/);
   assert.match(updated.err, /read .*withheld/);
   assert.deepEqual(locked()?.current.grants, { run: ["lampctl"] });
 });
@@ -58,7 +58,7 @@ test("revoking a permission of a plugin in use gives a warning", async (t) => {
   const { node } = await started(t);
   await node.run(`plugin add ${directory}/first.ts --yes`);
   const unused = await node.run("plugin approve lamp --without read --yes");
-  assert.doesNotMatch(unused.out, /asks for nothing|Warning/);
+  assert.doesNotMatch(unused.out, /requests no permissions|Warning/);
   await node.run("plugin approve lamp --yes");
   const element = parseXml('<primitive id="light" class="ocf" provider="systole" type="lamp"/>');
   const parent = [{ name: "configuration" }, { name: "resources" }];

@@ -40,7 +40,7 @@ describe("changes", () => {
     const terminal = { terminal: true, answer: "no" };
     const no = await node.run("resource stop web", terminal);
     assert.equal(no.code, 1);
-    assert.match(no.err, /Stop +web .*\nGo on\? \(yes or no\) \nsystole: Nothing was changed\.\n$/);
+    assert.match(no.err, /Stop +web .*\nContinue\? \(yes or no\) \nsystole: Nothing was changed\.\n$/);
     assert.equal(node.requests.length, 0);
     assert.equal((await node.run("resource update web --monitor 7s", terminal)).code, 0, "nothing stops");
     assert.equal((await node.run("resource stop web --yes", terminal)).code, 0);
@@ -105,7 +105,7 @@ describe("fencing prompts for confirmation", () => {
   test("and accepts the node's name as confirmation", async () => {
     const { code, err } = await node.run("fence n3", { answer: "n3" });
     assert.equal(code, 0);
-    assert.match(err, /n3 loses power at once, with everything that runs there\. Type the node's name to go on: /);
+    assert.match(err, /n3 loses power at once, with everything that runs there\. Type the node's name to continue: /);
     assert.equal(node.requests.length, 1);
   });
 
@@ -130,7 +130,7 @@ describe("fencing prompts for confirmation", () => {
   test("and accepts nothing else", async () => {
     const { code, err } = await node.run("fence n3", { answer: "y" });
     assert.equal(code, 1);
-    assert.match(err, /That is not its name, so n3 was not fenced/);
+    assert.match(err, /The name does not match, so n3 was not fenced/);
     assert.equal(node.requests.length, 0);
   });
 });

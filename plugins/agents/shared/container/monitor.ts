@@ -24,7 +24,7 @@ const PODMAN_FAILED = 125;
 
 /** A restart would need Podman too, and interrupt a service that works. */
 function unseen({ message }: Error): Health {
-  return { state: "running", degraded: `The container's process lives, but Podman cannot show it: ${message}` };
+  return { state: "running", degraded: `The container's process is running, but Podman cannot show it: ${message}` };
 }
 
 async function commandHealth({ params, run }: Ctx, { id }: Container, timeoutMs: number): Promise<Health> {
@@ -64,7 +64,7 @@ async function worstHealth(
 
 async function describeExit(ctx: Ctx, container: Container, timeoutMs: number): Promise<Observation> {
   const how = ["exited", "stopped"].includes(container.status) ? ` with exit code ${container.exitCode}` : "";
-  return { failed: `The container has ended${how}${await lastOutput(ctx, container, timeoutMs)}`, final: true };
+  return { failed: `The container has exited${how}${await lastOutput(ctx, container, timeoutMs)}`, final: true };
 }
 
 export async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation> {
@@ -74,7 +74,7 @@ export async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation>
 
   if (container instanceof Error) {
     if (main !== undefined) return await worstHealth(ctx, [unseen(container)], healthMs);
-    return wasStarted ? { failed: "The container has ended.", final: true } : "stopped";
+    return wasStarted ? { failed: "The container has exited.", final: true } : "stopped";
   }
   if (!container?.isOwn) {
     const isLost = main !== undefined && (await isContainerProcess(ctx, main));

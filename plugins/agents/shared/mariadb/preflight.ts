@@ -60,7 +60,7 @@ async function checkOptions(ctx: Ctx): Promise<PreflightResult> {
   // The data directory lists the plugins of INSTALL PLUGIN.
   if (/unknown (variable|option)/.test(error))
     return { unknown: `Unless a plugin defines it, a start fails with: ${error}` };
-  return { notReady: `MariaDB refuses ${configuration}: ${error}`, cause: "file", path: configuration };
+  return { notReady: `MariaDB rejects ${configuration}: ${error}`, cause: "file", path: configuration };
 }
 
 /** What the server would not refuse by itself, or not without harm. */

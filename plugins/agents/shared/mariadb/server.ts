@@ -36,7 +36,7 @@ export async function ping({ params: { socket, user }, run }: Ctx, timeoutMs: nu
     // The exit code is 0 for every error that the server itself has sent.
     if (code !== 0) return { failed: `MariaDB does not answer: ${reason}` };
 
-    const advice = `Let the monitor in: CREATE OR REPLACE USER ${user}@localhost IDENTIFIED VIA unix_socket`;
+    const advice = `Grant the monitor access: CREATE OR REPLACE USER ${user}@localhost IDENTIFIED VIA unix_socket`;
     return { state: "running", detail: "login refused", degraded: `${reason}. ${advice}` };
   } catch (error) {
     if (isAgentError(error) && error.systemCode === "ETIMEDOUT") return { failed: error.message };
@@ -58,7 +58,7 @@ async function errorLog({ params, run }: Ctx): Promise<string | undefined> {
 }
 
 /** Quotes the first errors of the failed start. The last lines are only their consequences. */
-export async function describeExit(ctx: Ctx, { ended = "It has ended", output = "" }: DaemonState): Promise<string> {
+export async function describeExit(ctx: Ctx, { ended = "It has exited", output = "" }: DaemonState): Promise<string> {
   const firstErrors = (log = "") =>
     log
       .split("[Note] Starting MariaDB")

@@ -41,7 +41,7 @@ export async function stand(ctx: Ctx, own: Position, isImminent: boolean, penalt
   const { refusal, newer } = await standForElection(ctx, own, { isImminent, isAble: !isFull, penalty });
 
   if (refusal !== undefined) return { newer, degraded: await refusalAdvice(ctx, refusal) };
-  return isFull ? { newer, degraded: "It cannot be promoted, because its disk is full. Make room." } : { newer };
+  return isFull ? { newer, degraded: "It cannot be promoted, because its disk is full. Free disk space." } : { newer };
 }
 
 /** Monitors a standby. `reading`: undefined until it accepts connections. `isImminent`: a promotion is about to begin. */

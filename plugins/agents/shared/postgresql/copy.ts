@@ -104,7 +104,7 @@ async function finishCopy(ctx: Ctx, ended: string | undefined): Promise<undefine
     (await ctx.run("test", ["-e", `${data.target}/backup_manifest`], { user: ctx.params.user, allowFailure: true }))
       .code === 0;
   if (plan === undefined || !(await isComplete(plan)))
-    throw new AgentError("generic", ended ?? "pg_basebackup has ended early");
+    throw new AgentError("generic", ended ?? "pg_basebackup exited early");
 
   await installCopy(ctx, plan);
   await recordHighWater(ctx, undefined);

@@ -93,7 +93,7 @@ export async function absentLocation(ctx: Ctx, primary: string): Promise<string 
 async function renameProblem(ctx: Ctx, path: string): Promise<string | undefined> {
   if (await succeeds(ctx, "mountpoint", "-q", path)) return `${path} is a mount point. Use a directory below it.`;
   if (await canWrite(ctx, parentOf(path))) return undefined;
-  return `${ctx.params.user} cannot write to ${parentOf(path)}. Create that directory, and give it to this user.`;
+  return `${ctx.params.user} cannot write to ${parentOf(path)}. Create that directory, owned by this user.`;
 }
 
 /** `ownPaths`: the directories that the data on this node uses. No other is set aside. */
@@ -128,7 +128,7 @@ async function checkFreeSpace(ctx: Ctx, directories: readonly Directory[]): Prom
     neededBytes.set(disk, needed);
     if (Number(free) >= needed) continue;
     const sizes = `${Math.ceil(needed / MIB)} MiB are needed and ${Math.floor(Number(free) / MIB)} are free`;
-    throw new AgentError("generic", `${sizes} beside ${path}. Old data is never deleted: make room.`);
+    throw new AgentError("generic", `${sizes} beside ${path}. Old data is never deleted: free disk space.`);
   }
 }
 
@@ -137,7 +137,7 @@ export async function planCopy(ctx: Ctx, primary: string): Promise<CopyPlan> {
   const { dataDirectory, walDirectory } = ctx.params;
   const tablespaces = parseJson(await sql(ctx, TABLESPACES, primary));
   if (!matchesSchema(Tablespaces, tablespaces))
-    throw new AgentError("generic", `${primary} gave an unexpected answer.`);
+    throw new AgentError("generic", `${primary} sent an unexpected response.`);
   const outside = tablespaces.filter(({ location }) => location.startsWith("/"));
   const bytes = tablespaces.reduce((sum, one) => sum + (outside.includes(one) ? 0 : one.bytes), 0);
   const own = await linkedPaths(ctx);

@@ -9,7 +9,7 @@ import { querySetting } from "./server.ts";
 async function checkWritable(ctx: Ctx, path: string): Promise<PreflightResult> {
   if (await canWrite(ctx, path)) return "ready";
   return {
-    notReady: `${ctx.params.user} cannot write to ${path}. Create it, and give it to this user.`,
+    notReady: `${ctx.params.user} cannot write to ${path}. Create it, owned by this user.`,
     cause: "file",
     path,
   };
@@ -19,7 +19,7 @@ async function checkData(ctx: Ctx): Promise<PreflightResult> {
   if (!(await hasData(ctx))) return await checkWritable(ctx, ctx.params.dataDirectory.replace(/(?!^)\/[^/]+$/, ""));
 
   const { code, stderr } = await querySetting(ctx, "port");
-  return code === 0 ? "ready" : { notReady: `PostgreSQL refuses its configuration: ${stderr.trim()}`, cause: "file" };
+  return code === 0 ? "ready" : { notReady: `PostgreSQL rejects its configuration: ${stderr.trim()}`, cause: "file" };
 }
 
 export function preflight(ctx: Ctx): Promise<PreflightResult> {

@@ -53,7 +53,7 @@ export async function monitorPrimary(ctx: Ctx, reading: Reading): Promise<Resour
   await releaseWal(ctx, reading);
   if ((await freeBytes(ctx)) < FULL_BELOW_BYTES) {
     const problem = `The disk of ${ctx.params.dataDirectory} is full`;
-    return record.inSync.length > 0 ? { failed: problem } : { ...report, degraded: `${problem}. Make room.` };
+    return record.inSync.length > 0 ? { failed: problem } : { ...report, degraded: `${problem}. Free disk space.` };
   }
 
   // Commits may stop waiting only after the record says so.

@@ -113,7 +113,7 @@ FROM pg_is_in_recovery() r`;
 export async function read(ctx: Ctx): Promise<Reading> {
   const value = parseJson(await sql(ctx, READING));
   if (!matchesSchema(Reading, value))
-    throw new AgentError("generic", "PostgreSQL gave an unexpected answer. The agent needs version 13 or newer.");
+    throw new AgentError("generic", "PostgreSQL sent an unexpected response. The agent needs version 13 or newer.");
 
   for (const key of [HUNG, SILENT_SINCE]) if ((await ctx.state.get(key)) !== undefined) await ctx.state.remove(key);
   return value;

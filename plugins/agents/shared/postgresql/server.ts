@@ -80,7 +80,7 @@ export async function startPrimary(ctx: Ctx): Promise<void> {
 }
 
 export async function rejectIfExited({ daemon }: Ctx): Promise<void> {
-  const { identity, ended = "PostgreSQL ended" } = await daemon.adopt();
+  const { identity, ended = "PostgreSQL exited" } = await daemon.adopt();
   if (identity === undefined) throw new AgentError("generic", `${ended}.`);
 }
 

@@ -36,7 +36,7 @@ import { advanceWal, diagnose, follow } from "./upstream.ts";
 /** Twice the `wal_retrieve_retry_interval` that the agent sets. */
 const RECONNECT_MS = 2_000;
 const PAUSED =
-  "Its replay of WAL is paused, by pg_wal_replay_pause() or by a setting that is lower than the primary's. To go on: SELECT pg_wal_replay_resume()";
+  "Its replay of WAL is paused, by pg_wal_replay_pause() or by a setting that is lower than the primary's. To resume: SELECT pg_wal_replay_resume()";
 const REPLAY_DETAILS: Readonly<Record<Reading["replay"], string>> = {
   idle: "replay is done",
   working: "replay is behind",

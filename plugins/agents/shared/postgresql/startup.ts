@@ -29,7 +29,7 @@ async function obstacle(ctx: Ctx): Promise<string | undefined> {
 
   const needed = await ctx.state.get(NEEDED_DIRECTORY);
   if (needed !== undefined && !(await canWrite(ctx, needed)))
-    return `The primary has a new tablespace in ${needed}. Create that directory here, and give it to ${ctx.params.user}.`;
+    return `The primary has a new tablespace in ${needed}. Create that directory here, owned by ${ctx.params.user}.`;
   if (needed !== undefined) await ctx.state.remove(NEEDED_DIRECTORY);
 
   if (await awaitsTargetedRecovery(ctx))

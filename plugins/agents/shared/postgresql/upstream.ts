@@ -49,7 +49,7 @@ export function isAncestor({ history, offset }: Position, timeline: string, fork
 /** `own`: the standby's replay position. Rejects if the primary is unreachable. */
 export async function diagnose(ctx: Ctx, primary: string, own: Position): Promise<Diagnosis> {
   const upstream = parseJson(await sql(ctx, UPSTREAM, primary));
-  if (!matchesSchema(Upstream, upstream)) throw new AgentError("generic", "it gave an unexpected answer");
+  if (!matchesSchema(Upstream, upstream)) throw new AgentError("generic", "it sent an unexpected response");
   if (upstream.database !== own.database) return "foreign";
 
   const firstOffset = startOf(upstream.oldest, upstream.segmentBytes);

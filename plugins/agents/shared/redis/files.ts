@@ -77,7 +77,10 @@ export async function setDamagedDataAside(ctx: Ctx): Promise<boolean> {
 
   const [blocks = 0, blockBytes = 0] = (await ctx.run("stat", ["-f", "-c", "%a %S", path], options)).stdout.split(" ");
   if (Number(blocks) * Number(blockBytes) < Number.parseInt(size.stdout, 10))
-    throw new AgentError("generic", `${path} is damaged, and there is no room for a new copy beside it. Make room.`);
+    throw new AgentError(
+      "generic",
+      `${path} is damaged, and there is no space for a new copy beside it. Free disk space.`,
+    );
   const kept = keptName(path, new Date());
   await ctx.run("mv", ["-T", path, kept], { user: ctx.params.user });
   await recordHighWater(ctx, undefined);

@@ -154,7 +154,7 @@ export async function monitorPrimary(ctx: Ctx, redis: Connection, reading: Readi
   const unavailable = isPrimary ? await mark(ctx, redis, reading, measurement.first.position) : undefined;
   const report = unavailable === undefined ? supervised : { ...supervised, unavailable };
   if (reading.canPersist) return report;
-  const advice = "Make room, or move the primary to another node. See the server's log.";
+  const advice = "Free disk space, or move the primary to another node. See the server's log.";
   return { ...report, degraded: `Redis cannot write to its disk, and by default it refuses writes then. ${advice}` };
 }
 

@@ -23,7 +23,7 @@ async function keepSnapshot(ctx: Ctx, redis: Connection): Promise<string> {
   const begin = new Date();
   const { isError, text } = await redis.attempt("SAVE");
   if (isError)
-    throw new AgentError("generic", `Nothing was replaced: Redis could not save ${file} (${text}). Is there room?`);
+    throw new AgentError("generic", `Nothing was replaced: Redis could not save ${file} (${text}). Is the disk full?`);
   const { stdout } = await ctx.run("stat", ["-c", "%Y", file], { user, allowFailure: true });
   if (Number(stdout) < Math.floor(begin.getTime() / 1_000) - 1)
     throw new AgentError(

@@ -44,5 +44,8 @@ export async function stopStrayServer(ctx: Ctx): Promise<void> {
   if (await pollUntil(ctx, { interval: READ_BACKOFF, timeoutMs: killAfter }, isGone)) return;
   await ctx.run("kill", ["-KILL", pid], { user, allowFailure: true });
   if (!(await pollUntil(ctx, { interval: READ_BACKOFF, timeoutMs: KILL_TIMEOUT_MS }, isGone)))
-    throw new AgentError("generic", `The Redis server that the cluster has not started (pid ${pid}) does not end.`);
+    throw new AgentError(
+      "generic",
+      `The Redis server that the cluster has not started (pid ${pid}) does not terminate.`,
+    );
 }

@@ -7,7 +7,7 @@ import type { ChangeOptions, SessionOptions } from "../../session.ts";
 
 export function aclCommand(io: CliIo): Command {
   const handlers = () => import("./handlers.ts");
-  return commandGroup("acl", "ACLs: who may operate which resources", [
+  return commandGroup("acl", "manage ACLs: who may operate which resources", [
     nodeVerb("list", "show the users and groups with their roles", ["systole acl list"]).action(
       async (options: SessionOptions) => (await handlers()).listAcls(io, options),
     ),
@@ -17,7 +17,7 @@ export function aclCommand(io: CliIo): Command {
       .action(async (user: string, tag: string, options: ChangeOptions) =>
         (await handlers()).grantTag(io, options, user, tag),
       ),
-    planVerb("revoke", "take roles away from a user", ["systole acl revoke ann shop"])
+    planVerb("revoke", "revoke the roles of a user", ["systole acl revoke ann shop"])
       .argument("<user>", "a Unix user, or the holder of a console token")
       .argument("[tag]", "only the role for this tag; without it, all roles")
       .action(async (user: string, tag: string | undefined, options: ChangeOptions) =>

@@ -10,7 +10,7 @@ import type { AlertFlags } from "./handlers.ts";
 
 export function alertCommand(io: CliIo): Command {
   const handlers = () => import("./handlers.ts");
-  return commandGroup("alert", "alerts: notifications about cluster events", [
+  return commandGroup("alert", "manage alerts: notifications about cluster events", [
     nodeVerb("list", "show the alerts and their recipients", ["systole alert list"]).action(
       async (options: SessionOptions) => (await handlers()).listAlerts(io, options),
     ),
@@ -19,13 +19,15 @@ export function alertCommand(io: CliIo): Command {
       "systole alert add pager systole:webhook --to https://hooks.example.net/pager --failures-only",
       "systole alert add file /var/lib/pacemaker/alert_file.sh --to /var/log/cluster-alerts",
     ])
-      .argument("<alert>", "its id, a name of your choice")
+      .argument("<alert>", "an id of your choice")
       .argument("<path>", "the alert agent: systole:webhook, systole:syslog, or a program")
-      .option("--to <recipient>", "an address or a file; may be given several times", collect)
-      .addOption(new Option("--about <what...>", "only this; without it, all but attributes").choices(ALERT_KINDS))
+      .option("--to <recipient>", "an address or a file; repeatable", collect)
+      .addOption(
+        new Option("--about <what...>", "only this kind of event; by default all but attributes").choices(ALERT_KINDS),
+      )
       .option("--failures-only", "only failed operations, lost nodes, fences, lost quorum and services that are down")
-      .option("--param <name=value>", "a parameter; may be given several times", collect)
-      .option("--force", "also when the plugin is missing or refuses a parameter")
+      .option("--param <name=value>", "a parameter; repeatable", collect)
+      .option("--force", "create it even if the plugin is missing or rejects a parameter")
       .action(async (id: string, path: string, options: AlertFlags) =>
         (await handlers()).createAlert(io, options, id, path),
       ),

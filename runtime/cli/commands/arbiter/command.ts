@@ -6,7 +6,7 @@ import { verb } from "../../options.ts";
 import type { ArbiterFlags } from "./handlers.ts";
 
 export function arbiterCommand(io: CliIo): Command {
-  return verb("arbiter", "run an arbiter, which gives the deciding vote to clusters with an even number of nodes", [
+  return verb("arbiter", "run an arbiter, which breaks ties between partitions", [
     "systole arbiter --listen 192.0.2.9:7800 --dir /var/lib/systole-arbiter",
   ])
     .requiredOption("--listen <address:port>", "where to listen")

@@ -41,10 +41,10 @@ export async function runArbiter(io: CliIo, options: ArbiterFlags): Promise<numb
     });
     const host = urlHost(address);
     const scheme = tls === undefined ? "http" : "https";
-    io.out(`The arbiter listens. In the nodes' configuration, with the name of the cluster:\n`);
+    io.out(`The arbiter listens. Add this to each node's configuration, with the name of the cluster:\n`);
     io.out(`  "quorum": { "arbiter": { "plugin": "http-register", "parameters": {\n`);
     io.out(
-      `    "url": "${scheme}://${host}:${server.port}/registers/CLUSTER", "token": "what stands in ${tokenFile}" } } }\n`,
+      `    "url": "${scheme}://${host}:${server.port}/registers/CLUSTER", "token": "the content of ${tokenFile}" } } }\n`,
     );
     if (tls === undefined && !isLoopback(address))
       io.err(

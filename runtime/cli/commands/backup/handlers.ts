@@ -14,7 +14,7 @@ export async function runBackup(
   const result = await withClient(io, options, (client) => backup(client, file, options));
   const { node, cluster, version, changes, primary, omittedSecrets } = result;
   const warning = `${node} has no quorum: newer changes may exist elsewhere. Take another backup where "systole status" shows quorum.`;
-  const text = `${file} has configuration ${formatVersion(version)} of cluster ${cluster} and ${formatChanges(changes)}. It has secrets: keep it as you keep the cluster key.`;
+  const text = `${file} has configuration ${formatVersion(version)} of cluster ${cluster} and ${formatChanges(changes)}. It contains secrets: protect it like the cluster key.`;
   const omitted = `The backup does not have the values of these secrets, so keep them elsewhere: ${omittedSecrets.join(", ")}.`;
   const lines = [...(primary ? [] : [warning]), ...(omittedSecrets.length === 0 ? [] : [omitted])];
   printResult(io, options, { file, ...result }, text, lines);

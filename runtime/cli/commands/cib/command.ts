@@ -13,7 +13,7 @@ const NUMBER = "its number, as systole cib history shows it";
 export function cibCommand(io: CliIo): Command {
   const handlers = () => import("./handlers.ts");
   const history = () => import("./history.ts");
-  return commandGroup("cib", "show, change, compare and verify the configuration", [
+  return commandGroup("cib", "show, change, compare and verify the CIB", [
     nodeVerb("query", "print the CIB as XML", [
       "systole cib query > cib.xml",
       "systole cib query --section constraints",
@@ -29,7 +29,7 @@ export function cibCommand(io: CliIo): Command {
       .addOption(new Option("--dry-run", "only show what would change"))
       .option(
         "--force",
-        "also when the running configuration has changed since the file was made, or its agents cannot run it",
+        "apply it even if the running configuration has changed since the file was written, or its agents cannot run it",
       )
       .action(async (file: string, options: ApplyFlags) => (await handlers()).applyFile(io, options, file)),
     nodeVerb("diff", "print the difference between two CIBs, as a patchset in Pacemaker's format", [
@@ -46,12 +46,12 @@ export function cibCommand(io: CliIo): Command {
       "systole cib history",
       "systole cib history --limit 3",
     ])
-      .option("--limit <count>", "how many, counted from the last", "20")
+      .option("--limit <count>", "the number of latest changes to show", "20")
       .action(async (options: SessionOptions & { limit: string }) => (await history()).showHistory(io, options)),
     nodeVerb("show", "show what one change of the history did", ["systole cib show 1"])
       .argument("<number>", NUMBER)
       .action(async (number: string, options: SessionOptions) => (await history()).showChange(io, options, number)),
-    waitVerb("undo", "undo one change; refused when later changes touch the same things", [
+    waitVerb("undo", "undo one change; refused if later changes conflict with it", [
       "systole cib undo 1 --plan",
       "systole cib undo 1 --reason mistake",
     ])
@@ -61,7 +61,7 @@ export function cibCommand(io: CliIo): Command {
     nodeVerb("recover", "start a cluster in which no majority of intact stores is left; changes may be lost", [
       "systole cib recover --accept-loss",
     ])
-      .option("--accept-loss", "yes, acknowledged changes of the missing nodes may be lost")
+      .option("--accept-loss", "accept that acknowledged changes of the missing nodes may be lost")
       .action(async (options: SessionOptions & { acceptLoss?: true }) => (await handlers()).recover(io, options)),
     verb("verify", "check a CIB; needs no running node", ["systole cib verify cib.xml"])
       .argument("<file>", FILE)

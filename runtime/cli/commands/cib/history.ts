@@ -64,7 +64,7 @@ export async function undoChange(io: CliIo, options: UndoFlags, argument: string
       data: ({ changed, version }) => ({ changed, version }),
       lines: ({ changed, version, summary, warnings }) => [
         ...warnings,
-        changed ? `Change ${number} is taken back; the configuration is now ${formatVersion(version)}.` : summary,
+        changed ? `Change ${number} is undone; the configuration is now ${formatVersion(version)}.` : summary,
       ],
     });
   });

@@ -7,7 +7,7 @@ import type { StartFlags, StopFlags, UnfencedFlags } from "./handlers.ts";
 import { setupVerbs } from "./setup-command.ts";
 
 export function clusterCommand(io: CliIo): Command {
-  return commandGroup("cluster", "set up a cluster, stop and start everything", [
+  return commandGroup("cluster", "create, join, stop and start a cluster", [
     ...setupVerbs(io),
     stopVerb(io),
     startVerb(io),
@@ -20,7 +20,7 @@ function unfencedVerb(io: CliIo): Command {
     "systole cluster unfenced on --plan",
   ])
     .addArgument(new Argument("<state>").choices(["on", "off"]))
-    .option("--force", "take resources that are not stateless, also later; a partition can destroy their data")
+    .option("--force", "allow stateful resources, now and later; a partition can destroy their data")
     .action(async (state: "on" | "off", options: UnfencedFlags) =>
       (await import("./handlers.ts")).runUnfenced(io, options, state === "on"),
     );
@@ -43,6 +43,6 @@ function startVerb(io: CliIo): Command {
     "systole cluster start --without n3",
   ])
     .option("--without <node,...>", "do not wait for these nodes: their services start elsewhere")
-    .option("--no-wait", "return at once instead of when all services run")
+    .option("--no-wait", "do not wait until all services run")
     .action(async (options: StartFlags) => (await import("./handlers.ts")).runStart(io, options));
 }

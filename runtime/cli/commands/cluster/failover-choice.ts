@@ -41,6 +41,6 @@ export async function withChoice<Flags extends ChoiceFlags>(
     case "--arbiter URL":
       throw usage('Start the arbiter first ("systole docs quorum"), then run this command with --arbiter URL.');
     case undefined:
-      throw usage(`"${answer}" is none of the choices.`);
+      throw usage(`"${answer}" is not one of the choices.`);
   }
 }

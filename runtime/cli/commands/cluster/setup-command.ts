@@ -29,14 +29,14 @@ export function setupVerbs(io: CliIo): readonly Command[] {
         "systole cluster init shop --two-node --detection-timeout 3s",
       ])
         .argument("<cluster>", "a name for the cluster")
-        .option("--two-node", "for exactly two nodes: one continues alone after it has fenced the other")
-        .option("--arbiter <url>", "the register of the arbiter that breaks a tie; instead of --two-node")
+        .option("--two-node", "two-node mode: a node keeps quorum after it has fenced the other")
+        .option("--arbiter <url>", "the URL of the arbiter that breaks a tie; instead of --two-node")
         .option("--unfenced", "fail over without fencing, as keepalived does; only for stateless services")
         .option("--arbiter-token-file <file>", "the file with the arbiter's token")
         .option("--arbiter-fingerprint <sha256>", "the fingerprint of the arbiter's certificate")
         .option(
           "--detection-timeout <duration>",
-          "a node that sends no heartbeat for this long has failed; 1s by default",
+          "the time without a heartbeat after which a node counts as failed; 1s by default",
         ),
     ).action(async (cluster: string, options: InitFlags) => (await handlers()).runInit(io, options, cluster)),
     machineOptions(
@@ -44,7 +44,10 @@ export function setupVerbs(io: CliIo): readonly Command[] {
         "systole cluster join TOKEN",
         "systole cluster join --token-file token.txt",
       ])
-        .argument("[token]", `what "systole cluster init" or "systole cluster invite" showed; "-" reads it from stdin`)
+        .argument(
+          "[token]",
+          `the token from "systole cluster init" or "systole cluster invite"; "-" reads it from stdin`,
+        )
         .option("--token-file <file>", "read the token from this file, so that it does not appear in the process list"),
     ).action(async (token: string | undefined, options: JoinFlags) => (await handlers()).runJoin(io, options, token)),
     nodeVerb("invite", "create a token with which more machines can join", ["systole cluster invite --for 10min"])

@@ -110,7 +110,7 @@ function printWritten(io: CliIo, options: MachineFlags, { file }: NodeConfig, no
 
 function formatLaunch({ file }: NodeConfig, { logFile }: LaunchedNode): string {
   if (logFile === undefined) return `It runs as the unit "systole", and starts with the machine.`;
-  return `It runs in the background and writes to ${logFile}. After a restart of the machine: systole node ${file}`;
+  return `It runs in the background and writes to ${logFile}. After a reboot: systole node ${file}`;
 }
 
 interface JoinedNode extends Pick<NodeConfig, "quorum" | "arbiter"> {
@@ -119,7 +119,10 @@ interface JoinedNode extends Pick<NodeConfig, "quorum" | "arbiter"> {
 
 export function twoNodeNotes(config: JoinedNode, cib: Element): string[] {
   if (twoNodesProblems(config).length > 0)
-    return [`Two nodes cannot go on when one fails. ${TWO_NODE_REMEDY} Or add a third node.`, UNFENCED_REMEDY];
+    return [
+      `If one of the two nodes fails, the other has no quorum. ${TWO_NODE_REMEDY} Or add a third node.`,
+      UNFENCED_REMEDY,
+    ];
 
   const { name } = config.self;
   const devices = readDevices(cib);

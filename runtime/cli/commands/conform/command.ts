@@ -9,7 +9,7 @@ import type { RealFlags } from "./real.ts";
 const ONLY_WITH_REAL = ["params", "sibling", "setup", "rule", "skip"] as const;
 
 export function conformCommand(io: CliIo): Command {
-  return verb("conform", "run the conformance checks on a plugin, without a cluster", [
+  return verb("conform", "run the conformance checks on a plugin", [
     "systole conform my-agent/my-agent.ts",
     "systole conform my-agent --real --params port=7001 --sibling port=7002 --setup ./prepare.sh",
   ])

@@ -99,11 +99,11 @@ function parseWatchdogFinding(stderr: string): Finding | undefined {
 function formatReport({ plugin, verdicts }: Report): string {
   const findings = verdicts.flatMap((verdict) => (verdict.is === "broken" ? [verdict.finding] : []));
   const kept = verdicts.filter(({ is }) => is === "kept").length;
-  if (kept === verdicts.length) return `${plugin} keeps all ${kept} rules.`;
+  if (kept === verdicts.length) return `${plugin} passes all ${kept} rules.`;
   const unchecked = verdicts.filter(({ is }) => is === "unchecked").map(({ rule }) => rule);
   const rest = unchecked.length === 0 ? [] : [`Not checked until then: ${unchecked.join(", ")}.`];
   return [
-    `${plugin} breaks ${findings.length} of ${verdicts.length} rules.`,
+    `${plugin} violates ${findings.length} of ${verdicts.length} rules.`,
     ...findings.map(formatFinding),
     ...rest,
   ].join("\n\n");

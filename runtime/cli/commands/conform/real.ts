@@ -58,7 +58,7 @@ function formatReport({ plugin, verdicts, needs }: RealReport): string {
       byReason.set(verdict.because, [...(byReason.get(verdict.because) ?? []), verdict.rule]);
   const unchecked = [...byReason].map(([because, rules]) => `  ${rules.join(", ")}: ${because}`);
 
-  const counts = `${kept.length} kept, ${findings.length} violated, ${verdicts.length - kept.length - findings.length} not checked`;
+  const counts = `${kept.length} passed, ${findings.length} violated, ${verdicts.length - kept.length - findings.length} not checked`;
   return [
     ...(kept.length === 0 ? [] : [`Kept: ${kept.join(", ")}`]),
     ...(unchecked.length === 0 ? [] : [["Not checked:", ...unchecked].join("\n")]),

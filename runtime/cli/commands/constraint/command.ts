@@ -10,7 +10,7 @@ import type { AddFlags } from "./handlers.ts";
 export function constraintCommand(io: CliIo): Command {
   const handlers = () => import("./handlers.ts");
   const forms = FORMS.map(([form]) => `systole constraint add ${form}`);
-  return commandGroup("constraint", "constraints: where resources run, together and in which order", [
+  return commandGroup("constraint", "manage location, colocation and order constraints", [
     nodeVerb("list", "show all constraints as sentences, with their ids", [
       "systole constraint list",
       "systole constraint list web",

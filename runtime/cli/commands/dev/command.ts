@@ -6,11 +6,7 @@ import { changeVerb } from "../../options.ts";
 import type { DevFlags } from "./handlers.ts";
 
 export function devCommand(io: CliIo): Command {
-  return changeVerb(
-    "dev",
-    "load each change of a plugin into a cluster, until Ctrl-C; on a machine without a node, into a throwaway one",
-    ["systole dev ./my-agent"],
-  )
+  return changeVerb("dev", "reload a plugin on each change, in a live or throwaway cluster", ["systole dev ./my-agent"])
     .argument("<package>", "a file or a directory")
     .option("--yes", "approve all permissions that it asks for, now and later")
     .addOption(

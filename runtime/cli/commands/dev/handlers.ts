@@ -52,7 +52,7 @@ export async function develop(io: CliIo, options: DevFlags, spec: string): Promi
         : install(io, options, session, spec, approve));
       events.plugin = name;
       const where = options.fullTrust ? `${session.hello.node} alone` : `all nodes of cluster ${session.hello.cluster}`;
-      const ending = options.throwaway ? "the cluster with it" : `${name} stays as it is then`;
+      const ending = options.throwaway ? "the cluster with it" : `${name} keeps its last version`;
       io.out(`Watching ${directory}. Each change goes to ${where}; Ctrl-C ends it, and ${ending}.\n`);
       void showCalls(io, session, { kind, name });
       const ended = session.closed.then((cause) => {
@@ -67,7 +67,12 @@ export async function develop(io: CliIo, options: DevFlags, spec: string): Promi
       changes.close();
     }
   };
-  await withApproval(io, options, run, ({ name }) => `May ${name} do this, and what you write into it from now on?`);
+  await withApproval(
+    io,
+    options,
+    run,
+    ({ name }) => `Grant ${name} these permissions, and any that you add to it from now on?`,
+  );
 }
 
 /** Errors in the package are reported later, when it is bundled. */
@@ -103,7 +108,7 @@ async function install(
 /** A plugin with full trust is not in the CIB. The node reads the files itself, if its configuration names them. */
 async function reload(io: CliIo, session: Session, spec: string): Promise<Plugin> {
   const plugin = await session.call("plugin-reload", { path: resolve(spec) }, { timeoutMs: OFFER_TIMEOUT_MS });
-  io.out(`${session.hello.node} runs ${plugin.name} as it is now.\n`);
+  io.out(`${session.hello.node} runs the current version of ${plugin.name}.\n`);
   return plugin;
 }
 
@@ -126,7 +131,7 @@ async function deploy(io: CliIo, options: DevFlags, session: Session, spec: stri
   const list = differences.map(
     ({ kind: what, pattern, change: how }) => `${how === "added" ? "+" : "-"} ${what} ${pattern}`,
   );
-  return [`The cluster uses ${name} as it is now.`, ...list].join("\n");
+  return [`The cluster uses the current version of ${name}.`, ...list].join("\n");
 }
 
 /** Deploys a file change, and waits until the new version runs on this node or has failed. */
@@ -157,7 +162,7 @@ async function redeploy(
   } catch (error) {
     const message = reportOf(error)?.message ?? errorText(error);
     io.err(
-      `${basename(spec)}: ${message} The version before keeps running.\n${frameOf(message, await directoryOf(spec))}`,
+      `${basename(spec)}: ${message} The previous version keeps running.\n${frameOf(message, await directoryOf(spec))}`,
     );
   } finally {
     events.release();

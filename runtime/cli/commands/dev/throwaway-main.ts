@@ -45,7 +45,7 @@ async function start(cluster: DemoCluster, node: DemoNode): Promise<Startup> {
 
   await poll(isReady, { intervalMs: POLL_MS, timeoutMs: START_TIMEOUT_MS, signal: ending.signal });
   if (problem === undefined) return { socket: node.socketPath };
-  return { problem: cluster.isRunning(node) ? problem : `Its node has ended:\n${cluster.lastLog(node)}` };
+  return { problem: cluster.isRunning(node) ? problem : `Its node has exited:\n${cluster.lastLog(node)}` };
 }
 
 async function keep(): Promise<void> {

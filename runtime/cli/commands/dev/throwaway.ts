@@ -22,7 +22,7 @@ export async function withThrowawayCluster(io: CliIo, work: (socket: string) => 
   try {
     const startup = await new Promise<Startup>((resolve) => {
       keeper.once("message", (message: Startup) => resolve(message));
-      keeper.once("disconnect", () => resolve({ problem: "Its process has ended." }));
+      keeper.once("disconnect", () => resolve({ problem: "Its process has exited." }));
     });
     if ("problem" in startup)
       throw new SystoleError("not-running", `The throwaway cluster did not start. ${startup.problem}`);

@@ -6,7 +6,7 @@ import { nodeVerb } from "../../options.ts";
 import type { DoctorOptions } from "./handlers.ts";
 
 export function doctorCommand(io: CliIo): Command {
-  return nodeVerb("doctor", "check the health of the cluster's machines, and suggest fixes", [
+  return nodeVerb("doctor", "check the health of all nodes, and suggest fixes", [
     "systole doctor",
     "systole doctor --json | jq .findings",
   ])

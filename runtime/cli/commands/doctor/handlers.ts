@@ -26,7 +26,7 @@ export async function runDoctor(io: CliIo, options: DoctorOptions): Promise<void
   const caveats = readiness === undefined || readiness.verdict === "survives" ? [] : readinessLines(readiness);
   const allClear =
     caveats.length + warnings.length + deprecations.length + unused.length === 0
-      ? "Nothing is wrong."
+      ? "No problems found."
       : "No fault was found.";
   const notes = warnings.map((text) => `Note: ${text}`);
   const lines = [

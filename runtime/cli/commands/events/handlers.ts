@@ -23,9 +23,8 @@ export async function showEvents(io: CliIo, options: EventOptions): Promise<void
   const query = { ...options, ...timeOf(options), limit: parseLimit(options.limit) };
   const { events, silent } = await withClient(io, options, (client) => queryEvents(client, query));
   if (options.json) return io.out(`${JSON.stringify({ events, silent })}\n`);
-  const lines = events.length === 0 ? ["No events in that time."] : events.map(lineOf);
-  const missing =
-    silent.length === 0 ? [] : [`No answer from ${silent.join(", ")}: the events of that time there are missing.`];
+  const lines = events.length === 0 ? ["No events in that period."] : events.map(lineOf);
+  const missing = silent.length === 0 ? [] : [`No answer from ${silent.join(", ")}: their events are missing.`];
   io.out(`${[...lines, ...missing].join("\n")}\n`);
 }
 

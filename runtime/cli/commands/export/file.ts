@@ -45,11 +45,11 @@ export function throwAsInvalid(error: unknown): never {
 export function writeProgram(directory: string, name: string, lines: readonly string[], options: ExportFlags): string {
   const file = join(directory, name);
   if (options.overwrite !== true && existsSync(file))
-    throw new SystoleError("file-exists", `${file} exists. Write over it with --overwrite.`);
+    throw new SystoleError("file-exists", `${file} exists. Replace it with --overwrite.`);
   if (!isAbsolute(options.node))
     throw new SystoleError(
       "request-invalid",
-      `--node is the full path of Node.js, such as /usr/bin/node, not ${options.node}.`,
+      `--node must be the absolute path of Node.js, such as /usr/bin/node, not ${options.node}.`,
     );
   try {
     mkdirSync(directory, { recursive: true });

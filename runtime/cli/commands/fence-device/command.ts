@@ -8,7 +8,7 @@ import { collect } from "../../pairs.ts";
 import type { ChangeOptions, SessionOptions } from "../../session.ts";
 import type { CreateFlags, DeleteFlags, UpdateFlags } from "../resource/edit.ts";
 
-const PARAM = "a parameter of the device; may be given several times";
+const PARAM = "a parameter of the device; repeatable";
 
 export function deviceCommand(io: CliIo): Command {
   const show = nodeVerb("show", "show the configuration, levels, state and failures of fence devices", [
@@ -21,17 +21,17 @@ export function deviceCommand(io: CliIo): Command {
   const create = planVerb("create", "add a fence device", [
     'systole fence-device create pdu1 pdu --param address=192.0.2.20 --param community=secret:file:/etc/systole/pdu --param "pcmk_host_map=n1:1;n2:2"',
   ])
-    .argument("<device>", "its id, a name of your choice")
+    .argument("<device>", "an id of your choice")
     .argument(
       "<type>",
-      "what it is: redfish, ipmi, pdu, shelly, tasmota, http, libvirt, proxmox, vcenter, ec2, watchdog, fence_NAME",
+      "its type: redfish, ipmi, pdu, shelly, tasmota, http, libvirt, proxmox, vcenter, ec2, watchdog, fence_NAME",
     )
     .option("--param <name=value>", PARAM, collect)
-    .option("--meta <name=value>", "a meta attribute; may be given several times", collect)
+    .option("--meta <name=value>", "a meta attribute; repeatable", collect)
     .option("--monitor <interval>", "monitor interval; default 5min")
     .option("--no-monitor", "do not monitor it: failures go unnoticed")
-    .option("--disabled", "do not use it yet")
-    .option("--force", "also when the device is missing or refuses a parameter")
+    .option("--disabled", "create it disabled")
+    .option("--force", "create it even if the device is missing or rejects a parameter")
     .option("--no-wait", "do not wait until the device responds")
     .action(async (id: string, type: string, options: CreateFlags) =>
       (await import("../resource/edit.ts")).createDevice(io, options, id, type),
@@ -48,10 +48,10 @@ export function deviceCommand(io: CliIo): Command {
     .action(async (id: string, options: UpdateFlags) => (await import("./handlers.ts")).updateDevice(io, options, id));
   const remove = planVerb("delete", "delete a fence device", ["systole fence-device delete pdu1"])
     .argument("<device>", "its id")
-    .option("--force", "also when a level uses it, or it is the last one")
+    .option("--force", "delete it even if a level uses it, or it is the last one")
     .option("--no-wait", "delete it at once; the cluster stops it afterwards")
     .action(async (id: string, options: DeleteFlags) => (await import("./handlers.ts")).deleteDevice(io, options, id));
-  return commandGroup("fence-device", "show, add, change and delete fence devices, which power nodes off", [
+  return commandGroup("fence-device", "manage fence devices and fencing levels", [
     show,
     withOperations(create),
     withOperationChanges(update),
@@ -61,7 +61,7 @@ export function deviceCommand(io: CliIo): Command {
 
 export function levelCommand(io: CliIo): Command {
   const handlers = () => import("./handlers.ts");
-  return commandGroup("level", "the order in which the fence devices of a node are tried", [
+  return commandGroup("level", "manage fencing levels: the order in which the devices of a node are tried", [
     nodeVerb("list", "show which devices are tried first for each node", ["systole fence level list"]).action(
       async (_options: SessionOptions, command: Command) =>
         (await handlers()).listLevels(io, command.optsWithGlobals<SessionOptions>()),
@@ -71,7 +71,7 @@ export function levelCommand(io: CliIo): Command {
       "systole fence level add n1 2 rack1 rack2",
     ])
       .argument("<node>", "its name")
-      .argument("<level>", "a number from 1 on")
+      .argument("<level>", "a number, starting at 1")
       .argument("<device...>", "the ids of the devices; all of them must succeed")
       .action(
         async (node: string, level: string, devices: readonly string[], _options: ChangeOptions, command: Command) =>

@@ -20,7 +20,7 @@ export async function listLevels(io: CliIo, options: SessionOptions): Promise<vo
   const { levels, hasDevices } = await withClient(io, options, library.listLevels);
   if (options.json) return io.out(`${JSON.stringify(levels)}\n`);
   const order = hasDevices ? " All devices of a node are tried, those with the highest priority first." : "";
-  if (levels.length === 0) return io.out(`There are no levels.${order}\n`);
+  if (levels.length === 0) return io.out(`There are no fencing levels.${order}\n`);
   const rows = levels.map(({ target, level, devices }) => [
     span(target),
     span(`${level}`),

@@ -6,7 +6,7 @@ import { nodeVerb } from "../../options.ts";
 import type { SessionOptions } from "../../session.ts";
 
 export function fencingCommand(io: CliIo): Command {
-  return nodeVerb("fencing", "show whether every node can be fenced; only reads the power state", [
-    "systole fencing",
-  ]).action(async (options: SessionOptions) => (await import("./handlers.ts")).showFencing(io, options));
+  return nodeVerb("fencing", "check that every node can be fenced; read-only", ["systole fencing"]).action(
+    async (options: SessionOptions) => (await import("./handlers.ts")).showFencing(io, options),
+  );
 }

@@ -50,7 +50,7 @@ export async function runConfirm(io: CliIo, options: FenceFlags, name: string): 
 export async function showFencing(io: CliIo, options: SessionOptions): Promise<void> {
   const rated = await withClient(io, options, rateFencing);
   io.out(`${options.json ? JSON.stringify(rated.board) : statusLines(rated).map(printable).join("\n")}\n`);
-  const text = "Not every node can be fenced from every other node. Correct what the list above names.";
+  const text = "Not every node can be fenced from every other node. Correct the problems listed above.";
   if (!rated.ready) throw refused("not-ready", options.json ? "" : text);
 }
 

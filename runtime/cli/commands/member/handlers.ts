@@ -95,7 +95,8 @@ export async function runAddress(
   const { file } = options;
   if (file !== undefined) {
     (await import("../../../node/config/addresses.ts")).writeAddresses(file, changes);
-    const next = "Do the same on every node. One that waits for its address goes on by itself; restart any other.";
+    const next =
+      "Do the same on every node. A node that waits for its address continues automatically; restart any other.";
     return printResult(io, options, { file }, `${file} is written. ${next}`);
   }
 

@@ -12,10 +12,13 @@ const SSH = "ssh -o BatchMode=yes -o ConnectTimeout=10";
 
 function handoverOptions(command: Command): Command {
   return command
-    .option("--yes", "do not ask")
+    .option("--yes", "do not ask for confirmation")
     .addOption(new Option("--ssh <command>", "runs a command on another node, as root").default(SSH))
     .option("--no-ssh", "do not reach the other nodes: you run this command on each")
-    .option("--without <nodes>", "go on without these nodes, separated by commas: you have verified that they are off")
+    .option(
+      "--without <nodes>",
+      "continue without these nodes, separated by commas: you have verified that they are off",
+    )
     .addOption(new Option("--follow").hideHelp());
 }
 
@@ -31,7 +34,7 @@ function passOptionsOn(parent: Command, child: Command): void {
 }
 
 export function migrateCommand(io: CliIo): Command {
-  const forward = verb("migrate", "take over this Pacemaker cluster while its services run; run it again to resume", [
+  const forward = verb("migrate", "take over a running Pacemaker cluster, or resume the migration", [
     "systole migrate",
     "systole migrate --unfenced --stateless vip,web",
   ]);

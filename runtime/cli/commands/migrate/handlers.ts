@@ -171,7 +171,7 @@ async function confirm(io: CliIo, { yes }: MigrateFlags, question: string): Prom
   if (!io.inIsTerminal)
     throw new SystoleError(
       "usage",
-      "There is no terminal to ask for confirmation, so nothing was changed. To go on, add --yes.",
+      "There is no terminal to ask for confirmation, so nothing was changed. To continue, add --yes.",
     );
   if (!(await askYes(io, question))) throw refused("not-confirmed", "Nothing was changed.");
 }
@@ -199,7 +199,7 @@ async function run(
   if (flags.follow) return void (await handOver(host, journal));
 
   // A step that waits for a manager to settle does not know which node it waits for.
-  const reminder = setTimeout(() => report(`This takes long. ${WITHOUT}`), LONG_RUN_MS);
+  const reminder = setTimeout(() => report(`This is taking longer than expected. ${WITHOUT}`), LONG_RUN_MS);
   const finish = async (): Promise<Outcome> => {
     const last = await handOver(host, journal);
     await peers.ended();
@@ -237,7 +237,7 @@ async function awaitNodes(
   if (await poll(hasAll, { intervalMs: POLL_INTERVAL_MS, timeoutMs: WAIT_TIMEOUT_MS })) return;
   throw refused(
     "timeout",
-    `No word from ${nodes}. The command must run on every node, and the nodes must reach each other.`,
+    `No response from ${nodes}. The command must run on every node, and the nodes must reach each other.`,
   );
 }
 
@@ -269,7 +269,7 @@ function printOutcome(io: CliIo, flags: MigrateFlags, { target: { name }, lost }
 
   const isKept = outcome.state === "kept-in-maintenance";
   const text = isKept
-    ? `${name} has the services. The maintenance that you have entered goes on. To end it: ${leave}`
+    ? `${name} has the services. The maintenance that you have entered stays on. To end it: ${leave}`
     : `Done. ${name} manages the services.`;
   printResult(io, flags, { manager: name, maintenance: isKept }, text);
 }

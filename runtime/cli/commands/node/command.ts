@@ -12,17 +12,17 @@ const handlers = () => import("./handlers.ts");
 
 export function nodeCommands(io: CliIo): Command[] {
   return [
-    waitVerb("standby", "move everything off a node and keep it empty", ["systole standby node2"])
+    waitVerb("standby", "put a node in standby: move all resources off it", ["systole standby node2"])
       .argument("[node]", "name of the node; by default the local node")
       .action(async (node: string | undefined, options: SessionOptions) =>
         (await handlers()).runStandby(io, options, node),
       ),
-    waitVerb("online", "let a node run resources again", ["systole online node2"])
+    waitVerb("online", "take a node out of standby", ["systole online node2"])
       .argument("[node]", "name of the node; by default the local node")
       .action(async (node: string | undefined, options: SessionOptions) =>
         (await handlers()).runOnline(io, options, node),
       ),
-    waitVerb("maintenance", "neither start, stop nor monitor resources, on a node or everywhere", [
+    waitVerb("maintenance", "suspend resource management on a node or the whole cluster", [
       "systole maintenance on",
       "systole maintenance off --node node2",
     ])
@@ -31,13 +31,13 @@ export function nodeCommands(io: CliIo): Command[] {
       .action(async (state: string, options: SessionOptions & { node?: string }) =>
         (await handlers()).runMaintenance(io, options, state),
       ),
-    nodeVerb("stop", "stop the local node: its resources move away, then its process exits", [
+    nodeVerb("stop", "move all resources off the local node, and stop it", [
       "systole stop",
       "systole stop --keep-services",
     ])
       .option("--keep-services", "the services keep running, unmanaged, until the node is back")
       .addOption(forceSwitchover().hideHelp())
-      .option("--no-wait", "return at once instead of when the process has exited")
+      .option("--no-wait", "do not wait until the process has exited")
       .addOption(
         new Option(
           "--force",
@@ -55,10 +55,10 @@ export function attributeCommand(io: CliIo): Command {
   const dampening = (): Option =>
     new Option(
       "--dampening <duration>",
-      "with --transient: wait this long, so that changes of several nodes count at once",
+      "with --transient: the delay during which the changes of several nodes are collected",
     );
   const utilization = (): Option => new Option("--utilization", "a capacity of the node instead of an attribute");
-  return commandGroup("attribute", "attributes of nodes, for use in rules and constraints", [
+  return commandGroup("attribute", "manage node attributes, for rules and constraints", [
     nodeVerb("get", "show the attributes of a node", [
       "systole attribute get node1",
       "systole attribute get node1 rack",
@@ -99,17 +99,17 @@ export function fenceCommand(io: CliIo): Command {
     "systole fence confirm node3",
   ])
     .argument("<node>", "its name")
-    .option("--yes", "do not ask")
+    .option("--yes", "do not ask for confirmation")
     .action(async (node: string, _options: object, command: Command) =>
       (await import("../fencing/handlers.ts")).runConfirm(io, command.optsWithGlobals<FenceFlags>(), node),
     );
-  return nodeVerb("fence", "fence a node: power it off through its fence devices", [
+  return nodeVerb("fence", "fence a node, or confirm that it is powered off", [
     "systole fence node3",
     "systole fence node3 --action reboot --yes",
   ])
     .argument("<node>", "its name")
-    .addOption(new Option("--action <action>", "what to do").choices(["off", "reboot", "on"]).default("off"))
-    .option("--yes", "do not ask")
+    .addOption(new Option("--action <action>", "the fencing action").choices(["off", "reboot", "on"]).default("off"))
+    .option("--yes", "do not ask for confirmation")
     .action(async (node: string, options: FenceFlags) =>
       (await import("../fencing/handlers.ts")).runFence(io, options, node),
     )

@@ -34,7 +34,7 @@ export function runMaintenance(
   state: string,
 ): Promise<void> {
   if (state !== "on" && state !== "off")
-    throw usage(`Maintenance is "on" or "off", not "${state}", so nothing was changed.`);
+    throw usage(`Maintenance must be "on" or "off", not "${state}", so nothing was changed.`);
   return runChange(io, flags, (session) => setMaintenance(session, state === "on", flags.node));
 }
 

@@ -11,7 +11,7 @@ const ONE = "only this one; its value alone is printed";
 const ANY_NAME = "accept unknown names";
 
 export function propertyCommand(io: CliIo): Command {
-  return commandGroup("property", "properties of the whole cluster", [
+  return commandGroup("property", "manage cluster properties", [
     nodeVerb("list", "show all properties: meaning, allowed values and current value", [
       "systole property list",
       "systole property list no-quorum-policy",
@@ -46,7 +46,7 @@ export function propertyCommand(io: CliIo): Command {
 export function defaultsCommand(io: CliIo): Command {
   const withOperations = (verb: Command): Command =>
     verb.option("--operations", "defaults of operations (start, stop, monitor) instead of resources");
-  return commandGroup("defaults", "default meta attributes of all resources, and of all operations", [
+  return commandGroup("defaults", "manage the defaults of resources and operations", [
     withOperations(
       nodeVerb("list", "show all meta attributes: meaning, allowed values and current value", [
         "systole defaults list",

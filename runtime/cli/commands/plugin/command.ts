@@ -15,7 +15,7 @@ const NAME = "as shown by plugin list";
 const KIND = `if several plugins have the name: ${PLUGIN_KINDS.join(", ")}`;
 const OLDER_NODES =
   "continue even if it may use features that nodes of an older release lack; they may be fenced for it";
-const BUNDLED = "the package is a bundle already (systole plugin bundle): take its bytes as they are";
+const BUNDLED = "the package is a bundle already (systole plugin bundle): use it unchanged";
 
 export function pluginCommand(io: CliIo): Command {
   return commandGroup("plugin", "install, update and check plugins", [
@@ -75,7 +75,7 @@ function installCommands(io: CliIo): Command[] {
     command
       .argument("<package>", PACKAGE)
       .option("--yes", "approve all permissions that it asks for")
-      .option("--signature <file>", "a detached signature (systole plugin sign); may be given several times", collect)
+      .option("--signature <file>", "a detached signature (systole plugin sign); repeatable", collect)
       .option("--bundled", BUNDLED)
       .option("--allow-older-nodes", OLDER_NODES);
   return [
@@ -95,9 +95,9 @@ function installCommands(io: CliIo): Command[] {
     )
       .option("--force", "update even if the new version fails the test; a node whose stop then fails is fenced")
       .option("--canary", "first run the new version beside the present one on this node, and compare")
-      .option("--for <duration>", "how long to watch", "30s")
+      .option("--for <duration>", "the duration of the canary run", "30s")
       .action(async (spec: string, options: PluginFlags) => (await handlers()).runUpdate(io, options, spec)),
-    changeVerb("rollback", "go back to the version before the last update", ["systole plugin rollback my-agent"])
+    changeVerb("rollback", "roll back to the previous version", ["systole plugin rollback my-agent"])
       .argument("<name>", NAME)
       .option("--kind <kind>", KIND)
       .option("--force", "without testing that it accepts the parameters; a node whose stop then fails is fenced")
@@ -116,7 +116,7 @@ function renameCommand(io: CliIo): Command {
   ])
     .argument("<name>", NAME)
     .option("--kind <kind>", KIND)
-    .option("--revert", "go back to the names of the version before the last update, for a rollback")
+    .option("--revert", "restore the names of the previous version, for a rollback")
     .action(async (name: string, options: PluginFlags) => (await import("./install.ts")).runRename(io, options, name));
 }
 
@@ -129,7 +129,7 @@ function approveCommand(io: CliIo): Command {
   ])
     .argument("<name>", NAME)
     .option("--kind <kind>", KIND)
-    .option("--without <permission>", "all of a kind (net), or one pattern (KIND:PATTERN); several times", collect)
+    .option("--without <permission>", "all of a kind (net), or one pattern (KIND:PATTERN); repeatable", collect)
     .option("--update", "install this node's drop-in, even if the cluster has another version")
     .option("--allow-older-nodes", OLDER_NODES)
     .option("--yes", "do not ask for confirmation")
@@ -166,7 +166,7 @@ function authorCommands(io: CliIo): Command[] {
     ])
       .argument("<package>", PACKAGE)
       .argument("<file>", "where to write it")
-      .option("--no-workspace", "take nothing from the npm workspace around it, as for a drop-in")
+      .option("--no-workspace", "ignore the enclosing npm workspace, as for a drop-in")
       .action(async (spec: string, file: string, options: { json?: true; workspace: boolean }) =>
         (await handlers()).writeBundle(io, options, spec, file),
       ),

@@ -80,7 +80,7 @@ export async function sourceOfPlugin(kind: PluginKind, spec: string, flags: Trus
   const name = KINDS[kind].prefixes.reduce((bare, prefix) => bare.replace(prefix, ""), spec);
   const builtIn = all.get(name);
   if (builtIn === undefined) {
-    const text = `There is no file or directory ${spec}, and no ${kind} of the release with this name.`;
+    const text = `There is no file or directory ${spec}, and no bundled ${kind} with this name.`;
     throw new SystoleError("plugin-not-found", text + didYouMean(name, [...all.keys()]));
   }
   // They are bundles already, unless Systole runs from its source.

@@ -27,7 +27,7 @@ export const PERMISSION_MEANINGS: Readonly<Record<string, string>> = {
   user: "run programs as this user",
   group: "start services with this group",
   limits: "set or raise this resource limit of a service",
-  net: "talk over the network to",
+  net: "connect over the network to",
   listen: "accept network connections at",
   unix: "connect to this Unix socket",
   read: "read files",
@@ -36,10 +36,10 @@ export const PERMISSION_MEANINGS: Readonly<Record<string, string>> = {
   processes: "see and kill processes with",
   shell: "run shell scripts: it can run anything",
   legacyTls: "use obsolete TLS, which an eavesdropper may break",
-  promotionScore: "say how well this node is suited for promotion",
+  promotionScore: "set this node's promotion score",
   cluster: "see the nodes, and where the service runs",
   record: "keep a record in the cluster's configuration",
-  schedule: "ask for an earlier monitor",
+  schedule: "request an earlier monitor",
   corosync: "use the corosync daemon of this machine",
 };
 
@@ -137,7 +137,7 @@ function permissionRow(kind: string, pattern: string, mark: Span): Span[] {
 
 function permissionLines(permissions: PermissionPatterns, options: RenderOptions): string[] {
   const rows = permissionChanges({}, permissions).map(({ kind, pattern }) => permissionRow(kind, pattern, span(" ")));
-  return rows.length === 0 ? ["It asks for nothing: it can only compute."] : columns(rows, "  ", options);
+  return rows.length === 0 ? ["It requests no permissions: it can only compute."] : columns(rows, "  ", options);
 }
 
 function requestLines(permissions: PermissionPatterns, options: RenderOptions): string[] {
@@ -145,7 +145,7 @@ function requestLines(permissions: PermissionPatterns, options: RenderOptions): 
   if (Object.keys(permissions).length === 0) return lines;
   const isUnlimited = permissionChanges({}, permissions).some(({ kind, pattern }) => canRunAnything(kind, pattern));
   const limit = isUnlimited ? "Since it can run anything, this list does not limit it." : "and nothing else.";
-  return ["It asks to be allowed:", ...lines, `${limit} {name} stands for a parameter of the resource.`];
+  return ["It requests these permissions:", ...lines, `${limit} {name} stands for a parameter of the resource.`];
 }
 
 function permissionDiffLines(
@@ -166,10 +166,10 @@ function permissionDiffLines(
   const same = changes.every(({ change }) => change === "kept");
   return [
     same
-      ? "It asks for what it asked for before:"
+      ? "It requests the same permissions as before:"
       : widened
-        ? "It asks for MORE than before:"
-        : "It asks for less than before:",
+        ? "It requests MORE permissions than before:"
+        : "It requests fewer permissions than before:",
     ...(rows.length === 0 ? ["nothing: it can only compute."] : columns(rows, "  ", options)),
   ];
 }
@@ -196,9 +196,9 @@ function grantLines(
     ),
     "",
     ...(Object.keys(grants).length === 0 && rows.length > 0
-      ? ["It would be allowed nothing"]
-      : ["It would be allowed:", ...permissionLines(grants, options)]),
-    ...(rows.length === 0 ? [] : ["and is refused what it asks for besides:", ...columns(rows, "  ", options)]),
+      ? ["It would be granted no permissions"]
+      : ["It would be granted:", ...permissionLines(grants, options)]),
+    ...(rows.length === 0 ? [] : ["and denied its other requests:", ...columns(rows, "  ", options)]),
   ];
 }
 
@@ -210,7 +210,7 @@ function trialLines(trial: Trial, canaryMs: number, options: RenderOptions): str
     span(`${verb} of ${subject}`),
     span(
       agree && present === candidate
-        ? `both say ${present}`
+        ? `both report ${present}`
         : `${present} before, ${candidate} with the new one${reason === undefined ? "" : `: ${reason}`}`,
       agree ? "plain" : "bad",
     ),

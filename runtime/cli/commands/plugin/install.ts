@@ -101,7 +101,7 @@ function linesOf(io: CliIo, flags: PluginFlags, review: Review): string[] {
 }
 
 function defaultQuestion({ name, candidate, installed }: Review): string {
-  return candidate && installed ? `Update ${name}?` : `May ${name} do this?`;
+  return candidate && installed ? `Update ${name}?` : `Grant ${name} these permissions?`;
 }
 
 /** The approval comes from --yes or from a prompt. Undefined if there is no terminal to ask. */

@@ -14,16 +14,16 @@ function readAudit(file: string): string {
   } catch (error) {
     throw refused(
       "not-found",
-      `The file ${file} cannot be read (${errorText(error)}). Name what "systole node --audit FILE" has written.`,
+      `The file ${file} cannot be read (${errorText(error)}). Name a file from "systole node --audit FILE".`,
     );
   }
 }
 
 export function permissionsCommand(io: CliIo): Command {
-  return verb("permissions", "propose the smallest permissions that plugins need, from an audit file", [
+  return verb("permissions", "propose the minimal permissions that plugins need, from an audit file", [
     "systole plugin permissions audit.jsonl",
   ])
-    .argument("<file>", 'what "systole node --audit FILE" has written')
+    .argument("<file>", 'a file from "systole node --audit FILE"')
     .action(async (file: string, options: { json?: true }) => {
       const { proposePermissions } = await import("../../../plugin-host/audit.ts");
       const { proposals, unreadable } = proposePermissions(readAudit(file));
@@ -37,6 +37,6 @@ export function permissionsCommand(io: CliIo): Command {
         for (const [kind, lines] of Object.entries(permissions)) io.out(`    ${kind}: ${JSON.stringify(lines)},\n`);
         io.out("  },\n");
       }
-      if (unreadable > 0) io.out(`${unreadable} lines of ${file} are not lines of an audit; they were left out.\n`);
+      if (unreadable > 0) io.out(`${unreadable} lines of ${file} are not audit records, and were skipped.\n`);
     });
 }

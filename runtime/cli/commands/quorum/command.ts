@@ -6,7 +6,7 @@ import { nodeVerb } from "../../options.ts";
 import type { SessionOptions } from "../../session.ts";
 
 export function quorumCommand(io: CliIo): Command {
-  return nodeVerb("quorum", "show the votes, and whether the cluster has quorum", ["systole quorum"]).action(
+  return nodeVerb("quorum", "show the votes and the quorum state", ["systole quorum"]).action(
     async (options: SessionOptions) => (await import("./handlers.ts")).showQuorum(io, options),
   );
 }

@@ -95,7 +95,7 @@ export async function runJoin(io: CliIo, options: JoinFlags, argument: string | 
   const joined = await joinAsRemote(token, { directory, start, settings, command: ownCommand() });
 
   const { file, logFile } = joined;
-  const background = `The daemon runs in the background and writes to ${logFile}. After a restart of the machine: systole remote run ${file}`;
+  const background = `The daemon runs in the background and writes to ${logFile}. After a reboot: systole remote run ${file}`;
   printResult(io, options, joined, formatJoined(joined), logFile === undefined ? [] : [background]);
 }
 

@@ -7,7 +7,7 @@ import { commandGroup, verb } from "../../options.ts";
 import { remoteVerbs } from "./verbs.ts";
 
 function runVerb(io: CliIo): Command {
-  return verb("run", "run the daemon of a remote node in this process until it is stopped (SIGTERM)", [
+  return verb("run", "run the daemon of a remote node in the foreground", [
     `systole remote run ${DEFAULT_REMOTE_CONFIG}`,
   ])
     .argument("[config]", "its configuration, a JSON file", DEFAULT_REMOTE_CONFIG)
@@ -20,7 +20,7 @@ function runVerb(io: CliIo): Command {
 }
 
 export function remoteCommand(io: CliIo): Command {
-  return commandGroup("remote", "machines that run services without being members: add, list and remove them", [
+  return commandGroup("remote", "manage remote nodes, which run services but do not vote", [
     ...remoteVerbs(io),
     runVerb(io),
   ]);

@@ -41,7 +41,7 @@ export function remoteVerbs(io: CliIo): Command[] {
     verb("join", "make this machine a remote node: it gets a key and a configuration, and starts its daemon", [
       "systole remote join TOKEN",
     ])
-      .argument("[token]", `what "systole remote add" or "systole remote invite" showed; "-" reads it from stdin`)
+      .argument("[token]", `the token from "systole remote add" or "systole remote invite"; "-" reads it from stdin`)
       .option("--token-file <file>", "read the token from this file, so that it does not appear in the process list")
       .option("--dir <directory>", "where to write the files", DEFAULT_DIRECTORY)
       .option("--set <key=value>", "a key of the new configuration file, such as listen.address=192.0.2.21", collect)

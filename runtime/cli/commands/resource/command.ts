@@ -27,12 +27,9 @@ export function resourceCommand(io: CliIo): Command {
     logsVerb(io),
     ...lifecycleVerbs(io),
     withSelectionFlags(
-      planVerb("start", "let resources run", [
-        "systole resource start web",
-        "systole resource start --tag shop --wait",
-      ]),
+      planVerb("start", "start resources", ["systole resource start web", "systole resource start --tag shop --wait"]),
     )
-      .option("--wait", "return when they run")
+      .option("--wait", "wait until they run")
       .action(async (ids: readonly string[], options: ManyFlags) =>
         (await handlers()).startResources(io, options, ids),
       ),
@@ -42,7 +39,7 @@ export function resourceCommand(io: CliIo): Command {
         "systole resource stop --type nginx --wait",
       ]),
     )
-      .option("--wait", "return when they are stopped")
+      .option("--wait", "wait until they are stopped")
       .action(async (ids: readonly string[], options: ManyFlags) => (await handlers()).stopResources(io, options, ids)),
     ...editVerbs(io),
     ...moveVerbs(io),
@@ -66,7 +63,7 @@ export function resourceCommand(io: CliIo): Command {
 }
 
 function logsVerb(io: CliIo): Command {
-  return nodeVerb("logs", "show what a service has printed, on all nodes; for administrators", [
+  return nodeVerb("logs", "show the output of a service, from all nodes; for administrators", [
     "systole resource logs web",
     "systole resource logs web --node node2 --lines 20",
     "systole resource logs web -f",
@@ -74,14 +71,14 @@ function logsVerb(io: CliIo): Command {
     .argument("<resource>", "its id, or that of its group or clone")
     .option("--node <node>", "only the output on this node")
     .option("-n, --lines <number>", "show this many of the last lines from each node", "100")
-    .option("-f, --follow", "go on showing new lines, until Ctrl-C")
+    .option("-f, --follow", "follow new lines, until Ctrl-C")
     .action(async (id: string, options: LogFlags) => (await import("./logs.ts")).showLogs(io, options, id));
 }
 
 function recoveryVerbs(io: CliIo): Command[] {
   return [
     withSelectionFlags(
-      nodeVerb("cleanup", "clear failures, and check the resources again; all when none is chosen", [
+      nodeVerb("cleanup", "clear failures, and probe the resources again; by default all of them", [
         "systole resource cleanup web",
         "systole resource cleanup --node node2",
       ]),
@@ -107,26 +104,26 @@ function moveVerbs(io: CliIo): Command[] {
       "systole resource move web --lifetime PT1H",
     ])
       .argument("<resource>", "its id")
-      .argument("[node]", "where it shall run; without it, anywhere but where it runs now")
-      .option("--from <node>", "the node it shall leave, where it runs on several")
+      .argument("[node]", "the target node; by default any but the current one")
+      .option("--from <node>", "the node to leave, if it runs on several")
       .option("--promoted", "of a promotable clone: move its promoted instance")
-      .option("--lifetime <duration>", "end of the move, after a time such as 30min or PT1H")
+      .option("--lifetime <duration>", "the lifetime of the move, such as 30min or PT1H")
       .option("--no-wait", "do not wait until the resource has moved")
       .action(async (id: string, node: string | undefined, options: MoveFlags) =>
         (await handlers()).moveResource(io, options, id, node),
       ),
-    planVerb("ban", "keep a resource off a node: the same as move --from", ["systole resource ban web node2"])
+    planVerb("ban", "ban a resource from a node: the same as move --from", ["systole resource ban web node2"])
       .argument("<resource>", "its id")
-      .argument("[node]", "where it shall not run; without it, where it runs now")
+      .argument("[node]", "the node to ban it from; by default the current one")
       .option("--promoted", "of a promotable clone: only keep it from being promoted there")
-      .option("--lifetime <duration>", "end of the ban, after a time such as 30min or PT1H")
+      .option("--lifetime <duration>", "the lifetime of the ban, such as 30min or PT1H")
       .option("--no-wait", "do not wait until the resource has left")
       .action(async (id: string, from: string | undefined, options: MoveFlags) =>
         (await handlers()).moveResource(io, from === undefined ? options : { ...options, from }, id, undefined),
       ),
-    waitVerb("clear", "end the moves and bans of a resource", ["systole resource clear web"])
+    waitVerb("clear", "clear the moves and bans of a resource", ["systole resource clear web"])
       .argument("<resource>", "its id")
-      .option("--node <node>", "only what concerns this node")
+      .option("--node <node>", "only those for this node")
       .action(async (id: string, options: SessionOptions & { node?: string }) =>
         (await handlers()).clearResource(io, options, id),
       ),

@@ -26,10 +26,10 @@ export function lifecycleVerbs(io: CliIo): Command[] {
         "systole resource create app dummy --op start timeout=2min --op monitor interval=30s on-fail=stop",
       ]),
     )
-      .argument("<resource>", "its id, a name of your choice")
-      .argument("<agent>", "what runs it: nginx, ocf:heartbeat:IPaddr2, systemd:postfix, lsb:NAME")
-      .option("--param <name=value>", "a parameter of the agent; may be given several times", collect)
-      .option("--meta <name=value>", "a meta attribute; may be given several times", collect)
+      .argument("<resource>", "an id of your choice")
+      .argument("<agent>", "its agent: nginx, ocf:heartbeat:IPaddr2, systemd:postfix, lsb:NAME")
+      .option("--param <name=value>", "a parameter of the agent; repeatable", collect)
+      .option("--meta <name=value>", "a meta attribute; repeatable", collect)
       .option("--monitor <interval>", "monitor interval; default 10s")
       .option("--no-monitor", "do not monitor it: failures go unnoticed")
       .option("--group <group>", "put it at the end of this group, which is created if necessary")
@@ -37,12 +37,9 @@ export function lifecycleVerbs(io: CliIo): Command[] {
       .option("--after <member>", "with --group: after this member")
       .option("--clone", "run it on every node")
       .option("--promotable", "run it on every node, and promote one instance")
-      .option(
-        "--on <node,...>",
-        "run it only on these nodes; it prefers the first, and returns there when that is back",
-      )
+      .option("--on <node,...>", "run it only on these nodes; it prefers the first, and fails back to it")
       .option("--disabled", "do not start it yet")
-      .option("--force", "also when the agent is missing or refuses a parameter")
+      .option("--force", "create it even if the agent is missing or rejects a parameter")
       .option("--no-wait", "do not wait until it runs")
       .action(async (id: string, agent: string, options: CreateFlags) =>
         (await handlers()).createResource(io, options, id, agent),
@@ -53,7 +50,7 @@ export function lifecycleVerbs(io: CliIo): Command[] {
         "systole resource delete --tag shop --plan",
       ]),
     )
-      .option("--force", "also when other resources need it")
+      .option("--force", "delete it even if other resources depend on it")
       .option("--no-wait", "delete it at once; the cluster stops it afterwards")
       .action(async (ids: readonly string[], options: DeleteFlags) =>
         (await handlers()).deleteResources(io, options, ids),
@@ -73,12 +70,8 @@ export function editVerbs(io: CliIo): Command[] {
       ]),
     )
       .argument("<resource>", ID)
-      .option("--param <name=value>", "a parameter; without a value it is deleted; may be given several times", collect)
-      .option(
-        "--meta <name=value>",
-        "a meta attribute; without a value it is deleted; may be given several times",
-        collect,
-      )
+      .option("--param <name=value>", "a parameter; without a value it is deleted; repeatable", collect)
+      .option("--meta <name=value>", "a meta attribute; without a value it is deleted; repeatable", collect)
       .option("--monitor <interval>", "monitor interval")
       .option("--no-monitor", "do not monitor it: failures go unnoticed")
       .option("--force", "accept unknown names")
@@ -99,7 +92,7 @@ export function editVerbs(io: CliIo): Command[] {
         (await import("./restart.ts")).restartResources(io, options, ids),
       ),
     withSelectionFlags(
-      planVerb("unmanage", "leave resources as they are: the cluster neither starts nor stops them", [
+      planVerb("unmanage", "stop managing resources: the cluster neither starts nor stops them", [
         "systole resource unmanage web",
       ]),
     ).action(async (ids: readonly string[], options: ManyFlags) =>

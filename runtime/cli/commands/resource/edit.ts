@@ -109,8 +109,7 @@ export function readUpdate(options: UpdateFlags): update.UpdateOptions {
     remove: operationSpecs(options.removeOp),
   };
   if ([parameters, meta, ...Object.values(operations)].every(({ length }) => length === 0) && monitor === undefined) {
-    const text =
-      'Nothing is to be changed. Say what with --param name=value, --meta name=value or --op "start timeout=60s".';
+    const text = 'No change was given. Use --param name=value, --meta name=value or --op "start timeout=60s".';
     throw new SystoleError("usage", text);
   }
   return { parameters, meta, operations, ...given({ monitor, force: options.force }) };

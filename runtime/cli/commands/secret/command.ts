@@ -8,7 +8,7 @@ import type { DeleteFlags, SetFlags } from "./handlers.ts";
 
 export function secretCommand(io: CliIo): Command {
   const handlers = () => import("./handlers.ts");
-  return commandGroup("secret", "passwords that all nodes store outside the configuration: secret:cluster:NAME", [
+  return commandGroup("secret", "manage secrets, which are stored outside the configuration", [
     nodeVerb("list", "show the secrets, who uses them and which nodes lack them; never a value", [
       "systole secret list",
     ]).action(async (options: SessionOptions) => (await handlers()).runList(io, options)),

@@ -6,13 +6,13 @@ import { nodeVerb } from "../../options.ts";
 import type { SessionOptions } from "../../session.ts";
 
 export function statusCommand(io: CliIo): Command {
-  return nodeVerb("status", "show nodes, quorum, resources, failures and what happened last", [
+  return nodeVerb("status", "show nodes, quorum, resources, failures and recent events", [
     "systole status",
     "systole status --watch",
     "systole status --json | jq .quorum",
     "systole status --check",
   ])
-    .option("--watch", "keep showing it as it changes, until Ctrl-C; without a terminal, print events as lines")
+    .option("--watch", "update it on each change, until Ctrl-C; without a terminal, print events as lines")
     .option("--full", "show all node attributes, and all details of a missing quorum")
     .option("--check", "one line for monitoring systems; exits with 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN")
     .action(async (options: SessionOptions & { watch?: true; check?: true; full?: true }) => {

@@ -7,7 +7,7 @@ import type { ChangeOptions, SessionOptions } from "../../session.ts";
 
 export function tagCommand(io: CliIo): Command {
   const handlers = () => import("./handlers.ts");
-  return commandGroup("tag", "tags: one name for several resources, for constraints and commands", [
+  return commandGroup("tag", "manage tags, which name sets of resources", [
     nodeVerb("list", "show the tags and their resources", ["systole tag list"])
       .argument("[tag]", "only this one")
       .action(async (tag: string | undefined, options: SessionOptions) =>

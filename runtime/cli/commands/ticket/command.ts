@@ -14,13 +14,13 @@ export function ticketCommand(io: CliIo): Command {
       .action(async (name: string, options: ChangeOptions) =>
         (await handlers()).changeTicket(io, options, name, action),
       );
-  return commandGroup("ticket", "tickets: which site of several may run a service", [
-    nodeVerb("list", "show the tickets, and what needs them", ["systole ticket list"]).action(
+  return commandGroup("ticket", "manage tickets, which decide the site that runs a service", [
+    nodeVerb("list", "show the tickets, and the resources that depend on them", ["systole ticket list"]).action(
       async (options: SessionOptions) => (await handlers()).listTickets(io, options),
     ),
     verb("grant", "grant a ticket to this cluster; no other site may have it"),
     verb("revoke", "revoke a ticket; the resources that need it stop"),
-    verb("standby", "stop what needs a ticket, and keep the ticket"),
+    verb("standby", "put a ticket in standby: the resources that need it stop"),
     verb("activate", "end the standby of a ticket"),
   ]);
 }

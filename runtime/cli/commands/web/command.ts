@@ -19,7 +19,7 @@ export function webCommand(io: CliIo): Command {
     .option("--public-url <url>", "the HTTPS address at which a reverse proxy serves the console")
     .option(
       "--trusted-proxy <addresses>",
-      "IP addresses of proxies whose X-Forwarded-For is believed, separated by commas",
+      "IP addresses of proxies whose X-Forwarded-For is trusted, separated by commas",
     )
     .option("--no-link", "print no login link; only stored tokens are valid")
     .addOption(directoryOption())
@@ -36,13 +36,13 @@ function directoryOption(): Option {
 /** `web` has --dir, --socket and --json, too, and takes them from anywhere on the line. So these commands read its options with their own. */
 function tokenCommand(io: CliIo): Command {
   const handlers = () => import("./tokens.ts");
-  return commandGroup("token", "tokens with which people log in to the web console", [
+  return commandGroup("token", "manage the login tokens of the web console", [
     nodeVerb("create", "create a token for all nodes, or with --dir for this machine, and print it once", [
       "systole web token create bob",
       "systole web token create alice --role administrator --expires 8h",
     ])
       .argument("<holder>", "the person's name, as the history will show it")
-      .addOption(new Option("--role <role>", "what it allows").choices(["reader", "administrator"]).default("reader"))
+      .addOption(new Option("--role <role>", "its role").choices(["reader", "administrator"]).default("reader"))
       .option("--expires <duration>", "its lifetime, such as 8h or 90d; at most 365d", "30d")
       .addOption(directoryOption())
       .action(async (holder: string, _: object, command: Command) =>

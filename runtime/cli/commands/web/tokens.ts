@@ -50,7 +50,7 @@ export async function createToken(io: CliIo, flags: CreateFlags, name: string): 
 
   const warnings = warn(
     io,
-    problem && `The cluster did not take the token, so it is stored in ${flags.dir}. ${problem.message}`,
+    problem && `The cluster did not accept the token, so it is stored in ${flags.dir}. ${problem.message}`,
   );
   const where = scope === "cluster" ? "on every node" : "on this machine only";
   printResult(io, flags, { ...described(record, scope), token, ...warnings }, `\n  ${token}\n`, [
@@ -96,7 +96,8 @@ export async function revokeTokens(io: CliIo, flags: TokenFlags, which: string):
   const older = result?.olderNodes.join(", ") || undefined;
   const warnings = warn(
     io,
-    problem && `Only this machine knows of the revocation. Repeat it when the cluster can take it. ${problem.message}`,
+    problem &&
+      `Only this machine knows of the revocation. Repeat it when the cluster accepts changes. ${problem.message}`,
     older && `Consoles of an older release ignore this revocation. Repeat it on ${older}.`,
   );
   if (revoked.length === 0)

@@ -6,7 +6,7 @@ import { nodeVerb } from "../../options.ts";
 import type { WhatIfFlags } from "./handlers.ts";
 
 export function whatIfCommand(io: CliIo): Command {
-  return nodeVerb("what-if", "predict whether the cluster survives the loss of each node; changes nothing", [
+  return nodeVerb("what-if", "predict whether the cluster survives the loss of a node", [
     "systole what-if",
     "systole what-if node2",
   ])

@@ -123,7 +123,7 @@ function unknownSelf({ file, node }: KeepalivedRequest, local: LocalHost): strin
   const ids = configIdsOf(file.text);
   const self = shortName(local.hostName);
   if (node !== undefined || ids.length < 2 || ids.includes(self)) return [];
-  return [`The lines with @ name ${ids.join(", ")}, but this machine is ${self}. Say which node it is with --node.`];
+  return [`The lines with @ name ${ids.join(", ")}, but this machine is ${self}. Name its node with --node.`];
 }
 
 export async function importKeepalived(

@@ -3,7 +3,7 @@
 import { changed, type Finding, type Judgement, unneeded, unsupported } from "../findings.ts";
 import type { Statement } from "./statements.ts";
 
-const PROTOCOL = unneeded("It belongs to VRRP, which the nodes no longer speak.");
+const PROTOCOL = unneeded("It belongs to VRRP, which the nodes no longer use.");
 const DAEMON = unneeded("It is a setting of keepalived's own process.");
 const KEY = unneeded("The cluster key protects the messages between the nodes.");
 const PEERS = unneeded('The nodes learn their addresses from "systole cluster join".');
@@ -12,7 +12,9 @@ const MAIL = unsupported("No mail is sent. Add an alert: docs/alerts.md.");
 const NOTIFY = unsupported(
   "It is not run. Make what it starts a resource in a group with the address, or add an alert: docs/alerts.md.",
 );
-const BALANCER = unsupported('Systole balances no load. Let "keepalived --check" keep doing this, or use haproxy.');
+const BALANCER = unsupported(
+  'Systole is not a load balancer. Let "keepalived --check" keep doing this, or use haproxy.',
+);
 const STATIC = unsupported("Move it into the network configuration of the machine.");
 const UNKNOWN = unsupported("It is not converted.");
 
@@ -38,10 +40,7 @@ const BY_KEYWORD: readonly (readonly [RegExp, Judgement])[] = [
   [/^static_(ipaddress|routes|rules)$/, STATIC],
   [/^virtual_routes$/, unsupported("No route is added. Put an ocf:heartbeat:Route in a group with the address.")],
   [/^virtual_rules$/, unsupported("No rule is added. Move it into the network configuration of the machine.")],
-  [
-    /^use_(vmac\w*|ipvlan)$/,
-    changed("The address has the hardware address of its node, and is announced when it moves."),
-  ],
+  [/^use_(vmac\w*|ipvlan)$/, changed("The address uses the MAC address of its node, and is announced when it moves.")],
   [
     /^preempt_delay$/,
     unsupported("The address returns to the preferred node at once. Stickiness keeps it where it is."),

@@ -55,7 +55,7 @@ function addressesOf({ block }: Statement, { report, defaultDevice }: Context): 
     const at = options.indexOf("dev");
     const device = at < 0 ? primary : (options.splice(at, 2)[1] ?? "");
     if (!isAddress(address) || !DEVICE.test(device)) {
-      report.judge(entry, unsupported("This is no IP address on an interface, such as 192.0.2.10/24 dev eth0."));
+      report.judge(entry, unsupported("This is not an IP address on an interface, such as 192.0.2.10/24 dev eth0."));
       return [];
     }
 

@@ -191,7 +191,7 @@ function nested(lines: readonly Line[]): Statement[] {
 
       current = undefined;
       const owner = text === "{" ? siblings.at(-1) : open.pop();
-      if (owner === undefined) throw placeError(place, `This "${text}" belongs to nothing.`);
+      if (owner === undefined) throw placeError(place, `This "${text}" has no matching statement.`);
       if (text === "{" && open.push(owner) > MAX_DEPTH) throw placeError(place, "The blocks are nested too deeply.");
     }
   }

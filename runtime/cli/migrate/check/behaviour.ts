@@ -39,7 +39,7 @@ const OF_RESOURCES: readonly (readonly [code: string, applies: (one: ConfiguredR
     [
       "retries",
       (one) => !isFenceDevice(one),
-      "An operation that keeps failing is retried with a growing delay, and a cleanup restarts nothing that is healthy.",
+      "An operation that keeps failing is retried with backoff, and a cleanup restarts nothing that is healthy.",
     ],
   ];
 
@@ -51,7 +51,7 @@ function detection({ nodeFile, corosync }: FailoverInput): Finding[] {
   const ports = [...new Set(nodeFile.nodes.flatMap(({ links }) => links.map(({ port }) => port)))];
   return [
     difference("detection-time", text),
-    difference("port", `The nodes talk on UDP port ${ports.join(", ")}. Open it in their firewalls.`),
+    difference("port", `The nodes communicate on UDP port ${ports.join(", ")}. Open it in their firewalls.`),
   ];
 }
 

@@ -13,7 +13,7 @@ const MODES: Readonly<Record<FailoverMode, string>> = {
   "watchdog-disk": "after a reset by the watchdog, through the shared disk",
   unfenced: "in the unfenced mode",
   majority: "without fencing, as long as a majority remains",
-  none: "in no way",
+  none: "by no method",
 };
 
 function comparisonLines({ actions, differences }: PlanComparison): string[] {
@@ -58,7 +58,7 @@ export function formatCheck(report: CheckReport, screen: RenderOptions = PLAIN):
   const lines = [
     ...section("What is carried over, and other notes", texts("note")),
     ...section("What will differ", texts("difference")),
-    ...section("As it is now", comparisonLines(report.now)),
+    ...section("Current state", comparisonLines(report.now)),
     ...report.losses.flatMap((loss) => section(`If ${loss.node} is lost`, lossLines(loss))),
     ...section("What blocks the migration", texts("blocking"), "bad"),
     ...(others.length === 0 ? [] : wrap(scope, "", screen)),

@@ -45,7 +45,7 @@ function obstacleOf(cib: Element, node: RemoteNode): string | undefined {
 }
 
 export function remoteNodeFindings(cib: Element): Finding[] {
-  const bundles = bundleFindings(cib, "Systole cannot speak to pacemaker-remoted.", "pcs resource disable");
+  const bundles = bundleFindings(cib, "Systole cannot connect to pacemaker-remoted.", "pcs resource disable");
   const machines = machinesOf(cib).map((node) => {
     const { name, kind } = node;
     const start = kind === "guest" ? `start ${switchOf(node)}, ` : "";
@@ -53,14 +53,14 @@ export function remoteNodeFindings(cib: Element): Finding[] {
 
     const obstacle = obstacleOf(cib, node);
     if (obstacle === undefined) return difference("remote-node", `The ${kind} node ${name} stays offline. ${steps}`);
-    const text = `The ${kind} node ${name} ${obstacle}. Systole cannot speak to pacemaker-remoted, and would start its services a second time. Move them away first: pcs resource disable ${switchOf(node)}. ${steps}`;
+    const text = `The ${kind} node ${name} ${obstacle}. Systole cannot connect to pacemaker-remoted, and would start its services a second time. Move them away first: pcs resource disable ${switchOf(node)}. ${steps}`;
     return blocking("remote-node-active", text);
   });
   return [...machines, ...bundles];
 }
 
 export function remoteNodeBackFindings(cib: Element): Finding[] {
-  const problem = "Pacemaker cannot speak to its daemon, and needs pacemaker-remoted in the image.";
+  const problem = "Pacemaker cannot connect to its daemon, and needs pacemaker-remoted in the image.";
   const machines = machinesOf(cib).map((node) => {
     const { name, kind } = node;
     const obstacle = obstacleOf(cib, node) ?? (remoteKeyRecords(cib).has(name) ? "still has its key" : undefined);
@@ -69,7 +69,7 @@ export function remoteNodeBackFindings(cib: Element): Finding[] {
       const text = `The ${kind} node ${name} stays offline. Set up pacemaker-remoted on it, and then enable ${switchOf(node)}.${fence}`;
       return difference("remote-node", text);
     }
-    const text = `The ${kind} node ${name} ${obstacle}. Pacemaker cannot speak to its daemon, and would start its services a second time. Run "systole resource stop ${switchOf(node)}" and "systole remote revoke ${name}" first.`;
+    const text = `The ${kind} node ${name} ${obstacle}. Pacemaker cannot connect to its daemon, and would start its services a second time. Run "systole resource stop ${switchOf(node)}" and "systole remote revoke ${name}" first.`;
     return blocking("remote-node-active", text);
   });
   return [...machines, ...bundleFindings(cib, problem, "systole resource stop")];

@@ -81,7 +81,7 @@ export function requireFrozen({ name }: Pick<Manager, "name">, cib: Element, sna
     throw refused("migration-blocked", text);
   }
   if (configurationDigest(cib) !== snapshot.digest) {
-    const text = `${name} was not stopped: its configuration has changed during the migration, and the change would be lost. Take the change back.`;
+    const text = `${name} was not stopped: its configuration has changed during the migration, and the change would be lost. Undo the change.`;
     throw refused("migration-blocked", text);
   }
 }

@@ -79,7 +79,7 @@ export async function stopPacemaker(): Promise<void> {
 
   // All its work is done. If it has run with sbd, it would wait for sbd for ever.
   signalAll(processesNamed(PACEMAKER), "SIGKILL");
-  await until("pacemakerd has not ended", () => !isPacemakerRunning());
+  await until("pacemakerd has not exited", () => !isPacemakerRunning());
   if (!byUnit) return;
 
   await systemctl("stop", "pacemaker");

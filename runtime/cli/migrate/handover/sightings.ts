@@ -32,7 +32,9 @@ export function sightingDifferences(before: readonly Sighting[], now: readonly S
   const missed = before.filter((one) => one.state !== "failed" && !isAmong(now, one));
   const failed = now.filter((one) => one.state === "failed" && !isAmong(before, one));
   return [
-    ...missed.map(({ service, node, state }) => `${service} was ${state} on ${node}, but is not seen so now.`),
+    ...missed.map(
+      ({ service, node, state }) => `${service} was ${state} on ${node}, but is no longer reported as such.`,
+    ),
     ...failed.map(({ service, node }) => `The probe of ${service} has failed on ${node}.`),
   ];
 }

@@ -27,7 +27,7 @@ export async function until<Value>(
 export function commandError(command: string, output: string): Error {
   return refused(
     "migration-step",
-    `${command} failed: ${oneLine(output.trim() || "it said nothing", MAX_REASON_CHARACTERS)}`,
+    `${command} failed: ${oneLine(output.trim() || "no output", MAX_REASON_CHARACTERS)}`,
   );
 }
 

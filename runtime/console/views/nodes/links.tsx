@@ -27,7 +27,11 @@ export function LinksCard({ version, only }: { version: string; only?: string })
   const links = useQuery("links", {}, version);
   usePolling(links);
   return (
-    <Card title="Links" aside={!only && <span class="muted small-text">Each row is what that node hears</span>} flush>
+    <Card
+      title="Links"
+      aside={!only && <span class="muted small-text">Each row shows what that node receives</span>}
+      flush
+    >
       <Loaded of={links}>
         {(data) => {
           if (data.nodes.length < 2) return <Empty icon="node" title="The cluster has no other node." />;
@@ -72,7 +76,7 @@ function BothWays({ own, nodes }: { own: Listener; nodes: readonly Listener[] })
       <span class="muted">{unknownText(listener.name, listener.state)}</span>
     );
   return (
-    <Table label="Table of links" columns={["Peer", `${own.name} hears it`, `It hears ${own.name}`]}>
+    <Table label="Table of links" columns={["Peer", `${own.name} receives`, `Receives from ${own.name}`]}>
       {nodes
         .filter((peer) => peer !== own)
         .map((peer) => (
@@ -173,7 +177,7 @@ function Legend() {
   return (
     <p class="row nodes-note muted small-text">
       One symbol for each link: <Badge tone="good">up</Badge> <Badge tone="bad">lost or unbound</Badge>
-      <Badge tone="warn">heard, but not a member</Badge> <Badge tone="neutral">silent, and not a member</Badge>
+      <Badge tone="warn">reachable, but not a member</Badge> <Badge tone="neutral">unreachable, and not a member</Badge>
     </p>
   );
 }
@@ -188,7 +192,7 @@ function Faults({ nodes, only }: { nodes: readonly Listener[]; only: string | un
           if (state === "unbound") return `${name} cannot listen on link ${number} (${addresses[number]}).`;
           if (state !== "lost") return [];
           const since = silenceMs === undefined ? "since its start" : `for ${duration(silenceMs)}`;
-          return `${name} has not heard ${peer.name} on link ${number} ${since}.`;
+          return `${name} has received nothing from ${peer.name} on link ${number} ${since}.`;
         }),
       ),
   );

@@ -71,7 +71,7 @@ function Figures({ incident: { downtime, downtimeText, resources, steps, outcome
   const isUnknown = downtime.kind === "unknown";
   const downtimeHint = {
     none: "No resource lost its last instance",
-    unknown: outcome === "recovering" ? "The cluster is still reacting" : "The history does not say",
+    unknown: outcome === "recovering" ? "The cluster is still reacting" : "Not recorded in the history",
   }[downtime.kind === "none" ? "none" : "unknown"];
   const figure = (name: string, value: ComponentChildren, hint: string) => (
     <div class="card">

@@ -34,7 +34,7 @@ const START_AND_STOP = {
           work: agent.spec.monitor,
         },
       );
-    await agent.expectState("monitor-only-looks", "stopped", "when it was asked again");
+    await agent.expectState("monitor-only-looks", "stopped", "when it was called again");
   },
 
   "start-works": async ({ enter }) => await (await enter()).start(),
@@ -66,7 +66,7 @@ const START_AND_STOP = {
     if (afterRestart !== "running")
       throw new Violation(
         "forgets-nothing",
-        `\`monitor\` answered ${formatState(afterRestart)} of a running service when the plugin's process had been started again`,
+        `\`monitor\` answered ${formatState(afterRestart)} of a running service when the plugin's process had been restarted`,
         { work: first.spec.monitor },
       );
   },
@@ -74,7 +74,7 @@ const START_AND_STOP = {
   async "start-again"({ enter }) {
     const agent = await enter();
     await agent.start();
-    await agent.expectSuccess("start-again", "start", " when the service ran already");
+    await agent.expectSuccess("start-again", "start", " when the service was already running");
     await agent.expectState("start-again", "running", "after a second `start`");
   },
 
@@ -88,7 +88,7 @@ const START_AND_STOP = {
   async "stop-again"({ enter }) {
     const agent = await enter();
     await agent.expectSuccess("stop-again", "stop", " when the service had never run");
-    await agent.expectState("stop-again", "stopped", "after `stop` of what never ran");
+    await agent.expectState("stop-again", "stopped", "after `stop` of a service that never ran");
     await agent.start();
     await agent.expectSuccess("stop-leaves-nothing", "stop");
     await agent.expectSuccess("stop-again", "stop", " when the service was stopped already");
@@ -109,7 +109,7 @@ const CRASHES = {
     const agent = await enter();
     await agent.start();
     if (!agent.kill()) return;
-    for (const when of ["after the service was killed", "when it was asked again after that"]) {
+    for (const when of ["after the service was killed", "when it was called again after that"]) {
       const seen = await agent.monitor();
       if (seen === "running" || seen === "promoted")
         throw new Violation("sees-its-death", `\`monitor\` answered "${seen}" ${when}`, { work: agent.spec.monitor });
@@ -137,11 +137,9 @@ const CRASHES = {
     const after = await enter({ state: before.harness.state, reloaded: true });
     const seen = await after.monitor();
     if (seen !== "stopped")
-      throw new Violation(
-        "remembers-nothing-wrong",
-        `\`monitor\` answered ${formatState(seen)} after the machine had been started again`,
-        { work: before.spec.monitor },
-      );
+      throw new Violation("remembers-nothing-wrong", `\`monitor\` answered ${formatState(seen)} after a reboot`, {
+        work: before.spec.monitor,
+      });
   },
 } satisfies Partial<Record<AgentRule, Scenario>>;
 
@@ -202,7 +200,7 @@ const FAULTS = {
           const result = await agent.call(operation, { fault: inject });
           const at = result.call.requests.find((request, index) => inject(index, request) !== undefined);
           if (at === undefined) return result;
-          const when = ` after a \`${operation}\` that was cut off at \`${formatCall(at)}\``;
+          const when = ` after a \`${operation}\` that was aborted at \`${formatCall(at)}\``;
           await agent.expectSuccess("can-be-cut-off", "stop", when);
           await agent.expectState("can-be-cut-off", "stopped", `after \`stop\`${when}`);
           return result;

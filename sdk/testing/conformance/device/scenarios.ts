@@ -16,7 +16,7 @@ export type { DeviceFactory as Enter } from "./harness.ts";
 const SWITCHING = {
   async "reads-on"(enter) {
     const device = enter();
-    for (const when of ["", " when it was asked again"]) {
+    for (const when of ["", " when it was called again"]) {
       const { power, message } = await device.readPower();
       if (power === "on") continue;
       throw new Violation("reads-on", `\`power\` ${message} of a machine that is on${when}`, {
@@ -30,9 +30,13 @@ const SWITCHING = {
     const { call, outcome } = await device.callPower(device.victim);
     const { power } = device.spec;
     if (call.requests.every(({ name }) => name.startsWith("state.") || name === "sleep"))
-      throw new Violation("off-is-seen", `\`power\` answered ${JSON.stringify(outcome.answer)} and asked nobody`, {
-        work: power,
-      });
+      throw new Violation(
+        "off-is-seen",
+        `\`power\` answered ${JSON.stringify(outcome.answer)} without querying the device`,
+        {
+          work: power,
+        },
+      );
     await device.set("off");
     await device.readPower();
     const other = enter(device.harness.state);
@@ -145,7 +149,7 @@ const FAULTS = {
         const result = await device.set("off", { fault: inject });
         const at = result.call.requests.find((request, index) => inject(index, request) !== undefined);
         if (at !== undefined)
-          await device.expectSwitch("can-be-cut-off", "off", ` after one that was cut off at \`${formatCall(at)}\``);
+          await device.expectSwitch("can-be-cut-off", "off", ` after one that was aborted at \`${formatCall(at)}\``);
         return result;
       });
     }

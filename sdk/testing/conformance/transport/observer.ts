@@ -29,7 +29,7 @@ export class TransportObserver {
     // The test runner would attribute an unhandled rejection to the test.
     const others = process.listeners("unhandledRejection");
     const onRejection = (reason: unknown): void =>
-      void this.#report("errors-are-log-lines", `an error that nobody handles: ${textOf(reason)}`, reason);
+      void this.#report("errors-are-log-lines", `an unhandled error: ${textOf(reason)}`, reason);
     process.removeAllListeners("unhandledRejection").on("unhandledRejection", onRejection);
     try {
       await work();

@@ -44,7 +44,7 @@ test("each pass plans from scratch: the scores are printed once per pass", async
 test("an invalid number of passes and a missing directory are refused with a message", async () => {
   const often = await systole(["simulate", "-P", directory, "-N", "often"]);
   assert.equal(often.code, 64);
-  assert.match(often.err, /--repeat says how often each file is planned, and "often" is not a whole number/);
+  assert.match(often.err, /--repeat needs a whole number .*"often"/);
   const nowhere = await systole(["simulate", "-P", join(directory, "missing")]);
   assert.equal(nowhere.code, 1);
   assert.match(nowhere.err, /cannot be read .* Name a CIB, or a directory with CIBs in files that end in \.xml\./);

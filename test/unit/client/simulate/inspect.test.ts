@@ -26,7 +26,7 @@ function codesOf(parts: Parts): string[] {
   return inspectCib(parseXml(xml), "It")
     .filter(({ severity }) => severity === "error")
     .map(({ code, text }) => {
-      assert.match(text, /The plan is made (all the same|without it)\.$/);
+      assert.match(text, /The plan is computed (anyway|without it)\.$/);
       return code;
     });
 }
@@ -61,10 +61,7 @@ test("a problem that only the schema upgrade introduces is not reported", () => 
 });
 
 test("a schema violation is refused", () => {
-  assert.throws(
-    () => codesOf({ constraints: '<rsc_order id="o" first="a" then="gone"/>' }),
-    /nothing of it was planned/,
-  );
-  assert.throws(() => codesOf({ inside: '<meta_attributes id="a"/>' }), /nothing of it was planned/);
-  assert.throws(() => codesOf({ sections: "<unheard/>" }), /nothing of it was planned/);
+  assert.throws(() => codesOf({ constraints: '<rsc_order id="o" first="a" then="gone"/>' }), /no plan was computed/);
+  assert.throws(() => codesOf({ inside: '<meta_attributes id="a"/>' }), /no plan was computed/);
+  assert.throws(() => codesOf({ sections: "<unheard/>" }), /no plan was computed/);
 });

@@ -39,7 +39,7 @@ test("attribute changes are rate-limited, and the refusal is reported once", () 
     [
       [
         "plugin-excess",
-        "agents/x (for r1) has made 100 changes of node attributes and scores within 10 s, so no more are made. Do this less often in the plugin: do not repeat a value that has not changed, and await each step before the next.",
+        "agents/x (for r1) has made 100 changes of node attributes and scores within 10 s, so no more are made. Reduce the rate of these calls in the plugin: do not repeat a value that has not changed, and await each step before the next.",
         "r1",
       ],
     ],

@@ -165,9 +165,9 @@ test("nothing is read without the right key; any key of authkeys will do", () =>
 test("errors in authkeys are reported without the key", () => {
   const wrong = {
     "1 sha1 secret": 'there is no line "auth 1" that says which key to send with',
-    "auth 2\n1 sha1 secret": '"auth 2" names a key that is not there',
+    "auth 2\n1 sha1 secret": '"auth 2" names a key that is not defined',
     "auth 1\n1 sha2 secret": "line 2 names no method: write crc, md5 or sha1",
-    "auth 1\n1 sha1": "line 2 has no key behind sha1",
+    "auth 1\n1 sha1": "line 2 has no key after sha1",
     "auth x": "line 1 has no number from 0 to 15",
   };
   for (const [file, problem] of Object.entries(wrong)) assert.equal(readKeys(file), problem);

@@ -51,7 +51,7 @@ function replay(
 const EXPECTED_LOG = [
   "Heartbeat node n1 is active.",
   "Heartbeat node n2 is active.",
-  "Heartbeat node n2 is dead: it has stopped, or the network is cut.",
+  "Heartbeat node n2 is dead: it has stopped, or the network is partitioned.",
   "Heartbeat node n2 has started again.",
   "Heartbeat node n2 is active.",
 ];

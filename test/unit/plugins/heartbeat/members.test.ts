@@ -84,7 +84,7 @@ test("a dead node is detected within its deadtime and a keepalive, and returns a
   lan.run(1_000);
   lan.stop("n2");
   lan.run(1_700);
-  const isDead = "warn Heartbeat node n2 is dead: it has stopped, or the network is cut.";
+  const isDead = "warn Heartbeat node n2 is dead: it has stopped, or the network is partitioned.";
   assert.equal(lan.logs.get("n1")?.includes(isDead), false);
   lan.run(500);
   assert.equal(lan.logs.get("n1")?.at(-1), isDead);
@@ -208,7 +208,7 @@ test("a message that its sender no longer has is given up, and so is one that ne
     lan.run(200);
     receive(STATUS, seq);
   }
-  const gone = "info Messages of Heartbeat node n2 are lost (1): they did not come when asked for.";
+  const gone = "info Messages of Heartbeat node n2 are lost (1): they were not retransmitted on request.";
   assert.equal(lan.logs.get("n1")?.filter((line) => line === gone).length, 1);
   const last = lan.sent.findLast(({ type }) => type === "NS_ackmsg");
   assert.ok((hexIn(last?.fields ?? new Map(), "ackseq") ?? 0) > 90, "the sender does not wait for ever");

@@ -102,7 +102,7 @@ test("names that differ only in case are refused, because Heartbeat treats them 
   for (const others of [["a"], ["B", "b"]])
     await assert.rejects(
       openIn(worldOf(), recorder().udp, undefined, others),
-      /Heartbeat does not tell upper from lower case, so the nodes .* are one for it/,
+      /node names are case-insensitive, so .* collide/,
     );
 });
 
@@ -145,7 +145,7 @@ test("startup errors are reported with the remedy", async () => {
   await assert.rejects(start(worldOf("node a")), /ha\.cf cannot be used: it has no line ucast, bcast or mcast/);
   await assert.rejects(
     start(worldOf(HA_CF, "auth 1")),
-    /authkeys cannot be used: "auth 1" names a key that is not there/,
+    /authkeys cannot be used: "auth 1" names a key that is not defined/,
   );
   await assert.rejects(
     start(worldOf(), ["192.0.2.1:694", "198.51.100.1:694"]),

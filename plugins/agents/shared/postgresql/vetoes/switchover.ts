@@ -70,7 +70,7 @@ async function holdingsProblem(ctx: Ctx, reading: Reading, target: string): Prom
   const { archiver, failoverSlots } = reading;
   if (archiver === undefined && failoverSlots.length === 0) return undefined;
   const holdings = parseJson(await sql(ctx, HOLDINGS, target));
-  if (!matchesSchema(Holdings, holdings)) return `${target} gave an unexpected answer.`;
+  if (!matchesSchema(Holdings, holdings)) return `${target} sent an unexpected response.`;
 
   const lost = failoverSlots.find(({ name }) => !holdings.slots.includes(name));
   if (lost !== undefined)
