@@ -263,6 +263,6 @@ function outcomeOf({ verb, timeoutMs }: AgentCall, result: CallResult): AgentOut
   if (verb === "action") return { outcome: "done", reason: String(respond) };
   if (verb !== "monitor") return { outcome: "done" };
   const read = parseMonitorResult(respond);
-  if (read === undefined) return { outcome: "unknown", reason: `monitor answered ${JSON.stringify(respond)}` };
+  if (read === undefined) return { outcome: "unknown", reason: `monitor returned ${JSON.stringify(respond)}` };
   return read.state === "failed" ? { outcome: "state", ...read } : { outcome: "state", state: read.state };
 }

@@ -43,7 +43,7 @@ async function expectReplaceResult(
   when: string,
 ): Promise<void> {
   const result = await replace(replacement);
-  assert.equal(result, wanted, `\`replace\` answered "${result}" ${when}`);
+  assert.equal(result, wanted, `\`replace\` returned "${result}" ${when}`);
 }
 
 const CHECKS: Readonly<Record<string, (harness: Harness) => Promise<void>>> = {
@@ -96,7 +96,10 @@ const CHECKS: Readonly<Record<string, (harness: Harness) => Promise<void>>> = {
     );
   },
   "unreached-is-no-answer": async ({ read, replace }) => {
-    await assert.rejects(async () => await read("dead"), "`read` answered although the server could not be reached.");
+    await assert.rejects(
+      async () => await read("dead"),
+      "`read` returned a result although the server could not be reached.",
+    );
     const message = "`replace` reported an outcome although the server could not be reached.";
     await assert.rejects(async () => await replace({ text: "first\n" }, "dead"), message);
   },

@@ -21,7 +21,7 @@ const ROLE_AFTER = { start: "running", stop: undefined, promote: "promoted", dem
 export type Action = keyof typeof ROLE_AFTER;
 
 /** The failure of a start whose read-back has found the service promoted. */
-export const STARTED_PROMOTED = 'after `start`, `monitor` answered "promoted"';
+export const STARTED_PROMOTED = 'after `start`, `monitor` returned "promoted"';
 
 /** The result of a monitor. */
 export interface Reading {
@@ -29,7 +29,7 @@ export interface Reading {
   readonly state: "running" | "promoted" | "stopped" | "failed" | "refused" | "timeout";
   readonly isActive: boolean;
   readonly isDegraded: boolean;
-  /** A clause: "`monitor` answered "stopped"". */
+  /** A clause: "`monitor` returned "stopped"". */
   readonly text: string;
 }
 
@@ -129,7 +129,7 @@ export class Resource {
     const outcome = await this.#call(operation, "monitor");
     const state = stateOf(outcome);
     const isActive = state === "running" || state === "promoted";
-    const did = isActive || state === "stopped" ? `answered "${state}"` : `failed: ${outcome.reason}`;
+    const did = isActive || state === "stopped" ? `returned "${state}"` : `failed: ${outcome.reason}`;
     return { state, isActive, isDegraded: this.#agent.degraded.has(this.id), text: `\`monitor\` ${did}` };
   }
 

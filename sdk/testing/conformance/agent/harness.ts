@@ -92,7 +92,7 @@ export class AgentHarness {
     const { outcome } = await this.call("monitor", options);
     if ("error" in outcome) return { failed: messageOf(outcome.error) };
     const where = { work: this.spec.monitor };
-    const message = `\`monitor\` answered ${JSON.stringify(outcome.answer) ?? "nothing"}`;
+    const message = `\`monitor\` returned ${JSON.stringify(outcome.answer) ?? "nothing"}`;
     const read = parseMonitorResult(outcome.answer);
     if (read === undefined || (read.state === "failed" && read.reason.trim() === ""))
       throw new Violation("monitor-answers", message, where);
@@ -106,12 +106,12 @@ export class AgentHarness {
   async expectState(rule: string, wanted: "running" | "promoted" | "stopped", when: string): Promise<void> {
     const seen = await this.monitor();
     if (seen !== wanted)
-      throw this.harness.violation(rule, `\`monitor\` answered ${formatState(seen)} ${when}`, {
+      throw this.harness.violation(rule, `\`monitor\` returned ${formatState(seen)} ${when}`, {
         work: this.spec.monitor,
       });
     const truth = this.truth?.state() ?? wanted;
     if (truth !== wanted)
-      throw this.harness.violation(rule, `the service is ${truth} ${when}, and \`monitor\` answered "${wanted}"`, {
+      throw this.harness.violation(rule, `the service is ${truth} ${when}, and \`monitor\` returned "${wanted}"`, {
         work: this.spec.monitor,
       });
     const left = wanted === "stopped" ? this.harness.world.daemon() : undefined;

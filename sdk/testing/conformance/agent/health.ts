@@ -64,7 +64,7 @@ async function expectRole(
     const fault = delayOnce(how === "slow" ? checks : new Set(), timeoutMs * SLOW_SHARE);
     const seen = await agent.monitor({ timeoutMs, fault });
     if (seen === role) continue;
-    const what = `\`monitor\` answered ${formatState(seen)} when the ${role} service ${BUSY[how]}`;
+    const what = `\`monitor\` returned ${formatState(seen)} when the ${role} service ${BUSY[how]}`;
     throw new Violation("busy-is-not-failed", what, { work: agent.spec.monitor });
   }
 }

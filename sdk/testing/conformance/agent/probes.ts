@@ -72,7 +72,7 @@ export const PROBE_SCENARIOS = {
       const missing = call.requests.findLast((request) => inject(request) !== undefined);
       if (missing === undefined || outcome.answer === "stopped" || isHarmless(outcome.error)) continue;
       const did =
-        "error" in outcome ? `failed: ${messageOf(outcome.error)}` : `answered ${JSON.stringify(outcome.answer)}`;
+        "error" in outcome ? `failed: ${messageOf(outcome.error)}` : `returned ${JSON.stringify(outcome.answer)}`;
       const seen = `on a node without ${missing.args[0]}, \`monitor\` ${did}`;
       throw new Violation("probes-without-software", seen, { trace: missing.trace, work: agent.sourceOf("monitor") });
     }
@@ -90,7 +90,7 @@ export const PROBE_SCENARIOS = {
             ? { rewrite: (reply) => ({ ...reply, text: renamed(reply.text, running, state) }) }
             : undefined;
         if ((await agent.monitor({ fault, isTrial: true })) !== "stopped") continue;
-        const seen = `\`monitor\` answered "stopped" when \`${formatCall(statusCall)}\` said "${state}"`;
+        const seen = `\`monitor\` returned "stopped" when \`${formatCall(statusCall)}\` said "${state}"`;
         throw new Violation("paused-is-not-stopped", seen, {
           trace: statusCall.trace,
           work: agent.sourceOf("monitor"),

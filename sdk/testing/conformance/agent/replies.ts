@@ -35,7 +35,7 @@ function lifeCycleOf({ enter }: ScenarioContext): LifeCycle {
 
       const state = await agent.monitor(options);
       if (state !== OPERATIONS[operation].after) {
-        const seen = `\`monitor\` answered ${formatState(state)} after \`${operation}\``;
+        const seen = `\`monitor\` returned ${formatState(state)} after \`${operation}\``;
         return { seen, work: agent.sourceOf("monitor") };
       }
     }
@@ -68,7 +68,7 @@ async function expectNotStopped(context: ScenarioContext, checks: ReadonlySet<st
     const check = call.requests.find((request) => inject(request) !== undefined);
     if (outcome.answer !== "stopped" || check === undefined) continue;
 
-    const seen = `\`monitor\` answered "stopped" when \`${formatCall(check)}\` ${did}`;
+    const seen = `\`monitor\` returned "stopped" when \`${formatCall(check)}\` ${did}`;
     throw new Violation("errors-are-not-stopped", seen, { trace: check.trace, work: agent.sourceOf("monitor") });
   }
 }

@@ -43,7 +43,7 @@ async function expectHarmless(
   const changed = changedSince(before, agent);
   if (changed !== undefined) throw new Violation("veto-changes-nothing", `\`${name}\` changed ${changed}`, { work });
   if (outcome.answer !== undefined && !isSentence(outcome.answer))
-    throw new Violation("veto-changes-nothing", `\`${name}\` answered ${JSON.stringify(outcome.answer)}`, { work });
+    throw new Violation("veto-changes-nothing", `\`${name}\` returned ${JSON.stringify(outcome.answer)}`, { work });
 }
 
 export const VETO_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
@@ -104,7 +104,7 @@ export const PREFLIGHT_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>>
     if (isAgentError(outcome.error)) return;
     if ("error" in outcome) throw new Violation(rule, `\`preflight\` failed: ${messageOf(outcome.error)}`, { work });
     if (parsePreflightResult(outcome.answer) === undefined)
-      throw new Violation(rule, `\`preflight\` answered ${JSON.stringify(outcome.answer) ?? "nothing"}`, { work });
+      throw new Violation(rule, `\`preflight\` returned ${JSON.stringify(outcome.answer) ?? "nothing"}`, { work });
   },
 };
 
@@ -118,7 +118,7 @@ export const ACTION_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = 
       const { outcome } = await agent.harness.call(called, action.run, (ctx) => action.run(ctx));
       if (!("error" in outcome) && !isSentence(outcome.answer)) {
         const answer = JSON.stringify(outcome.answer) ?? "nothing";
-        throw new Violation("actions-answer", `\`${called}\` answered ${answer}`, { work: action.run });
+        throw new Violation("actions-answer", `\`${called}\` returned ${answer}`, { work: action.run });
       }
       await agent.expectSuccess("actions-answer", "stop", ` after \`${called}\``);
       await agent.expectState("actions-answer", "stopped", `after \`${called}\` and \`stop\``);

@@ -57,7 +57,7 @@ const START_AND_STOP = {
     if (seen !== "stopped")
       throw new Violation(
         "forgets-nothing",
-        `\`monitor\` answered ${formatState(seen)} on a machine where nothing was started, because it was started on another one`,
+        `\`monitor\` returned ${formatState(seen)} on a machine where nothing was started, because it was started on another one`,
         { work: other.spec.monitor },
       );
     if (!canReload) return;
@@ -66,7 +66,7 @@ const START_AND_STOP = {
     if (afterRestart !== "running")
       throw new Violation(
         "forgets-nothing",
-        `\`monitor\` answered ${formatState(afterRestart)} of a running service when the plugin's process had been restarted`,
+        `\`monitor\` returned ${formatState(afterRestart)} of a running service when the plugin's process had been restarted`,
         { work: first.spec.monitor },
       );
   },
@@ -112,7 +112,7 @@ const CRASHES = {
     for (const when of ["after the service was killed", "when it was called again after that"]) {
       const seen = await agent.monitor();
       if (seen === "running" || seen === "promoted")
-        throw new Violation("sees-its-death", `\`monitor\` answered "${seen}" ${when}`, { work: agent.spec.monitor });
+        throw new Violation("sees-its-death", `\`monitor\` returned "${seen}" ${when}`, { work: agent.spec.monitor });
     }
     await agent.expectSuccess("sees-its-death", "stop", " after the service was killed");
     await agent.expectSuccess("sees-its-death", "start", " after the service was killed and stopped");
@@ -126,7 +126,7 @@ const CRASHES = {
     if ((await agent.monitor()) === "stopped")
       throw new Violation(
         "sees-what-is-left",
-        '`monitor` answered "stopped" when the daemon had died and process 4711 of it still ran (`leftBehind` of `daemon.adopt`)',
+        '`monitor` returned "stopped" when the daemon had died and process 4711 of it still ran (`leftBehind` of `daemon.adopt`)',
         { work: agent.spec.monitor },
       );
   },
@@ -137,7 +137,7 @@ const CRASHES = {
     const after = await enter({ state: before.harness.state, reloaded: true });
     const seen = await after.monitor();
     if (seen !== "stopped")
-      throw new Violation("remembers-nothing-wrong", `\`monitor\` answered ${formatState(seen)} after a reboot`, {
+      throw new Violation("remembers-nothing-wrong", `\`monitor\` returned ${formatState(seen)} after a reboot`, {
         work: before.spec.monitor,
       });
   },
@@ -152,7 +152,7 @@ const FAULTS = {
     if (typeof blindState === "string")
       throw new Violation(
         "unseen-is-not-stopped",
-        `\`monitor\` answered "${blindState}" although it could see nothing`,
+        `\`monitor\` returned "${blindState}" although it could see nothing`,
         {
           work: agent.spec.monitor,
         },
@@ -164,7 +164,7 @@ const FAULTS = {
       if (result.outcome.answer === "stopped" && refused !== undefined)
         throw new Violation(
           "unseen-is-not-stopped",
-          `\`monitor\` answered "stopped" of a running service when \`${formatCall(refused)}\` was refused`,
+          `\`monitor\` returned "stopped" of a running service when \`${formatCall(refused)}\` was refused`,
           { trace: refused.trace, work: agent.spec.monitor },
         );
       return result;
@@ -224,7 +224,7 @@ const FAULTS = {
       await agent.expectState("nothing-after-the-signal", before, `after a \`${verb}\` whose signal had fired`);
     }
     if ((await agent.monitor({ aborted: true })) === "stopped")
-      throw new Violation("nothing-after-the-signal", '`monitor` answered "stopped" after its deadline', {
+      throw new Violation("nothing-after-the-signal", '`monitor` returned "stopped" after its deadline', {
         work: agent.spec.monitor,
       });
   },

@@ -167,7 +167,7 @@ async function stopsNoOther(context: ScenarioContext): Promise<void> {
     if (seen !== "stopped")
       throw new Violation(
         "matches-whole-names",
-        `\`monitor\` answered ${formatState(seen)} for ${sibling} when only the first ran`,
+        `\`monitor\` returned ${formatState(seen)} for ${sibling} when only the first ran`,
         {
           work: agent.sourceOf("monitor"),
         },
@@ -195,7 +195,7 @@ async function stopsNoOther(context: ScenarioContext): Promise<void> {
 }
 
 function confusion(agent: AgentHarness, queried: string, running: string): Violation {
-  const seen = `\`monitor\` answered "running" for "${queried}" when only "${running}" ran`;
+  const seen = `\`monitor\` returned "running" for "${queried}" when only "${running}" ran`;
   return new Violation("matches-whole-names", seen, { work: agent.sourceOf("monitor") });
 }
 
@@ -229,7 +229,7 @@ async function checkLongerSibling(context: ScenarioContext): Promise<void> {
   const sibling = `a second instance (${formatDifference(agent, params)})`;
   if (!(await starts(agent, asSibling(params)))) return;
   if ((await agent.monitor()) === "running")
-    throw new Violation("matches-whole-names", `\`monitor\` answered "running" when only ${sibling} ran`, {
+    throw new Violation("matches-whole-names", `\`monitor\` returned "running" when only ${sibling} ran`, {
       work: agent.sourceOf("monitor"),
     });
   const fatal = await fatalRequest(context, params);

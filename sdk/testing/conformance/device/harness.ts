@@ -55,7 +55,7 @@ export class DeviceHarness {
     const result = await this.harness.call("power", this.spec.power, (ctx) => this.spec.power(target, ctx), options);
     const { answer, error } = result.outcome;
     if (error === undefined && answer !== "on" && answer !== "off" && answer !== "unknown")
-      throw new Violation("power-answers", `\`power\` answered ${JSON.stringify(answer) ?? "nothing"}`, {
+      throw new Violation("power-answers", `\`power\` returned ${JSON.stringify(answer) ?? "nothing"}`, {
         work: this.spec.power,
       });
     return result;
@@ -67,8 +67,8 @@ export class DeviceHarness {
     options?: CallOptions,
   ): Promise<{ readonly power: Power; readonly message: string }> {
     const { answer, error } = (await this.callPower(target, options)).outcome;
-    if (answer === "on" || answer === "off") return { power: answer, message: `answered "${answer}"` };
-    return { power: "unknown", message: error === undefined ? 'answered "unknown"' : `failed: ${messageOf(error)}` };
+    if (answer === "on" || answer === "off") return { power: answer, message: `returned "${answer}"` };
+    return { power: "unknown", message: error === undefined ? 'returned "unknown"' : `failed: ${messageOf(error)}` };
   }
 
   async callSetPower(target: string, want: "on" | "off", options?: CallOptions): Promise<CallResult> {
@@ -102,7 +102,7 @@ export class DeviceHarness {
     if (this.#actualPower !== undefined && this.#actualPower(this.victim) !== want)
       throw new Violation(
         "off-is-true",
-        `\`power\` answered "${want}", and the machine is ${this.#actualPower(this.victim)}`,
+        `\`power\` returned "${want}", and the machine is ${this.#actualPower(this.victim)}`,
         {
           work: this.spec.power,
         },

@@ -148,7 +148,7 @@ async function checkLookalike(enter: DeviceFactory, target: string, other: strin
     if (await readsOff(device, target, renaming(other, name)))
       throw new Violation(
         "matches-whole-names",
-        `\`power\` answered "off" for "${target}", which is on, when "${name}" was off`,
+        `\`power\` returned "off" for "${target}", which is on, when "${name}" was off`,
         {
           work: device.spec.power,
         },
@@ -184,7 +184,7 @@ export const READING_SCENARIOS = {
           if (await readsOff(device, device.victim, fault))
             throw new Violation(
               "error-is-not-off",
-              `\`power\` answered "off" when \`${formatCall(request)}\` ${what}`,
+              `\`power\` returned "off" when \`${formatCall(request)}\` ${what}`,
               {
                 trace: request.trace,
                 work: device.spec.power,
@@ -201,7 +201,7 @@ export const READING_SCENARIOS = {
     for (const unknownTarget of unknownTargets(device)) {
       const { call, outcome } = await readUnknownTarget(device, unknownTarget);
       if (outcome.answer !== "off") continue;
-      const seen = `\`power\` answered "off" for "${unknownTarget}"`;
+      const seen = `\`power\` returned "off" for "${unknownTarget}"`;
       if (off.length === 0) throw new NotChecked(`${seen}. Make sure that a misspelled target cannot count as fenced.`);
       if (fakeReportsOff(call.requests, unknownTarget, off, device.victim))
         throw new NotChecked(
@@ -228,7 +228,7 @@ export const READING_SCENARIOS = {
         },
       });
       if (!(await readsOff(device, device.victim, fault)) || changed === undefined) continue;
-      const seen = `\`power\` answered "off" when the device had said ${JSON.stringify(changed.text.slice(0, 200))}`;
+      const seen = `\`power\` returned "off" when the device had said ${JSON.stringify(changed.text.slice(0, 200))}`;
       throw new Violation("paused-is-not-off", seen, { trace: changed.request.trace, work: device.spec.power });
     }
   },
@@ -247,7 +247,7 @@ export const READING_SCENARIOS = {
       if ((await readsOff(fresh, name)) && !(await readsOff(fresh, unknownTarget)))
         throw new Violation(
           "matches-whole-names",
-          `\`power\` answered "off" for "${name}" because "${victim}" was off`,
+          `\`power\` returned "off" for "${name}" because "${victim}" was off`,
           {
             work: device.spec.power,
           },

@@ -32,7 +32,7 @@ const SWITCHING = {
     if (call.requests.every(({ name }) => name.startsWith("state.") || name === "sleep"))
       throw new Violation(
         "off-is-seen",
-        `\`power\` answered ${JSON.stringify(outcome.answer)} without querying the device`,
+        `\`power\` returned ${JSON.stringify(outcome.answer)} without querying the device`,
         {
           work: power,
         },
@@ -44,7 +44,7 @@ const SWITCHING = {
     if (seen.power === "off")
       throw new Violation(
         "off-is-seen",
-        '`power` answered "off" of a machine that is on, because `setPower` had been called for another one',
+        '`power` returned "off" of a machine that is on, because `setPower` had been called for another one',
         { work: power },
       );
   },
@@ -101,7 +101,7 @@ const FAULTS = {
       if (outcome.answer === "off" && sent !== undefined)
         throw new Violation(
           "never-guesses-off",
-          `\`power\` answered "off" when the device had said ${JSON.stringify(text)}`,
+          `\`power\` returned "off" when the device had said ${JSON.stringify(text)}`,
           {
             trace: sent.trace,
             work: device.spec.power,
