@@ -51,7 +51,7 @@ describe("redfish with a third-party BMC", {
     for (const [fault, message] of [
       ["fail", /answered 500/],
       ["http:503", /busy or starting/],
-      ["badjson", /no Redfish/],
+      ["badjson", /not Redfish/],
       ["close", /cannot be reached/],
     ] as const) {
       harness.device("fault", fault);

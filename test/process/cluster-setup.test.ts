@@ -26,7 +26,7 @@ test("from empty directories to a running service", { skip }, async (t) => {
   assert.match(few.err, /have 2 addresses each/);
   const wrong = await run(2, "cluster", "join", `${token.slice(0, -8)}AAAAAAAA`, ...place(2));
   assert.match(wrong.err, /does not know this token/);
-  assert.match(await does(2, "cluster", "join", token, ...place(2), ...addresses(2)), /Two nodes cannot go on/);
+  assert.match(await does(2, "cluster", "join", token, ...place(2), ...addresses(2)), /the other has no quorum/);
   assert.match(await does(3, "cluster", "join", token, ...place(3), ...addresses(3)), /which has 3 nodes here/);
   assert.match((await run(3, "cluster", "join", token, ...place(3), ...addresses(3))).err, /belongs to a cluster/);
 
@@ -65,7 +65,7 @@ test("two nodes are set up by flags alone, and a third joins while the service r
   await does(1, "member", "remove", "n3");
   rmSync(directory(3), { recursive: true });
 
-  assert.doesNotMatch(await does(2, ...joining(2)), /cannot go on/);
+  assert.doesNotMatch(await does(2, ...joining(2)), /the other has no quorum/);
   const second = loadConfig(join(directory(2), "node.json"));
   assert.deepEqual(
     [second.quorum.twoNode, second.detectionTimeoutMs, second.persistTimeoutMs, second.metrics],

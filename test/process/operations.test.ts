@@ -112,10 +112,7 @@ async function dailyOperations({ cluster, one, two, three }: Trio): Promise<void
   await cluster.runs(one, "app", (where) => where !== "n2");
   const held = await cluster.systole(one, "resource", "move", "app", "n2");
   assert.equal(held.code, 1);
-  assert.match(
-    held.err,
-    /"app" does not move to n2, because n2 is in standby.* This would let it: systole online n2\./,
-  );
+  assert.match(held.err, /"app" does not move to n2, because n2 is in standby.* To allow it: systole online n2\./);
   await mustRun(cluster, one, "resource", "clear", "app");
   await mustRun(cluster, one, "online", "n2");
   await on("n2");

@@ -112,10 +112,10 @@ test("a plugin is added, fetched by the other nodes, updated, shadowed, refused 
 
   const since = cluster.watch.events.length;
   const updated = await run(0, home, "update", "./second.ts", "--yes");
-  assert.match(updated.out, /It asks for what it asked for before:/);
+  assert.match(updated.out, /It requests the same permissions as before:/);
   assert.match(
     updated.out,
-    /Started beside the present one: it starts and reports the same states as the present version\.\n {3}monitor of light {2}both say running/,
+    /Started beside the present one: it starts and reports the same states as the present version\.\n {3}monitor of light {2}both report running/,
   );
   for (const node of cluster.nodes.filter(({ name }) => name !== home.name))
     assert.match(updated.out, new RegExp(`On ${node.name}: it starts`));
@@ -185,16 +185,16 @@ test("under systole dev a file change is live at once, an error changes nothing,
     stream.setEncoding("utf8").on("data", (text: string) => (output += text));
   const until = (what: RegExp) =>
     eventually(() => what.exec(output), `the output matches ${what}`, { state: () => output });
-  await until(/Watching .*; Ctrl-C ends it, and lamp stays as it is then\./);
+  await until(/Watching .*; Ctrl-C ends it, and lamp keeps its last version\./);
   await until(/light monitor {2}\d+ ms {2}running\n +\d+ ms {2}fs\.readText\("\S+\/marks\/\S+"\)\n += "on"\n/);
   writeFileSync(join(cluster.directory, "first.ts"), lamp("written a"));
   await until(/no resource was stopped for it\. \(\d+ ms\)/);
   writeFileSync(join(cluster.directory, "first.ts"), "export default {");
   await until(
-    /first\.ts: Plugin \.\/first\.ts does not compile at first\.ts:1:\d+: .* The version before keeps running\./,
+    /first\.ts: Plugin \.\/first\.ts does not compile at first\.ts:1:\d+: .* The previous version keeps running\./,
   );
   writeFileSync(join(cluster.directory, "first.ts"), 'throw new Error("half done"); export default 1;');
-  await until(/failed while it was loaded: .*half done.* The version before keeps running\.\n +> 1 \| throw/);
+  await until(/failed while it was loaded: .*half done.* The previous version keeps running\.\n +> 1 \| throw/);
   writeFileSync(join(cluster.directory, "first.ts"), lamp("written d", "", ', run: ["lampctl *"]'));
   await until(/\+ run lampctl \*/);
   await runsEverywhere(cluster, "written d");

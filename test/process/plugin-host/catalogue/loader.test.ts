@@ -101,7 +101,7 @@ test("a syntax error has its position", async () => {
 test("a plugin that throws or hangs on load is reported", async () => {
   assert.match(
     await problemWith("throws.ts", 'throw new Error("boom\\nbang"); export default 1;'),
-    /^plugin-import: Plugin \.\/throws\.ts failed while it was loaded: boom bang \(at throws\.ts:1:7\)\. A plugin may only define/,
+    /^plugin-import: Plugin \.\/throws\.ts failed while it was loaded: boom bang \(at throws\.ts:1:7\)\. Loading a plugin/,
   );
   assert.match(
     await problemWith("loops.ts", "for (;;) {} export default 1;"),

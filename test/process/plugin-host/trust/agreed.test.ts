@@ -315,7 +315,7 @@ test("a node reports a missing bundle, and fetches it from another node", async 
   const missing = node.events.find(({ code }) => code === "plugin-missing");
   assert.match(
     missing?.text ?? "",
-    /^Plugin ocf:systole:lamp does not run on n1: the cluster has agreed on the bundle sha512-\S+, and this node does not have it\. Bring them here with `systole plugin add PACKAGE`/,
+    /^Plugin ocf:systole:lamp does not run on n1: the cluster has agreed on the bundle sha512-\S+, and this node does not have it\. Install them on this node with `systole plugin add PACKAGE`/,
   );
   there.set(version.sha512, await bundle(SECOND));
   await node.change(approvePluginEdits(node.cib, "lamp", {}));
@@ -395,10 +395,7 @@ test("without approval it does not run; with partial approval the rest is denied
   const node = start(t);
   const { grants: _, ...waiting } = versionOf(await node.offer(await bundle(FIRST)), "first.ts");
   await node.change(addPluginEdits(node.cib, "resource-agent", "lamp", waiting));
-  assert.match(
-    JSON.stringify(await node.monitor()),
-    /does not run: it has not been approved\. Look at what it asks for/,
-  );
+  assert.match(JSON.stringify(await node.monitor()), /does not run: it has not been approved\. Review its permissions/);
   await node.change(approvePluginEdits(node.cib, "lamp", {}));
   const denied = await node.monitor();
   assert.ok(denied.outcome === "error");
