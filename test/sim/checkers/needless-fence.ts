@@ -1,7 +1,8 @@
 // Violation: a machine is powered off, reset or cut off from its storage in a run without faults, where operators follow the manual. (With faults, hardly any
 // fence can be proved needless from outside: a late datagram is reason enough.)
 
-import { childNamed, childrenNamed } from "../../../runtime/kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
+import { memberEntries } from "../../../runtime/model/cib/remote-nodes.ts";
 import { isUnseen, remoteState } from "../../../runtime/services/remote/node-state.ts";
 import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
 import { GUEST } from "../remote/dials.ts";
@@ -17,7 +18,11 @@ export class NeedlessFence implements Checker {
   see(seen: Observation, { dials }: Facts): string | undefined {
     this.#isOver ||= seen.seen === "healed";
     if (!dials.calm || this.#isOver) return undefined;
-    if (seen.seen === "event" && seen.event.code === "fence-begins" && isDisabledAndUnseen(seen.event.node, seen.node))
+    if (
+      seen.seen === "event" &&
+      seen.event.code === "fence-begins" &&
+      isUnreachableAndUnseen(seen.event.node, seen.node)
+    )
       this.#unseen.add(seen.event.node);
     if (seen.seen === "access" && !seen.hasAccess) return `${seen.node.name} is cut off, and nothing has failed`;
     if (seen.seen !== "power" || seen.power === "on" || seen.why.startsWith("by an operator")) return undefined;
@@ -27,15 +32,18 @@ export class NeedlessFence implements Checker {
   }
 }
 
-/** All members have restarted while the node's connection was disabled, so nobody knows what runs there. */
-function isDisabledAndUnseen(name = "", { life }: NodeFacts): boolean {
+/** All members have restarted, so nobody knows what runs on the node, and its connection is disabled or all members are in standby. */
+function isUnreachableAndUnseen(name = "", { life }: NodeFacts): boolean {
   if (life?.cib === undefined) return false;
 
   const state = remoteState(life.cib, name);
   const connection = childNamed(childNamed(childNamed(life.cib, "configuration"), "resources"), "primitive", name);
-  const pairs = childrenNamed(connection, "meta_attributes").flatMap(({ children }) => children);
-  const isDisabled = pairs.some(
-    ({ attributes }) => attributes["name"] === "target-role" && attributes["value"] === "Stopped",
-  );
-  return isDisabled && (state === undefined || isUnseen(state));
+  const isDisabled = hasValue(childrenNamed(connection, "meta_attributes"), "target-role", "Stopped");
+  const hasNoMember = memberEntries(life.cib).every(({ children }) => hasValue(children, "standby", "on"));
+  return (isDisabled || hasNoMember) && (state === undefined || isUnseen(state));
+}
+
+function hasValue(sets: readonly Element[], name: string, value: string): boolean {
+  const pairs = sets.flatMap(({ children }) => children);
+  return pairs.some(({ attributes }) => attributes["name"] === name && attributes["value"] === value);
 }

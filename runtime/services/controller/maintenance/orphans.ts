@@ -12,6 +12,7 @@ import { baseId, primitivesIn } from "../../../model/cib/resources.ts";
 import { configSection } from "../../../model/cib/sections.ts";
 import { historiesOf, ORPHAN_ON_FAIL, ORPHAN_TIMEOUT, SUCCESSORS } from "../../../model/history/entries.ts";
 import { nodeStatePath } from "../../attributes/edits.ts";
+import { remoteState } from "../../remote/node-state.ts";
 import { define } from "../../scheduler/define/define.ts";
 import { operationOf } from "../../scheduler/define/operations.ts";
 import { type ControllerContext, configurationOf } from "../effects.ts";
@@ -66,7 +67,9 @@ function stopEdits(state: Element, { attributes: present }: Element, last: LastD
 function successorEdits(state: Element, last: LastDefinitions, context: ControllerContext): CibEdit[] {
   const cib = context.writer.working;
   const nodeId = state.attributes["id"] ?? "";
-  const left = isDown(state) ? activeResources(cib, nodeId) : unmanagedServices(cib, configurationOf(context), nodeId);
+  // A remote node also leaves them running for reasons that only the plan knows, such as the maintenance of its owner.
+  const mayLeaveAll = isDown(state) || remoteState(cib, nodeId) !== undefined;
+  const left = mayLeaveAll ? activeResources(cib, nodeId) : unmanagedServices(cib, configurationOf(context), nodeId);
   const failed = historiesOf(state).flatMap((history) =>
     hasFailedToStop(history) ? (history.attributes["id"] ?? []) : [],
   );

@@ -17,6 +17,7 @@ import { describeOrphans } from "../maintenance/orphans.ts";
 import { filterForReturningNodes } from "../maintenance/returning.ts";
 import { formatTransition } from "../messages.ts";
 import { changesStatus } from "../remote/pseudo-actions.ts";
+import { recordFailedConnections } from "../remote/sessions.ts";
 import { isLeaving, stayEdits } from "../status/node-states.ts";
 import { staleLockEdits } from "../status/shutdown-locks.ts";
 import type { TransitionEngine } from "../transition/engine.ts";
@@ -221,6 +222,7 @@ export class Planning {
 
     context.writer.write(staleLockEdits(context.writer.working, configurationOf(context)));
     describeOrphans(context);
+    recordFailedConnections(context);
     const { schedule, plansInBackground, md5Hex, timeZoneOffsetMinutes } = context.config;
     const probed = withKeptServicesProbed(context);
     const cib =

@@ -1,16 +1,12 @@
 // The coordinator's record of who owns each remote node, and of whether it is up. All of it is in the status, so the next coordinator goes on from there.
 
-import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
+import { childNamed, type Element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
-import type { ConfiguredResource } from "../../../model/cib/resources.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { emptyRemoteNodes } from "../../../model/records/cluster-stop.ts";
-import { primitivesById } from "../../../model/records/preflight.ts";
 import { LEFT_RUNNING, RELEASE } from "../../../model/status/nodes.ts";
-import { parseIntervalMs } from "../../../model/values/duration.ts";
-import { isTrue, sameText } from "../../../model/values/text.ts";
 import { attributeEdit, nodeStatePath, transientAttribute } from "../../attributes/edits.ts";
 import { isFailure, isRecurring } from "../../executor/history.ts";
 import { OCF_NOT_RUNNING } from "../../executor/ocf.ts";
@@ -26,10 +22,12 @@ import {
   OWNER,
   ownerOf,
   remoteState,
+  remoteStates,
 } from "../../remote/node-state.ts";
 import { recordElement, unobservedOn } from "../../start-records/reported.ts";
 import { cleanUp } from "../cleanup.ts";
 import { type ControllerContext, configurationOf, nodeName } from "../effects.ts";
+import { unmanagedServices } from "../maintenance/unmanaged.ts";
 import { externalFailureEdits } from "../status/external-failure.ts";
 import { activeResources, historyOf, historyPath, isActive, isHealthyOn } from "../status/history.ts";
 import { forgetEdits, INCARNATION } from "../status/node-states.ts";
@@ -292,32 +290,47 @@ function recordMonitor(result: OperationResult, before: Element, context: Contro
   else context.writer.report([stateEdit(name, { in_ccm: "true" })], undefined);
 }
 
-/** The scheduler fences a node whose connection has failed. A monitor that is only paused fails when it resumes, unless the node is back by then. */
 function recordUnmonitoredLoss(
   { remote, reason }: Extract<RemoteReport, { type: "remote-lost" }>,
   member: NodeId,
   context: ControllerContext,
 ): void {
-  const { writer, config } = context;
-  const before = writer.working;
-  const isWatched = historyOf(before, `${member}`, remote)?.children.some(isRecurring) === true;
-  if (isWatched) return;
+  const before = context.writer.working;
+  if (isMonitored(before, member, remote)) return;
 
-  const connection = primitivesById(configurationOf(context)).get(remote);
-  if (connection !== undefined && !hasMonitor(connection) && isHealthyOn(before, `${member}`, remote)) {
-    const node = { id: `${member}`, name: nodeName(config, member) };
-    const failure = { reason, uuid: config.runId, nowEpochSeconds: Number(epochSeconds(context)) };
-    writer.report(externalFailureEdits(before, node, remote, failure), undefined);
-    context.replan(`${remote} is lost`);
-  }
+  if (recordFailure(remote, member, reason, context)) context.replan(`${remote} is lost`);
   if (isConnected(remoteState(before, remote))) recordLoss(remote, reason, before, context);
 }
 
-function hasMonitor({ config }: ConfiguredResource): boolean {
-  return childrenNamed(childNamed(config, "operations"), "op").some(
-    ({ attributes: { name, interval, enabled = "true", role = "Started" } }) =>
-      name === "monitor" && parseIntervalMs(interval) > 0 && isTrue(enabled) && sameText(role, "Started"),
+/** Call before each plan: a connection that was lost in maintenance has no failure yet, and the plan may not get as far as its monitor. */
+export function recordFailedConnections(context: ControllerContext): void {
+  for (const state of remoteStates(context.writer.working)) {
+    const { id: name = "" } = state.attributes;
+    const owner = isConnected(state) ? undefined : ownerOf(context.writer.working, name);
+    const isOwned = owner !== undefined && context.incarnationOf(owner.member) === owner.incarnation;
+    if (isOwned && !isMonitored(context.writer.working, owner.member, name))
+      recordFailure(name, owner.member, "its daemon does not answer", context);
+  }
+}
+
+function isMonitored(cib: Element, member: NodeId, connection: string): boolean {
+  return historyOf(cib, `${member}`, connection)?.children.some(isRecurring) === true;
+}
+
+/** The scheduler fences a node whose connection has failed. Returns false if that is recorded already, or if the connection is unmanaged. */
+function recordFailure(name: string, member: NodeId, reason: string, context: ControllerContext): boolean {
+  const { writer, config } = context;
+  const cib = writer.working;
+  const host = remoteNodes(cib).get(name)?.host;
+  const isUnmanaged = unmanagedServices(cib, configurationOf(context), `${member}`).some(
+    (resource) => resource === name || resource === host,
   );
+  if (isUnmanaged || !remoteNodes(cib).has(name) || !isHealthyOn(cib, `${member}`, name)) return false;
+
+  const node = { id: `${member}`, name: nodeName(config, member) };
+  const failure = { reason, uuid: config.runId, nowEpochSeconds: Number(epochSeconds(context)) };
+  writer.report(externalFailureEdits(cib, node, name, failure), undefined);
+  return true;
 }
 
 function recordLoss(name: string, reason: string, before: Element, context: ControllerContext): void {

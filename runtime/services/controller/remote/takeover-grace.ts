@@ -4,6 +4,7 @@
 
 import type { QuorumState } from "../../../kernel/messages.ts";
 
+/** The majority forms its view at about the same time, and then needs one plan and one handshake. */
 const GRACE_MS = 10_000;
 
 export class TakeoverGrace {

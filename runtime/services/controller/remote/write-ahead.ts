@@ -18,13 +18,23 @@ import { nextEpoch } from "./sessions.ts";
 const ACTIVATING: ReadonlySet<string> = new Set(["start", "promote", "migrate_from"]);
 
 /** False while the commit that the operation needs is impossible, while that of the node's owner is outstanding, or while another owner is expected. */
-export function canSend(operation: Operation, { id }: ExecutorNode, context: ControllerContext): boolean {
+export function canSend(
+  operation: Operation,
+  { id }: ExecutorNode,
+  all: PendingOperations,
+  context: ControllerContext,
+): boolean {
   const isRemote = typeof id === "string";
   if (isRemote && context.awaitsTakeover && operation.action !== "monitor") return false;
   if (!context.primary) return !(ACTIVATING.has(operation.action) && (isRemote || isConnection(operation.resource)));
 
   // The fence's result would be taken to cover what is started over the new connection.
   if (operation.action === "start" && context.isFencingRemote(operation.resource.id)) return false;
+
+  // A probe from an earlier plan may still find a service that has to be stopped first.
+  const isProbeThere = ({ node, operation: { action, intervalMs } }: PendingOperation): boolean =>
+    node === operation.resource.id && action === "monitor" && intervalMs === 0;
+  if (operation.action === "stop" && isConnection(operation.resource) && all.all.some(isProbeThere)) return false;
 
   // That commit may erase the node's attributes, which must not include those of this operation.
   return !isRemote || ownerOf(context.writer.lastCommitted, id)?.epoch === context.incarnationOf(id);

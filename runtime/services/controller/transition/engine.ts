@@ -218,7 +218,7 @@ export class TransitionEngine {
     }
     const operation = this.#operationOf(run, action, context);
     if (operation === undefined || this.#operationRetries.isPaused(node.id, operation, context.nowMs)) return false;
-    if (!canSend(operation, node, context)) return false;
+    if (!canSend(operation, node, pendingOperations, context)) return false;
 
     run.start(action.id);
     const isAnnounced = action.operation === "notify" && this.#preNotifications.knows(node.id, operation);

@@ -25,7 +25,9 @@ function addTo<Key>(lists: Map<Key, number[]>, key: Key, id: number): void {
 }
 
 export function isFirstConnection({ operation, primitive }: GraphAction, context: ControllerContext): boolean {
-  if (operation !== "start" || primitive === undefined || !isConnection(primitive)) return false;
+  // A connection whose start is still pending may have to move already.
+  const connects = operation === "start" || operation === "migrate_from";
+  if (!connects || primitive === undefined || !isConnection(primitive)) return false;
   return skipsProbes(configurationOf(context)) && !isSeen(context.writer.working, primitive.id);
 }
 
