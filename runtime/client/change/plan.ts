@@ -2,6 +2,7 @@
 
 import { runTransition } from "../../compat/simulate/run-transition.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
+import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { versionOf, withVersion } from "../../kernel/cib/version.ts";
 import type { CibChange } from "../../kernel/messages.ts";
@@ -13,6 +14,7 @@ import { problemText, validateCib } from "../../model/validate.ts";
 import { invalidData } from "../../os/errors.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
+import { clearFailureEdits, forgetFailureEdits } from "../../services/controller/status/results.ts";
 import type { PlannedAction, Schedule } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
 import { requireWholeCib } from "../cib/whole.ts";
@@ -49,13 +51,28 @@ export function planChange(before: Element, after: Element): Plan {
   const present = scheduleNow(before);
   const planned = new Set(present.summary.flatMap(asPerformed).map(keyOf));
   const guesses = new Set(guessedActions(before, present).flatMap(asPerformed).map(keyOf));
-  const all = scheduleChanged(before, after).summary.flatMap(asPerformed);
+  const changed = scheduleChanged(before, after);
+  const all = [...changed.summary, ...afterClearedFailures(after, changed)].flatMap(asPerformed);
   return {
     actions: all.filter((action) => !planned.has(keyOf(action))),
     alreadyPlanned: all.filter((action) => planned.has(keyOf(action)) && !guesses.has(keyOf(action))),
     deferred: deferredRestarts(before, after).map(({ text }) => text),
     probesPending: guesses.size > 0,
   };
+}
+
+/** New parameters clear the failures of the old ones. What those have banned starts only in the next transition. */
+function afterClearedFailures(cib: Element, { graph, summary }: Schedule): PlannedAction[] {
+  const clearings = graph.synapses.filter(({ action }) => action.operation === "clear_failcount");
+  if (clearings.length === 0) return [];
+
+  const cleared = clearings.reduce((now, { action: { nodeId = "", primitive } }) => {
+    const id = primitive?.id ?? "";
+    const edited = applyEdits(now, [...clearFailureEdits(now, nodeId, id), ...forgetFailureEdits(now, nodeId, id)]);
+    return edited.ok ? edited.cib : now;
+  }, settledCib(cib));
+  const subjects = new Set(summary.map(({ subject }) => subject));
+  return scheduleNow(cleared).summary.filter(({ subject }) => !subjects.has(subject));
 }
 
 /** A service that keeps one of its copies is neither restarted nor moved. */

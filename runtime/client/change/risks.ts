@@ -2,6 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { Reason } from "../../services/scheduler/result.ts";
@@ -50,9 +51,16 @@ function promotedNodes(snapshot: Snapshot, id: string): string[] {
   );
 }
 
+/** The node that the container will be on if `node` is a replica of a bundle, and otherwise `node`. */
+function plannedHost(snapshot: Snapshot, node: string): string {
+  const { bundle, host = "" } = remoteNodes(snapshot.cib).get(node) ?? {};
+  return bundle === undefined ? node : (snapshot.planned(host).placements[0]?.node ?? node);
+}
+
 function notMoved(goal: MoveGoal, after: Snapshot): Risk[] {
   const { resource, node, place, promoted } = goal;
-  const nodesOf = (id: string) => (promoted ? promotedNodes : plannedNodes)(after, id);
+  const nodesOf = (id: string) =>
+    (promoted ? promotedNodes : plannedNodes)(after, id).map((one) => (one === node ? one : plannedHost(after, one)));
   const id = namedBy(goal, after).find((part) => nodesOf(part).includes(node) === (place === "absent"));
   if (id === undefined) return [];
   const what = place === "absent" ? `move off ${node}` : promoted ? `be promoted on ${node}` : `move to ${node}`;

@@ -2,6 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { baseId } from "../../model/cib/resources.ts";
 import { configuredNodes } from "../../model/cib/sections.ts";
 import { hasNotReady, preflightOf } from "../../model/records/preflight.ts";
 import { clusterStatus } from "../../model/status.ts";
@@ -15,10 +16,13 @@ const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
   ["migrate_from", "After a failed migration it is stopped and started again."],
 ]);
 
-function arrivals(snapshot: Snapshot, id: string): { node: string; consequence: string }[] {
-  return snapshot.planned(id).actions.flatMap(({ operation, node }) => {
+/** `part`: the primitive, or a container of the bundle. */
+function arrivals(snapshot: Snapshot, id: string): { part: string; node: string; consequence: string }[] {
+  return snapshot.planned(id).actions.flatMap(({ operation, node, primitive }) => {
     const consequence = CONSEQUENCES.get(operation);
-    return consequence === undefined || node === undefined ? [] : [{ node, consequence }];
+    return consequence === undefined || node === undefined
+      ? []
+      : [{ part: baseId(primitive?.id ?? id), node, consequence }];
   });
 }
 
@@ -40,10 +44,10 @@ export async function unreadyTargets(change: CibPair): Promise<string[]> {
 
     const planned = arrivals(before, id).map(({ node }) => node);
     const added = arrivals(after, id).filter(({ node }) => !planned.includes(node));
-    return added.flatMap(({ node, consequence }) => {
-      const result = preflightOf(change.after, id, node, after.moment);
+    return added.flatMap(({ part, node, consequence }) => {
+      const result = preflightOf(change.after, part, node, after.moment);
       if (result.state !== "not-ready") return [];
-      return `${id} would fail to start on ${node}: ${result.reason.replace(/\.?$/, ".")} ${consequence}`;
+      return `${part} would fail to start on ${node}: ${result.reason.replace(/\.?$/, ".")} ${consequence}`;
     });
   });
 }

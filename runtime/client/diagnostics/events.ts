@@ -1,7 +1,7 @@
 // Queries the event history. The connected node collects it from all members.
 
 import { given } from "../../kernel/objects.ts";
-import { primitiveIds } from "../../model/cib/resources.ts";
+import { recordedIds } from "../../model/cib/implicit-resources.ts";
 import { findAnyNode, findResource } from "../../model/edits/plan.ts";
 import { orThrow } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
@@ -29,7 +29,7 @@ export async function queryEvents(connection: Connection, query: EventQuery = {}
   const { cib } = await queryCib(connection);
   const place = resource === undefined ? undefined : findResource(cib, resource);
   const resources =
-    place && "element" in place ? primitiveIds(place.element) : resource === undefined ? undefined : [resource];
+    place && "element" in place ? recordedIds(place.element) : resource === undefined ? undefined : [resource];
   const node = query.node === undefined ? undefined : orThrow(findAnyNode(cib, query.node)).name;
   const filter = {
     sinceEpochMs,

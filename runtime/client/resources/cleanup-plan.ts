@@ -8,6 +8,7 @@ import { clusterStatus } from "../../model/status.ts";
 import { estimateDowntime } from "../change/downtime.ts";
 import { planChange } from "../change/plan.ts";
 import type { Connection } from "../connection.ts";
+import { activeServices, isLeftOn } from "../left-running.ts";
 import { queryCib } from "../session.ts";
 import { Snapshot } from "../wait/snapshot.ts";
 
@@ -18,13 +19,18 @@ export async function planCleanup(connection: Connection, resource: string) {
   const { cib } = await queryCib(connection);
   const now = new Snapshot(cib, clusterStatus(cib, undefined, { epochMs: Date.now() }));
   const ids = new Set([resource, ...now.partsOf([resource])]);
-  const isMeant = (id = ""): boolean => ids.has(baseId(id));
+  const isMeant = (id = ""): boolean => ids.has(baseId(id)) || ids.has(now.primitiveOf(id));
+  const active = activeServices(cib);
+  const isRunningOn = (node: string, id: string): boolean =>
+    now.primitiveOf(id) === baseId(id)
+      ? now.running(baseId(id)).some((one) => one.node === node)
+      : isLeftOn(active, id, node);
   const cleaned = (node: string, part: Element): Element => {
     const kept = part.children.filter((child) => {
       const { name, attributes } = child;
       if (isLocked(child)) return true;
       const id = attributes["id"] ?? "";
-      if (name === "lrm_resource") return !isMeant(id) || now.running(baseId(id)).some((one) => one.node === node);
+      if (name === "lrm_resource") return !isMeant(id) || isRunningOn(node, id);
       if (name === "lrm_rsc_op") return !(isMeant(part.attributes["id"]) && id.endsWith("_last_failure_0"));
       return !isMeant(FAILURE_ATTRIBUTE.exec(attributes["name"] ?? "")?.[1]);
     });

@@ -2,7 +2,9 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
-import { activeNodes, findStatus } from "../../model/edits/move.ts";
+import { implicitResource } from "../../model/cib/implicit-resources.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { activeHosts, findStatus } from "../../model/edits/move.ts";
 import { type EditResult, findAnyNode, findResource, withCautions } from "../../model/edits/plan.ts";
 import { manageEdits, startEdits, stopEdits } from "../../model/edits/resource.ts";
 import { restartEdits } from "../../model/edits/restart.ts";
@@ -71,7 +73,7 @@ function restartWithCaution(cib: Element, id: string, moment: string, node: stri
   const result = restartEdits(cib, id, moment, node);
   if (node === undefined || "refused" in result) return result;
 
-  const primaries = activeNodes(findStatus(clusterStatus(cib).resources, id), true);
+  const primaries = activeHosts(clusterStatus(cib), id, true);
   const caution = `${node} is the primary of "${id}", which has none until ${node} is back or another instance is promoted. A rolling restart switches over first.`;
   return primaries.length > 0 && primaries.every((one) => one === node) ? withCautions(result, [caution]) : result;
 }
@@ -103,7 +105,7 @@ export async function cleanupResources(
   const { cib } = await queryCib(session);
   const node = nodeName === undefined ? undefined : orThrow(findAnyNode(cib, nodeName)).name;
   const resources = Object.keys(criteria).length === 0 ? [undefined] : resolveSelector(cib, criteria);
-  for (const id of resources) if (id !== undefined && !isOrphan(cib, id)) orThrow(findResource(cib, id));
+  for (const id of resources) if (id !== undefined) requireKnown(cib, id);
   const texts: string[] = [];
   for (const resource of resources)
     texts.push(await sendRequest(session, { request: "cleanup", ...given({ node, resource }) }, signal));
@@ -119,11 +121,13 @@ export async function releaseResource(session: Session, id: string, nodeName?: s
 
   const { cib } = await queryCib(session);
   const node = nodeName === undefined ? undefined : orThrow(findAnyNode(cib, nodeName)).name;
-  if (!isOrphan(cib, id)) orThrow(findResource(cib, id));
+  requireKnown(cib, id);
   return await sendRequest(session, { request: "cleanup", resource: id, release: true, ...given({ node }) });
 }
 
-/** An orphan is no longer configured, but still runs or has failed. */
-function isOrphan(cib: Element, id: string): boolean {
-  return clusterStatus(cib).resources.some((resource) => resource.orphan && resource.id === id);
+/** Accepts all that the status names: also a part of a bundle, a guest's connection, and an orphan, which is no longer configured but still runs or has failed. */
+function requireKnown(cib: Element, id: string): void {
+  const isOrphan = clusterStatus(cib).resources.some((resource) => resource.orphan && resource.id === id);
+  const isImplicit = implicitResource(cib, id) !== undefined || remoteNodes(cib).has(id);
+  if (!isOrphan && !isImplicit) orThrow(findResource(cib, id));
 }

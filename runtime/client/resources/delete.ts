@@ -1,11 +1,14 @@
 // Deletes resources, after stopping them.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { commandLine } from "../../model/command-line.ts";
 import { findStatus } from "../../model/edits/move.ts";
-import { type EditResult, plan } from "../../model/edits/plan.ts";
+import { type EditResult, plan, type Refused } from "../../model/edits/plan.ts";
 import { deleteEdits, deletionRoot } from "../../model/edits/remove.ts";
 import { stopEdits } from "../../model/edits/resource.ts";
 import { editEach } from "../../model/edits/selection.ts";
+import { remoteKeyRecords } from "../../model/records/cluster-secrets.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { orThrow, refused, SystoleError } from "../../os/errors.ts";
 import { resolveSelector, type Selector } from "../arguments.ts";
@@ -28,7 +31,8 @@ export async function deleteResources(
   options: DeleteOptions = {},
 ): Promise<Change> {
   const ids = resolveSelector((await queryCib(session)).cib, selector);
-  const edit = (now: Element) => editEach(now, { ids }, (cib, id) => deleteEdits(cib, id, options.force === true));
+  const edit = (now: Element) =>
+    editEach(now, { ids }, (cib, id) => refusedNode(cib, id) ?? deleteEdits(cib, id, options.force === true));
   const forceRemoval = options.force === true;
   if (options.stopFirst === false) return new Change(session, { edit, forceRemoval });
   // The scheduler is large.
@@ -60,6 +64,15 @@ export async function deleteResources(
       await settled(applyOptions);
     },
   });
+}
+
+/** The deletion of its connection alone would leave the key, the attributes and the constraints of a remote node behind. */
+function refusedNode(cib: Element, id: string): Refused | undefined {
+  if (remoteNodes(cib).get(id)?.kind !== "remote" || !remoteKeyRecords(cib).has(id)) return undefined;
+
+  const remove = commandLine("remote", "remove", id);
+  const text = `"${id}" is the connection of a remote node, so nothing was changed. "${remove}" moves its services away, revokes its key and deletes it.`;
+  return { refused: text, code: "protected" };
 }
 
 /** Names the resources that `stopIfActive` has disabled, because they stay so. */

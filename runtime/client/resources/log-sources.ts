@@ -71,6 +71,12 @@ function sortPrimitives(cib: Element, resource: Element, epochMs: number) {
   const kept: string[] = [];
   const notices: LogNotice[] = [];
 
+  if (resource.name === "bundle") {
+    const id = resource.attributes["id"] ?? "";
+    const text = `Podman keeps the output of the containers of "${id}". Run on a replica's node, for example: podman logs ${id}-podman-0`;
+    notices.push({ code: "no-output", resource: id, text });
+  }
+
   for (const primitive of primitivesOf(readResource(configuration, resource))) {
     const text = whereElse(primitive, readParameters(primitive, configuration.input));
     if (text === undefined) kept.push(primitive.id);

@@ -2,8 +2,9 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { clearEdits, moveEdits, onlyNodeOf } from "../../model/edits/move.ts";
-import { findAnyNode } from "../../model/edits/plan.ts";
+import { findAnyNode, findResource, type Refused } from "../../model/edits/plan.ts";
 import { parseIntervalMs, parseIsoDuration, parseMilliseconds } from "../../model/values/duration.ts";
 import { orThrow, SystoleError } from "../../os/errors.ts";
 import { Change } from "../change/change.ts";
@@ -24,9 +25,19 @@ export interface MoveOptions {
 export function moveResource(session: Session, id: string, { lifetime, ...target }: MoveOptions = {}): Change {
   const until = lifetime === undefined ? undefined : endOf(lifetime);
   return new Change(session, {
-    edit: (cib) => moveEdits(cib, id, { ...target, ...given({ until }) }),
+    edit: (cib) => refusedInBundle(cib, id, target.to) ?? moveEdits(cib, id, { ...target, ...given({ until }) }),
     goal: (cib) => moveGoal(cib, id, target),
   });
+}
+
+/** A resource inside a bundle stays in its container, so only the bundle can go to another node. */
+function refusedInBundle(cib: Element, id: string, to: string | undefined): Refused | undefined {
+  const [top] = orThrow(findResource(cib, id)).parents;
+  if (top?.name !== "bundle" || to === undefined) return undefined;
+
+  const bundle = top.attributes["id"];
+  if (remoteNodes(cib).get(to)?.bundle === bundle) return undefined;
+  return { refused: `"${id}" runs inside the bundle "${bundle}". Move "${bundle}" instead.`, code: "refused" };
 }
 
 /** Removes the constraints of earlier moves and bans; with `node`, only those for that node. */

@@ -15,9 +15,9 @@ type IsMeant = (instance: { readonly node: string }) => boolean;
 
 /** `node`: only the instances there are restarted. */
 export function checkRestart(resources: readonly string[], ignoreFailedReload: boolean, node?: string): Check {
-  const isMeant: IsMeant = (instance) => node === undefined || instance.node === node;
   return async (now, next) => {
     const after = new Snapshot(next, clusterStatus(next, undefined, { epochMs: Date.now() }));
+    const isMeant: IsMeant = (instance) => node === undefined || after.isOn(instance, node);
     const ids = after.partsOf(resources).filter((id) => isRestartDue(next, new Set([id])));
     refuseDeferred(now, after, ids, isMeant);
     for (const id of ids) refuseUnstartable(after, id, isMeant);
@@ -32,7 +32,7 @@ function refuseDeferred(now: Element, after: Snapshot, ids: readonly string[], i
   const unmanaged = unmanagedIn(now, (resource) => sets.has(related.setOf(resource)));
   const refusal = ({ cause, remedy }: Unmanaged, before = "") =>
     refused("unmanaged", `Not restarted: ${before}${cause}. ${remedy} first.`);
-  const own = unmanaged.filter(isMeant).find(({ resource }) => ids.includes(resource));
+  const own = unmanaged.filter(isMeant).find(({ resource }) => ids.includes(after.primitiveOf(resource)));
   if (own !== undefined) throw refusal(own);
   if (unmanaged.length === 0) return;
   for (const id of ids) {

@@ -10,6 +10,7 @@ import type { Activity } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { orThrow, refused } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
+import { isPromotable } from "../../services/scheduler/explain/remedies/goal.ts";
 import { isRunning, Snapshot } from "../wait/snapshot.ts";
 import { hasWork } from "../wait/verdict.ts";
 
@@ -18,7 +19,7 @@ const HANDOVER_MS = 10 * 60_000;
 
 /** What a rolling restart works on. */
 export interface Subject {
-  /** The clone, or a resource in it. */
+  /** The clone or bundle, or a resource in it. */
   readonly id: string;
   readonly clone: string;
   /** Where it ran at the beginning. */
@@ -49,10 +50,14 @@ export function subjectOf(now: Snapshot, name: string): Subject {
   const id = element.attributes["id"] ?? name;
   const top = parents[0] ?? element;
   const plain = `"systole resource restart ${id}" restarts it with an interruption.`;
-  if (top.name !== "clone" && top.name !== "master")
+  if (top.name === "bundle" && isPromotable(now.cib, id)) {
+    const text = `Not restarted: a rolling restart cannot switch a bundle over. Restart one node at a time: systole resource restart ${top.attributes["id"]} --node NODE`;
+    throw refused("no-clone", text);
+  }
+  if (!["clone", "master", "bundle"].includes(top.name))
     throw refused("no-clone", `Not restarted: a rolling restart needs a clone, and "${id}" is none. ${plain}`);
 
-  const running = now.partsOf([id]).flatMap((part) => now.running(part));
+  const running = (element.name === "bundle" ? [id] : now.partsOf([id])).flatMap((part) => now.running(part));
   const nodes = [...new Set(running.map(({ node }) => node))].sort();
   if (nodes.length === 0)
     throw refused("stopped", `Not restarted: "${id}" does not run. "systole resource why ${id}" says why.`);
@@ -63,7 +68,7 @@ export function subjectOf(now: Snapshot, name: string): Subject {
 }
 
 function activitiesOn(now: Snapshot, resource: string, node: string): Activity[] {
-  return now.partsOf([resource]).flatMap((part) => now.activities(part).filter((one) => one.node === node));
+  return now.partsOf([resource]).flatMap((part) => now.activities(part).filter((one) => now.isOn(one, node)));
 }
 
 function isPromotedOn(now: Snapshot, { clone }: Subject, node: string): boolean {
@@ -95,8 +100,10 @@ export function obstacleOf(now: Snapshot, subject: Subject, restarted: readonly 
   if (now.partsOf([clone]).some((part) => hasWork(now, part)))
     return { text: `The cluster is working on "${clone}".`, isFinal: false };
 
+  // A container does not serve without what it has inside.
+  const serving = now.primitives.get(id)?.members[0]?.id ?? id;
   const isDown = (node: string): boolean =>
-    !activitiesOn(now, id, node).some(isRunning) || activitiesOn(now, clone, node).some(({ failed }) => failed);
+    !activitiesOn(now, serving, node).some(isRunning) || activitiesOn(now, clone, node).some(({ failed }) => failed);
   const down = nodes.find(isDown);
   if (down !== undefined)
     return { text: `"${id}" does not run on ${down}. "systole resource why ${id}" says why.`, isFinal: true };
@@ -131,7 +138,7 @@ export function prepareStep(now: Snapshot, subject: Subject, step: RollingStep):
   const actions = after.partsOf([clone]).flatMap((part) => after.planned(part).actions);
   const nodesOf = (operation: string) => actions.flatMap((one) => (one.operation === operation && one.node) || []);
 
-  const bystander = [...nodesOf("stop"), ...nodesOf("demote")].find((one) => one !== node);
+  const bystander = [...nodesOf("stop"), ...nodesOf("demote")].find((one) => !now.isOn({ node: one }, node));
   if (bystander !== undefined) {
     const text = `"${id}" cannot restart on ${node} alone: the configuration would interrupt it on ${bystander} too. "systole resource restart ${id} --node ${node} --plan" shows why.`;
     throw refused("needed", text);

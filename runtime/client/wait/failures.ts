@@ -5,8 +5,10 @@ import { failedReloads, isReload } from "../../model/history/failed-reload.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 export interface Failure {
-  /** The primitive. */
+  /** The primitive, or the bundle of an implicit resource. */
   readonly resource: string;
+  /** What has failed: the primitive, or the implicit resource. */
+  readonly part: string;
   readonly node: string;
   readonly operation: string;
   readonly intervalMs: number;
@@ -17,10 +19,12 @@ export interface Failure {
   readonly keepsRunning?: true;
 }
 
-export function failuresIn({ cib, status }: Snapshot): Failure[] {
+export function failuresIn(snapshot: Snapshot): Failure[] {
+  const { cib, status } = snapshot;
   const operations = status.failedOperations.map(
     ({ resource, node, operation, intervalMs, result, reason, epochSeconds, execTimeMs }): Failure => ({
-      resource: baseId(resource),
+      resource: snapshot.primitiveOf(resource),
+      part: baseId(resource),
       node,
       operation,
       intervalMs,
@@ -31,6 +35,7 @@ export function failuresIn({ cib, status }: Snapshot): Failure[] {
   const reloads = failedReloads(cib).map(
     ({ resource, node, reason, transitionKey }): Failure => ({
       resource: baseId(resource),
+      part: baseId(resource),
       node,
       operation: "reload",
       intervalMs: 0,
@@ -43,8 +48,8 @@ export function failuresIn({ cib, status }: Snapshot): Failure[] {
 }
 
 /** "start of web on n1: the port is taken" */
-export function failureText({ operation, resource, node, error }: Failure): string {
-  return `${operation} of ${resource} on ${node}: ${error}`;
+export function failureText({ operation, part, node, error }: Failure): string {
+  return `${operation} of ${part} on ${node}: ${error}`;
 }
 
 export class FailureLog {
@@ -85,7 +90,7 @@ export class FailureLog {
 
   /** An operation whose retry has failed, too. The cluster may retry for ever, and never become idle. */
   get repeated(): Failure | undefined {
-    const keys = this.#failures.map(({ resource, node, operation }) => `${resource} ${node} ${operation}`);
+    const keys = this.#failures.map(({ part, node, operation }) => `${part} ${node} ${operation}`);
     return this.#failures.find((_, at) => keys.indexOf(keys[at] ?? "") < at);
   }
 }

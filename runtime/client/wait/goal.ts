@@ -1,5 +1,6 @@
 // The goals that operations wait for, and their evaluation against the cluster's state.
 
+import { hostOf } from "../../model/edits/move.ts";
 import { isRestartDue } from "../../model/edits/restart.ts";
 import type { Activity } from "../../model/status/schema.ts";
 import type { ErrorCode } from "../../os/errors.ts";
@@ -42,7 +43,9 @@ export interface Problem {
 
 /** The primitives that the goal names. */
 export function namedBy(goal: Goal, now: Snapshot): string[] {
-  if (goal.kind === "moved") return now.partsOf([goal.resource]);
+  // The containers of a bundle have no roles.
+  if (goal.kind === "moved")
+    return now.partsOf([goal.resource]).filter((id) => !goal.promoted || now.primitives.get(id)?.kind !== "bundle");
   return "resources" in goal ? now.partsOf(goal.resources) : [];
 }
 
@@ -95,11 +98,16 @@ function notMoved(goal: MoveGoal, now: Snapshot): Problem[] {
   const { resource, node, place, promoted } = goal;
   const missing = namedBy(goal, now).find((id) => {
     const meant = now.running(id).filter(({ role }) => !promoted || role === "Promoted");
-    const isThere = meant.some((one) => one.node === node);
-    const isStuck = now.active(id).some((one) => one.node === node && !isRunning(one));
+    const isThere = meant.some((one) => now.isOn(one, node));
+    const isStuck = now.active(id).some((one) => now.isOn(one, node) && !isRunning(one));
     return place === "absent" ? isThere || isStuck || meant.length === 0 : !isThere;
   });
   if (missing === undefined) return [];
+  const what = `does not move ${place === "absent" ? "off" : "to"} ${node}`;
+  // What a bundle has inside is excluded from every node but its replica, which explains nothing.
+  if (now.configured(missing)?.parent?.config.name === "bundle")
+    return [{ resource: missing, text: `"${resource}" ${what}.` }];
+
   const [instance] = now.isPartial ? [] : reportOn(now.cib, now.moment.nowEpochSeconds, { resource, node }).instances;
   const [there] = instance?.nodes ?? [];
   const cause = (place === "absent" ? undefined : there?.excluded) ?? instance?.because[0];
@@ -107,12 +115,14 @@ function notMoved(goal: MoveGoal, now: Snapshot): Problem[] {
   const change = there?.changes.find((one) => one.goal === place)?.change;
   const commands = (change?.parts ?? []).map(({ command, text }) => command ?? text);
   const next = commands.length === 0 ? "" : ` This would let it: ${commands.join("; ")}.`;
-  const what = `does not move ${place === "absent" ? "off" : "to"} ${node}`;
   return [{ resource: missing, text: `"${resource}" ${what}${because}.${next}`, isExplained: true }];
 }
 
 export function reachedText(goal: Goal, now: Snapshot): string {
-  const where = nodesText(namedBy(goal, now).flatMap((id) => now.running(id)));
+  const where = hostsText(
+    now,
+    namedBy(goal, now).flatMap((id) => now.running(id)),
+  );
   switch (goal.kind) {
     case "settled":
     case "vacated":
@@ -136,7 +146,7 @@ export function reachedText(goal: Goal, now: Snapshot): string {
       if (place === "promoted") return `"${resource}" is promoted on ${node} now.`;
       if (goal.promoted) {
         const primaries = namedBy(goal, now).flatMap((id) => primariesOf(now, id));
-        return `"${resource}" is promoted on ${nodesText(primaries)} now.`;
+        return `"${resource}" is promoted on ${hostsText(now, primaries)} now.`;
       }
       return `"${resource}" runs on ${place === "absent" ? where : node} now.`;
     }
@@ -176,7 +186,11 @@ export const UNFINISHED: Readonly<Record<Goal["kind"], ErrorCode>> = {
   moved: "still-moving",
 };
 
-function nodesText(activities: readonly Activity[]): string {
+function hostsText({ status }: Snapshot, activities: readonly Activity[]): string {
+  return nodesText(activities.map(({ node }) => ({ node: hostOf(status, node) })));
+}
+
+function nodesText(activities: readonly Pick<Activity, "node">[]): string {
   const names = [...new Set(activities.map(({ node }) => node))].sort();
   return [...(names.length > 1 ? [names.slice(0, -1).join(", ")] : []), ...names.slice(-1)].join(" and ");
 }

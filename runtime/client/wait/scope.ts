@@ -1,6 +1,5 @@
 // Determines the primitives that a wait is responsible for. One that was failing before, and that the change does not affect, is out of scope.
 
-import { baseId } from "../../model/cib/resources.ts";
 import { Related } from "../../services/controller/planning/related.ts";
 import { hasNewParameters } from "../change/deferred-restarts.ts";
 import { type Goal, namedBy } from "./goal.ts";
@@ -24,7 +23,7 @@ export function scopeOf(goal: Goal, before: Snapshot, after: Snapshot): Scope {
     const sets = new Set(ids.map((id) => related.setOf(id)));
     return new Set(all.filter((id) => sets.has(related.setOf(id))));
   };
-  const hasFailed = new Set(before.status.failedOperations.map(({ resource }) => baseId(resource)));
+  const hasFailed = new Set(before.status.failedOperations.map(({ resource }) => before.primitiveOf(resource)));
   const nearDisabled = relatedTo(all.filter((id) => after.primitives.get(id)?.disabled));
   const enabled = all.filter((id) => {
     if (after.configured(id) === undefined || nearDisabled.has(id)) return false;
@@ -57,7 +56,9 @@ function hasWork(snapshot: Snapshot, id: string): boolean {
 
 /** It is failed now, or is being tried again where it has failed. */
 function isRecovering(snapshot: Snapshot, id: string): boolean {
-  const nodes = snapshot.status.failedOperations.filter((one) => baseId(one.resource) === id).map(({ node }) => node);
+  const nodes = snapshot.status.failedOperations
+    .filter((one) => snapshot.primitiveOf(one.resource) === id)
+    .map(({ node }) => node);
   const isRetried = snapshot
     .planned(id)
     .actions.some(({ operation, node = "" }) => ["start", "promote"].includes(operation) && nodes.includes(node));

@@ -99,6 +99,8 @@ function promotedCount(snapshot: Snapshot, id: string): number {
 }
 
 function wantsPrimary(primitive: ConfiguredResource | undefined): boolean {
+  // Only what a bundle has inside is promoted.
+  if (primitive?.config.name === "bundle") return false;
   if (/^(unpromoted|slave|stopped)$/i.test(primitive?.meta.get("target-role") ?? "")) return false;
   for (let part = primitive; part !== undefined; part = part.parent) {
     if (isPromotable(part)) return (part.meta.get("promoted-max") ?? part.meta.get("master-max")) !== "0";

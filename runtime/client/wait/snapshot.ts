@@ -3,6 +3,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
+import { type ImplicitResource, implicitResource } from "../../model/cib/implicit-resources.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
 import {
   baseId,
@@ -12,6 +13,7 @@ import {
   primitivesOf,
   readResource,
 } from "../../model/cib/resources.ts";
+import { hostOf } from "../../model/edits/move.ts";
 import { findResource } from "../../model/edits/plan.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
@@ -28,7 +30,7 @@ export class Snapshot {
   readonly cib: Element;
   readonly status: ClusterStatus;
   readonly moment: Moment;
-  /** By id, orphans included. */
+  /** By id, orphans included. A bundle counts as one more, whose instances are its containers. */
   readonly primitives: ReadonlyMap<string, ResourceStatus>;
   #configured: ReadonlyMap<string, ConfiguredResource> | undefined;
   #plan: Schedule | undefined;
@@ -41,6 +43,16 @@ export class Snapshot {
     this.primitives = new Map(status.resources.flatMap(primitivesIn).map((one) => [one.id, one]));
   }
 
+  /** The primitive under which an instance counts, or the bundle for one of its implicit resources. */
+  primitiveOf(instance: string): string {
+    return implicitResource(this.cib, instance)?.bundle ?? baseId(instance);
+  }
+
+  /** Whether it is on the node, or in a replica of a bundle there. */
+  isOn(instance: { readonly node: string }, node: string): boolean {
+    return instance.node === node || hostOf(this.status, instance.node) === node;
+  }
+
   activities(primitive: string): readonly Activity[] {
     return this.primitives.get(primitive)?.activities ?? [];
   }
@@ -51,20 +63,22 @@ export class Snapshot {
 
   /** Where it runs, or may: after a failed stop the history no longer has its role. */
   active(primitive: string): readonly Activity[] {
-    const hasFailedStop = (node: string): boolean =>
-      this.status.failedOperations.some(
-        (one) => one.operation === "stop" && one.node === node && baseId(one.resource) === primitive,
-      );
-    return this.activities(primitive).filter(
-      ({ role, failed, node }) => role !== "Stopped" || (failed && hasFailedStop(node)),
+    const stops = this.status.failedOperations.filter(
+      ({ operation, resource }) => operation === "stop" && this.primitiveOf(resource) === primitive,
     );
+    const own = this.activities(primitive).filter(
+      ({ role, failed, node }) => role !== "Stopped" || (failed && stops.some((one) => one.node === node)),
+    );
+    // The addresses of a bundle have no activities.
+    const addresses = stops.filter(({ resource }) => implicitResource(this.cib, resource)?.kind === "address");
+    return [...own, ...addresses.map(({ node }): Activity => ({ node, role: "Stopped", failed: true, blocked: false }))];
   }
 
   /** The transition keys of the successful starts and promotions that are the last operation of an instance. */
   activations(primitive: string): string[] {
     return childrenNamed(childNamed(this.cib, "status"), "node_state")
       .flatMap(historiesOf)
-      .filter(({ attributes }) => baseId(attributes["id"] ?? "") === primitive)
+      .filter(({ attributes }) => this.#isInstance(attributes["id"] ?? "", primitive))
       .flatMap(({ children }) => children)
       .filter(
         ({ attributes: { operation = "", "rc-code": rc } }) => ["start", "promote"].includes(operation) && rc === "0",
@@ -76,7 +90,8 @@ export class Snapshot {
   partsOf(resources: readonly string[]): string[] {
     return resources.flatMap((id) => {
       const place = findResource(this.cib, id);
-      return "refused" in place ? [] : primitiveIds(place.element);
+      if ("refused" in place) return [];
+      return [...(place.element.name === "bundle" ? [id] : []), ...primitiveIds(place.element)];
     });
   }
 
@@ -84,7 +99,9 @@ export class Snapshot {
     if (this.#configured === undefined) {
       const configuration = configurationAt(this.cib, this.moment);
       const tops = childNamed(configuration.element, "resources")?.children.filter(isResource) ?? [];
-      const all = tops.flatMap((top) => primitivesOf(readResource(configuration, top)));
+      const all = tops
+        .map((top) => readResource(configuration, top))
+        .flatMap((top) => [...(top.config.name === "bundle" ? [top] : []), ...primitivesOf(top)]);
       this.#configured = new Map(all.map((one) => [one.id, one]));
     }
     return this.#configured.get(primitive);
@@ -98,7 +115,22 @@ export class Snapshot {
   planned(primitive: string): PrimitivePlan {
     if (this.isPartial) return { placements: [], actions: [] };
     this.#plan ??= this.#schedule(false);
-    return byPrimitive(this.#plan).get(primitive) ?? { placements: [], actions: [] };
+    const plans = byPrimitive(this.#plan);
+    if (this.primitives.get(primitive)?.kind !== "bundle")
+      return plans.get(primitive) ?? { placements: [], actions: [] };
+
+    const plansOf = (wanted: ImplicitResource["kind"]): PrimitivePlan[] =>
+      [...plans].flatMap(([id, plan]) => {
+        const { bundle, kind } = implicitResource(this.cib, id) ?? {};
+        return bundle === primitive && kind === wanted ? plan : [];
+      });
+    const containers = plansOf("container");
+    // An address starts before its container, but stops after it.
+    const last = plansOf("address").flatMap(({ actions }) => actions.filter(({ operation }) => operation === "stop"));
+    return {
+      placements: containers.flatMap(({ placements }) => placements),
+      actions: [...containers.flatMap(({ actions }) => actions), ...last],
+    };
   }
 
   /** Describes the cycle of orderings that keeps required actions out of the plan, if there is one. */
@@ -111,7 +143,12 @@ export class Snapshot {
   /** Why the scheduler places its instances as it does. Costs a second plan. */
   explained(primitive: string): readonly InstanceExplanation[] {
     this.#explained ??= this.#schedule(true).explanation?.instances ?? [];
-    return this.#explained.filter(({ resource }) => baseId(resource) === primitive);
+    return this.#explained.filter(({ resource }) => this.#isInstance(resource, primitive));
+  }
+
+  #isInstance(id: string, primitive: string): boolean {
+    const implicit = implicitResource(this.cib, id);
+    return (implicit?.kind === "container" ? implicit.bundle : baseId(id)) === primitive;
   }
 
   /** A caller who may change the CIB sees its secrets, so a restart for a new password is planned, too. */
@@ -122,5 +159,6 @@ export class Snapshot {
 }
 
 function primitivesIn(resource: ResourceStatus): ResourceStatus[] {
-  return resource.kind === "primitive" ? [resource] : resource.members.flatMap(primitivesIn);
+  const inner = resource.members.flatMap(primitivesIn);
+  return resource.kind === "primitive" || resource.kind === "bundle" ? [resource, ...inner] : inner;
 }

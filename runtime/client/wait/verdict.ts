@@ -2,7 +2,7 @@
 
 import { childNamed, type Element, sameElement } from "../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
-import { baseId } from "../../model/cib/resources.ts";
+import { outermostResources } from "../../model/edits/selection.ts";
 import { pendingAttributes } from "../../model/pending-attributes.ts";
 import { failedFences } from "../../model/status/risks.ts";
 import { clusterStatus } from "../../model/status.ts";
@@ -89,7 +89,7 @@ export class Verdict {
     if (goal.kind === "shut-down") return waiting(activeOnText(now, goal.node));
     const { judged, watched } = this.#scope;
     if (judged.some((id) => isActivating(now, id))) this.#observationMs = Math.max(this.#observationMs, STABLE_MS);
-    const inFlight = new Set(pending?.resources.map(baseId));
+    const inFlight = new Set(pending?.resources.map((id) => now.primitiveOf(id)));
     const isBusy = (id: string) => pending?.complete === false || inFlight.has(id) || hasWork(now, id);
     if (judged.some(isBusy)) return this.#busy(pendingText(now, judged));
     const problems = this.#problems(now);
@@ -159,7 +159,7 @@ export class Verdict {
       goal.kind === "shut-down" ? node === goal.node && operation === "stop" : this.#scope.judged.includes(resource);
     for (const failure of this.#failures.observe(now, isRelevant)) {
       this.#notices.push(
-        `Warning: ${failure.operation} of ${failure.resource} failed on ${failure.node}: ${failure.error}`,
+        `Warning: ${failure.operation} of ${failure.part} failed on ${failure.node}: ${failure.error}`,
       );
       this.#idleSinceMs = undefined;
       if (failure.intervalMs === 0 || goal.kind === "stopped") continue;
@@ -242,7 +242,7 @@ export class Verdict {
       all.length > 0 ? [...operations.map(failureText), ...states] : [...states, ...operations.map(earlier)];
     const [first, ...others] = new Set(lines);
     const unexplained = problems.filter(({ resource, isExplained }) => !isExplained && this.#last.configured(resource));
-    const reasons = [...new Set(unexplained.map(({ resource }) => resource))]
+    const reasons = outermostResources(cib, [...new Set(unexplained.map(({ resource }) => resource))])
       .slice(0, MAX_EXPLAINED)
       .flatMap((id) =>
         this.#failures.of(id).length > 0 ? `After the fix: systole resource cleanup ${id}` : whyLines(cib, status, id),

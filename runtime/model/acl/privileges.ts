@@ -4,6 +4,7 @@ import { applyEdits, isStatusEdit } from "../../kernel/cib/edits.ts";
 import { childNamed, type Element, element, sameElement } from "../../kernel/cib/element.ts";
 import { elementAt, formatPath } from "../../kernel/cib/version.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { implicitResource } from "../cib/implicit-resources.ts";
 import { baseId } from "../cib/resources.ts";
 import { mapChildren } from "../cib/sections.ts";
 import { metaTarget } from "../edits/meta.ts";
@@ -182,7 +183,7 @@ export class Privileges {
 
   /** Undefined unless it is readable. */
   #resource(id: string): Rights | undefined {
-    const path = resourcePlaces(this.cib).get(baseId(id))?.path;
+    const path = resourcePlaces(this.cib).get(implicitResource(this.cib, id)?.bundle ?? baseId(id))?.path;
     const found = path?.reduce<Rights | undefined>((parent, step) => parent?.child(step.name, step.id), this.#rights);
     return found?.access === "deny" ? undefined : found;
   }

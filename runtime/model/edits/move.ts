@@ -179,8 +179,7 @@ function constraint(resource: string, node: string, score: string, options: Move
 
 /** The single node on which the resource is active. Refused unless there is exactly one. */
 export function onlyNodeOf(cib: Element, id: string, promoted: boolean): { name: string } | { refused: string } {
-  const status = findStatus(clusterStatus(cib).resources, id);
-  const nodes = new Set(activeNodes(status, promoted));
+  const nodes = new Set(activeHosts(clusterStatus(cib), id, promoted));
   const [name] = nodes;
   if (name !== undefined && nodes.size === 1) return { name };
   const where = nodes.size === 0 ? "it runs nowhere" : `it runs on ${[...nodes].sort().join(", ")}`;
@@ -197,7 +196,18 @@ export function findStatus(resources: readonly ResourceStatus[], id: string): Re
   return undefined;
 }
 
-export function activeNodes(resource: ResourceStatus | undefined, promoted: boolean): string[] {
+/** The node of the container if `node` is a replica of a bundle, and otherwise `node`. */
+export function hostOf({ nodes }: ClusterStatus, node: string): string {
+  const connection = nodes.find(({ name }) => name === node)?.connection;
+  return connection?.bundle === undefined ? node : (connection.hostNode ?? node);
+}
+
+/** The nodes on which a resource is active. What a bundle has inside counts for the nodes of its containers. */
+export function activeHosts(status: ClusterStatus, id: string, promoted: boolean): string[] {
+  return activeNodes(findStatus(status.resources, id), promoted).map((node) => hostOf(status, node));
+}
+
+function activeNodes(resource: ResourceStatus | undefined, promoted: boolean): string[] {
   if (resource === undefined) return [];
   const own = resource.activities.filter((activity) =>
     promoted ? activity.role === "Promoted" : activity.role !== "Stopped",

@@ -3,6 +3,7 @@
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { ErrorCode } from "../../kernel/error-codes.ts";
 import type { CibEdit, CibPath, PathStep } from "../../kernel/messages.ts";
+import { implicitResource } from "../cib/implicit-resources.ts";
 import { remoteNodes } from "../cib/remote-nodes.ts";
 import { baseId } from "../cib/resources.ts";
 import { CONSTRAINTS, configSection, configuredNodes, NODES, RESOURCES } from "../cib/sections.ts";
@@ -91,6 +92,8 @@ export function findResource(cib: Element, id: string): ResourcePlace | Refused 
   const places = resourcePlaces(cib);
   const found = places.get(id) ?? places.get(baseId(id));
   if (found !== undefined) return found;
+  const { bundle, kind } = implicitResource(cib, id) ?? {};
+  if (bundle !== undefined) return { refused: `"${id}" is the ${kind} of a replica. Name its bundle, "${bundle}".` };
   const ids = [...places.keys()];
   const list = ids.length === 0 ? " No resources are configured." : "";
   const hint = didYouMean(id, ids);

@@ -3,7 +3,9 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
-import { baseId, primitivesIn } from "../cib/resources.ts";
+import { implicitResource } from "../cib/implicit-resources.ts";
+import { remoteNodes } from "../cib/remote-nodes.ts";
+import { baseId, primitiveIds } from "../cib/resources.ts";
 import { historiesOf } from "../history/entries.ts";
 import { metaTarget } from "./meta.ts";
 import { setOption } from "./options.ts";
@@ -25,15 +27,19 @@ const RESTARTED = "systole-restarted";
 export function restartEdits(cib: Element, id: string, moment: string, node?: string): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
-  const ids = new Set(primitivesIn(place.element).map(({ attributes }) => attributes["id"] ?? ""));
+  const { element } = place;
+  const ids = new Set(element.name === "bundle" ? [id] : primitiveIds(element));
+  // The node may be a replica, and then only its container is meant.
+  const container = element.name === "bundle" && node !== undefined ? remoteNodes(cib).get(node)?.host : undefined;
   const edits: CibEdit[] = [];
   for (const state of childrenNamed(childNamed(cib, "status"), "node_state")) {
     const lrm = childNamed(state, "lrm");
     const list = childNamed(lrm, "lrm_resources");
     if (lrm === undefined || list === undefined) continue;
-    if (node !== undefined && state.attributes["uname"] !== node) continue;
+    const isOnNode = node === undefined || state.attributes["uname"] === node;
     for (const resource of list.children) {
-      if (!ids.has(baseId(resource.attributes["id"] ?? "")) || !hasStarted(resource)) continue;
+      const isMeant = isOnNode || (container !== undefined && resource.attributes["id"] === container);
+      if (!isMeant || !ids.has(ownerOf(cib, resource)) || !hasStarted(resource)) continue;
       const path: CibPath = [{ name: "status" }, ...[state, lrm, list, resource].map(stepTo)];
       for (const operation of resource.children.filter(isRecordOfStart)) {
         edits.push({ edit: "set", path: [...path, stepTo(operation)], attributes: MARK });
@@ -70,10 +76,16 @@ export function isRestartDue(cib: Element, ids: ReadonlySet<string>): boolean {
   return childrenNamed(childNamed(cib, "status"), "node_state").some((state) =>
     historiesOf(state).some(
       (resource) =>
-        ids.has(baseId(resource.attributes["id"] ?? "")) &&
+        ids.has(ownerOf(cib, resource)) &&
         resource.children.some(({ attributes }) => attributes["op-digest"] === RESTART_REQUESTED),
     ),
   );
+}
+
+/** The primitive of a history. A bundle restarts by its containers. */
+function ownerOf(cib: Element, { attributes: { id = "" } }: Element): string {
+  const implicit = implicitResource(cib, id);
+  return implicit?.kind === "container" ? implicit.bundle : baseId(id);
 }
 
 /** True if the last operation or probe left the resource running. */

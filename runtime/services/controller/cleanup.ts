@@ -4,7 +4,8 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
-import { baseId } from "../../model/cib/resources.ts";
+import { implicitResource, recordedIds } from "../../model/cib/implicit-resources.ts";
+import { baseId, isResource } from "../../model/cib/resources.ts";
 import { compareText } from "../../model/values/text.ts";
 import { nodeState } from "../attributes/edits.ts";
 import type { RequestOutcome } from "../messages.ts";
@@ -108,21 +109,22 @@ function resourcesIn(cib: Element, nodeId: string): string[] {
   return resources.map((resource) => resource.attributes["id"] ?? "");
 }
 
-/** The primitives of a resource. An orphan stands for itself. */
+/** The primitives of a resource, implicit ones included. An orphan stands for itself. */
 function primitivesOf(cib: Element, id: string): Set<string> {
   const found = new Set<string>();
-  const visit = (parent: Element | undefined, inside: boolean) => {
+  const visit = (parent: Element | undefined) => {
     for (const child of parent?.children ?? []) {
-      const matches = inside || child.attributes["id"] === id;
-      if (child.name === "primitive" && matches) found.add(child.attributes["id"] ?? "");
-      else if (["group", "clone", "master", "bundle"].includes(child.name)) visit(child, matches);
+      if (!isResource(child)) continue;
+      if (child.attributes["id"] === id) for (const part of recordedIds(child)) found.add(part);
+      else visit(child);
     }
   };
-  visit(childNamed(childNamed(cib, "configuration"), "resources"), false);
-  if (found.size === 0) {
-    for (const state of childrenNamed(childNamed(cib, "status"), "node_state")) {
-      if (resourcesIn(cib, state.attributes["id"] ?? "").includes(id)) found.add(id);
-    }
-  }
+  visit(childNamed(childNamed(cib, "configuration"), "resources"));
+
+  const states = childrenNamed(childNamed(cib, "status"), "node_state");
+  const recorded = states.flatMap((state) => resourcesIn(cib, state.attributes["id"] ?? ""));
+  if (found.size === 0 && recorded.includes(id)) found.add(id);
+  // A bundle may have had more replicas.
+  for (const part of recorded) if (implicitResource(cib, part)?.bundle === id) found.add(part);
   return found;
 }

@@ -1,6 +1,7 @@
-// Partitions resources into sets connected by constraints, groups and clones (union-find). An action need not wait for unrelated operations.
+// Partitions resources into sets connected by constraints, groups, clones and bundles (union-find). An action need not wait for unrelated operations.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { recordedIds } from "../../../model/cib/implicit-resources.ts";
 import { baseId, isResource } from "../../../model/cib/resources.ts";
 
 export class Related {
@@ -31,6 +32,7 @@ export class Related {
       if (owner !== undefined) this.#join(owner, id);
       this.#addMember(child.attributes["template"], id);
       this.#addResources(child, id);
+      if (child.name === "bundle") for (const part of recordedIds(child)) this.#join(id, part);
     }
   }
 

@@ -1,12 +1,15 @@
 // Formats the report of `systole explain`.
 
 import { groupBy } from "../../../kernel/objects.ts";
+import { implicitResource } from "../../../model/cib/implicit-resources.ts";
 import { baseId } from "../../../model/cib/resources.ts";
+import { commandLine } from "../../../model/command-line.ts";
 import type { ActionExplanation, InstanceExplanation, Reason } from "../result.ts";
 import { does, isBlocked } from "./action-explanation.ts";
 import { actionText, waitsText } from "./format-actions.ts";
 import { explainedNodes, mergedReasons, type NodeGroup } from "./merge-reasons.ts";
 import { nodeViewTexts } from "./node-view.ts";
+import { isBannedByFailures } from "./remedies/brief.ts";
 import { effectsText } from "./remedies/effects.ts";
 import { OBSTACLES } from "./remedies/obstacles.ts";
 import type { ChangeReport } from "./remedies/searches.ts";
@@ -29,6 +32,8 @@ interface Page {
   readonly print: (depth: number, text: string) => void;
   /** The changes printed so far, which other instances of the same resource do not repeat. */
   readonly offered: Set<string>;
+  /** The parts of bundles that have a paragraph of their own. */
+  readonly implicit: readonly string[];
 }
 
 /** A chain of causes, at an instance on `node`. It explains each resource once. */
@@ -40,7 +45,9 @@ interface Chain extends Page {
 export function reportLines(report: ExplainReport, hasFailed: FailureCheck = () => false): ReportLine[] {
   const { nodeActions, nodeView, instances, afterMaintenance, unanswered } = report;
   const lines: ReportLine[] = [];
-  const page: Page = { report, hasFailed, print: (depth, text) => lines.push({ depth, text }), offered: new Set() };
+  const implicit = instances.map(({ resource }) => resource).filter((id) => implicitResource(report.cib, id));
+  const print = (depth: number, text: string) => lines.push({ depth, text });
+  const page: Page = { report, hasFailed, print, offered: new Set(), implicit };
   const paragraph = (...texts: readonly string[]) => {
     if (lines.length > 0) page.print(0, "");
     for (const text of texts) page.print(0, text);
@@ -52,10 +59,18 @@ export function reportLines(report: ExplainReport, hasFailed: FailureCheck = () 
     paragraph();
     printInstance(page, instance);
   }
+  for (const bundle of bannedBundles(report, implicit))
+    paragraph(`After the fix: ${commandLine("resource", "cleanup", bundle)}`);
   if (afterMaintenance.length > 0) paragraph(`as soon as the maintenance ends: ${effectsText(afterMaintenance)}`);
   if (unanswered > 0)
     paragraph(`no change was searched for in ${unanswered} more cases; name a resource or a node to ask for less`);
   return lines;
+}
+
+/** The search for remedies does not cover implicit resources. */
+function bannedBundles({ cib, all }: ExplainReport, implicit: readonly string[]): Set<string> {
+  const banned = all.filter((one) => implicit.includes(one.resource) && isBannedByFailures(one));
+  return new Set(banned.flatMap(({ resource }) => implicitResource(cib, resource)?.bundle ?? []));
 }
 
 function stepOf({ operation, operationKey }: ActionExplanation): "leaving" | "unfencing" | "fencing" {
@@ -72,8 +87,11 @@ function printNodeAction(page: Page, action: ActionExplanation): void {
 }
 
 function printInstance(page: Page, instance: InstanceReport): void {
-  const { resource, node, because, actions } = instance;
-  const chain = { node, explained: new Set([resource]), ...page };
+  const { resource, node, actions } = instance;
+  // Nobody expects a container to run inside of its own bundle.
+  const because = instance.because.filter(({ code }) => code !== "bundle-node" || !page.implicit.includes(resource));
+  const known = page.implicit.includes(resource) ? [resource] : [resource, ...page.implicit];
+  const chain = { node, explained: new Set(known), ...page };
   const stuck = formatBlocked(instance);
   const headline = stuck === undefined ? undefined : actions.find(({ state }) => state === "blocked");
   printReasons(chain, 0, stuck ?? formatState(page, instance), headline?.because ?? because);

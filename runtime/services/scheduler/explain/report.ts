@@ -1,6 +1,7 @@
 // Builds the report of `systole explain`: placement reasons, actions, and remedies.
 
 import type { Element } from "../../../kernel/cib/element.ts";
+import { implicitResource } from "../../../model/cib/implicit-resources.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import { findResource, resourcePlaces } from "../../../model/edits/plan.ts";
 import { sameText } from "../../../model/values/text.ts";
@@ -8,7 +9,7 @@ import type { ActionExplanation, InstanceExplanation, NodeExplanation } from "..
 import { isBlocked } from "./action-explanation.ts";
 import { afterMaintenance } from "./after-maintenance.ts";
 import { type NodeView, nodeView } from "./node-view.ts";
-import { briefNodes, MAX_NODES } from "./remedies/brief.ts";
+import { briefNodes, isBannedByFailures, MAX_NODES } from "./remedies/brief.ts";
 import type { Effect } from "./remedies/effects.ts";
 import { type Goal, isPromotable } from "./remedies/goal.ts";
 import { idsBelow } from "./remedies/neighbours.ts";
@@ -53,7 +54,19 @@ function idsIn(cib: Element, id: string): ReadonlySet<string | undefined> {
 export function instancesOf(cib: Element, all: readonly InstanceExplanation[], id: string): InstanceExplanation[] {
   const ids = idsIn(cib, id);
   const exact = all.filter(({ resource }) => resource === id);
-  return exact.length > 0 ? exact : all.filter(({ resource }) => ids.has(baseId(resource)));
+  if (exact.length > 0) return exact;
+
+  // The addresses and connections of a bundle follow its containers, and tell more only if they have failed.
+  const implicit = (isMeant: (kind: string, one: InstanceExplanation) => boolean) =>
+    all.filter((one) => {
+      const part = implicitResource(cib, one.resource);
+      return part?.bundle === id && isMeant(part.kind, one);
+    });
+  return [
+    ...implicit((kind) => kind === "container"),
+    ...implicit((kind, one) => kind !== "container" && isBannedByFailures(one)),
+    ...all.filter(({ resource }) => ids.has(baseId(resource))),
+  ];
 }
 
 /** Undefined if the resource does not exist. */

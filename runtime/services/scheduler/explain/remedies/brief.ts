@@ -1,6 +1,7 @@
 // Selects the nodes and remedies of the brief report, `systole resource why`.
 
 import type { Element } from "../../../../kernel/cib/element.ts";
+import { implicitResource } from "../../../../model/cib/implicit-resources.ts";
 import { baseId } from "../../../../model/cib/resources.ts";
 import type { InstanceExplanation, NodeExplanation } from "../../result.ts";
 import { isBlocked } from "../action-explanation.ts";
@@ -45,9 +46,17 @@ export function briefNodes(cib: Element, instances: readonly InstanceExplanation
   };
 }
 
+export function isBannedByFailures({ nodes }: Pick<InstanceExplanation, "nodes">): boolean {
+  return nodes.some(({ excluded }) => excluded?.code === "failures" || excluded?.code === "failed-for-good");
+}
+
 /** A resource that is stopped or has no promoted instance. A clone counts as running if one instance runs. */
 function firstMissing(cib: Element, all: readonly InstanceExplanation[]): [InstanceExplanation, Goal] | undefined {
-  for (const instance of all) {
+  // The search does not cover the implicit resources of a bundle, and nothing else helps against their failures.
+  const implicit = all.filter(({ resource }) => implicitResource(cib, resource) !== undefined);
+  if (implicit.some((one) => one.node === undefined && isBannedByFailures(one))) return undefined;
+
+  for (const instance of all.filter((one) => !implicit.includes(one))) {
     const alike = all.filter(({ resource }) => baseId(resource) === baseId(instance.resource));
     if (alike.every((one) => one.node === undefined || isBlocked(one, "start"))) return [instance, "runs"];
     if (isPromotable(cib, instance.resource) && alike.every(({ role }) => role !== "Promoted"))
