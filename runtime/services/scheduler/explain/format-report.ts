@@ -63,7 +63,7 @@ export function reportLines(report: ExplainReport, hasFailed: FailureCheck = () 
     paragraph(`After the fix: ${commandLine("resource", "cleanup", bundle)}`);
   if (afterMaintenance.length > 0) paragraph(`as soon as the maintenance ends: ${effectsText(afterMaintenance)}`);
   if (unanswered > 0)
-    paragraph(`no change was searched for in ${unanswered} more cases; name a resource or a node to ask for less`);
+    paragraph(`no change was searched for in ${unanswered} more cases; name a resource or a node to narrow the search`);
   return lines;
 }
 
@@ -80,7 +80,8 @@ function stepOf({ operation, operationKey }: ActionExplanation): "leaving" | "un
 function printNodeAction(page: Page, action: ActionExplanation): void {
   const { node, state, because } = action;
   const step = stepOf(action);
-  const fencing = state === "implied" ? "is to be fenced (by the stop of what it runs in)" : "is to be fenced";
+  const fencing =
+    state === "implied" ? "is to be fenced (by stopping its container or virtual machine)" : "is to be fenced";
   const planned = { fencing, unfencing: "is to be unfenced", leaving: "is to leave" }[step];
   printCause(page, 0, `${node} ${state === "blocked" && step !== "leaving" ? "cannot be fenced" : planned}`, because);
   if (action.waitsFor.length > 0) page.print(1, `${step} waits for ${waitsText(action.waitsFor)}`);
@@ -96,7 +97,7 @@ function printInstance(page: Page, instance: InstanceReport): void {
   const headline = stuck === undefined ? undefined : actions.find(({ state }) => state === "blocked");
   printReasons(chain, 0, stuck ?? formatState(page, instance), headline?.because ?? because);
   if (stuck !== undefined)
-    printReasons(chain, 1, node === undefined ? "it is to be stopped" : `its place is ${node}`, because);
+    printReasons(chain, 1, node === undefined ? "it is to be stopped" : `it is assigned to ${node}`, because);
 
   for (const group of explainedNodes(instance)) printNodes(page, instance, group);
   printActions(page, actions, headline);
