@@ -91,6 +91,7 @@ const STAGES = [
   ["order"],
   ["graph"],
   ["explain"],
+  ["decide.ts"],
   ["schedule.ts"],
 ];
 

@@ -12,6 +12,7 @@ import type { AgentOutcome, ResourceIdentity } from "../calls.ts";
 import { isActive } from "../controller/status/history.ts";
 import { ownParameters } from "../fencer/devices.ts";
 import type { Operation, OperationResult } from "../operation.ts";
+import { isConnection } from "../remote/messages.ts";
 import { identityIn } from "../start-records/reported.ts";
 import { BusyResources } from "./busy.ts";
 import type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";
@@ -167,10 +168,13 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   /** False until an operation has finished in this incarnation. Until then, nothing is known about what an earlier one left. */
   hasProbed = false;
 
-  /** No resource is active and no operation is running. */
+  /** No resource is active and no operation is running. A connection that waits for its daemon runs nothing, and may wait for a minute. */
   get isQuiet(): boolean {
-    for (const { active, running, awaited } of this.#resources.values())
+    for (const { active, running, awaited } of this.#resources.values()) {
+      const operation = running?.run.operation;
+      if (operation?.action === "start" && isConnection(operation.resource)) continue;
       if (active || running !== undefined || awaited !== undefined) return false;
+    }
     return true;
   }
 

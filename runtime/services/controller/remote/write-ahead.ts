@@ -3,13 +3,15 @@
 // A member tells each new coordinator what it is starting, or is fenced. A remote node does neither when its owner dies, so the status has to know.
 
 import type { CibEdit } from "../../../kernel/messages.ts";
+import { isSeen } from "../../../model/cib/remote-nodes.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { isPending, recordPending } from "../../executor/history.ts";
 import type { Operation } from "../../operation.ts";
 import { EPOCH_META, isConnection } from "../../remote/messages.ts";
 import { ownerOf, remoteState } from "../../remote/node-state.ts";
 import { reportEdit } from "../../start-records/reported.ts";
-import type { ControllerContext, ExecutorNode } from "../effects.ts";
+import { type ControllerContext, configurationOf, type ExecutorNode } from "../effects.ts";
+import { skipsProbes } from "../maintenance/kept-services.ts";
 import { historyOf, historyPath } from "../status/history.ts";
 import { forgetResourceEdits } from "../status/results.ts";
 import type { PendingOperation, PendingOperations } from "../transition/pending-operations.ts";
@@ -31,13 +33,31 @@ export function canSend(
   // The fence's result would be taken to cover what is started over the new connection.
   if (operation.action === "start" && context.isFencingRemote(operation.resource.id)) return false;
 
-  // A probe from an earlier plan may still find a service that has to be stopped first.
-  const isProbeThere = ({ node, operation: { action, intervalMs } }: PendingOperation): boolean =>
-    node === operation.resource.id && action === "monitor" && intervalMs === 0;
-  if (operation.action === "stop" && isConnection(operation.resource) && all.all.some(isProbeThere)) return false;
+  if (awaitsFindings(operation, all, context)) return false;
 
   // That commit may erase the node's attributes, which must not include those of this operation.
   return !isRemote || ownerOf(context.writer.lastCommitted, id)?.epoch === context.incarnationOf(id);
+}
+
+/** An operation of an earlier plan, which the present one does not know, may still find a service on a remote node. */
+function awaitsFindings(
+  { action, resource }: Operation,
+  pending: PendingOperations,
+  context: ControllerContext,
+): boolean {
+  if (isConnection(resource)) {
+    const isProbeThere = ({ node, operation }: PendingOperation): boolean =>
+      node === resource.id && operation.action === "monitor" && operation.intervalMs === 0;
+    return action === "stop" && pending.all.some(isProbeThere);
+  }
+  if (!ACTIVATING.has(action) || resource.class === "stonith" || !skipsProbes(configurationOf(context))) return false;
+
+  // Without probes, only the start records tell what runs there.
+  const isFirstConnection = ({ operation }: PendingOperation): boolean =>
+    isConnection(operation.resource) &&
+    operation.action === "start" &&
+    !isSeen(context.writer.working, operation.resource.id);
+  return pending.all.some(isFirstConnection);
 }
 
 export function sendOperation(pending: PendingOperation, all: PendingOperations, context: ControllerContext): void {

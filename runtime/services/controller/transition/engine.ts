@@ -34,7 +34,7 @@ import { OperationSync } from "./operation-sync.ts";
 import { isProbe, operationOf } from "./operations.ts";
 import { inheritedOperation, lateResult, type PendingOperation, PendingOperations } from "./pending-operations.ts";
 import { PlannedFences } from "./planned-fences.ts";
-import { isFirstConnection, Probes } from "./probes.ts";
+import { hasUnreachedNode, isFirstConnection, Probes } from "./probes.ts";
 import { TransitionRun } from "./run.ts";
 import { writeResult } from "./write-result.ts";
 
@@ -77,7 +77,9 @@ export class TransitionEngine {
       stop: graph.attributes["failed-stop-offset"] ?? "INFINITY",
     };
     this.#held.clear();
-    const hasProbes = graph.synapses.some(({ action }) => isProbe(action) || isFirstConnection(action, context));
+    const hasProbes =
+      hasUnreachedNode(context) ||
+      graph.synapses.some(({ action }) => isProbe(action) || isFirstConnection(action, context));
     const hasOld = this.pendingOperations.size > 0 || this.#aborted.candidates.length > 0;
     if (hasOld || hasProbes) this.#related = new Related(context.writer.working);
     this.#probes = hasProbes ? new Probes(this.run, this.#related, context) : undefined;
@@ -214,7 +216,7 @@ export class TransitionEngine {
     const mayActivate = context.runsServices || isBugInjected(context.config, "action-without-quorum");
     if (ACTIVATING.has(action.operation)) {
       if (!mayActivate || this.#probes?.arePendingFor(resource) || this.#runsElsewhere(action, context)) return false;
-      if (this.#probes?.awaitConnection(action)) return false;
+      if (this.#probes?.awaitConnection(action, context)) return false;
     }
     const operation = this.#operationOf(run, action, context);
     if (operation === undefined || this.#operationRetries.isPaused(node.id, operation, context.nowMs)) return false;

@@ -4,10 +4,12 @@
 // promoted instance) or make a stop needless, so both wait. With utilization placement they wait for every probe, because unprobed resources occupy capacity
 // that seems free. The probe of a deleted service holds back every activation, because any resource may have replaced it.
 
+import type { Element } from "../../../kernel/cib/element.ts";
 import { propertiesIn } from "../../../model/cib/properties.ts";
-import { isSeen } from "../../../model/cib/remote-nodes.ts";
+import { isSeen, remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { DELETED_PROBE } from "../../calls.ts";
 import { isConnection } from "../../remote/messages.ts";
+import { isUnseen, remoteStates } from "../../remote/node-state.ts";
 import type { GraphAction } from "../../transition.ts";
 import { type ControllerContext, configurationOf } from "../effects.ts";
 import { skipsProbes } from "../maintenance/kept-services.ts";
@@ -25,10 +27,18 @@ function addTo<Key>(lists: Map<Key, number[]>, key: Key, id: number): void {
 }
 
 export function isFirstConnection({ operation, primitive }: GraphAction, context: ControllerContext): boolean {
-  // A connection whose start is still pending may have to move already.
-  const connects = operation === "start" || operation === "migrate_from";
-  if (!connects || primitive === undefined || !isConnection(primitive)) return false;
+  if (operation !== "start" || primitive === undefined || !isConnection(primitive)) return false;
   return skipsProbes(configurationOf(context)) && !isSeen(context.writer.working, primitive.id);
+}
+
+/** Without probes, a remote node that an attempt to connect has not reached may run anything, until it is connected or fenced. */
+export function hasUnreachedNode(context: ControllerContext): boolean {
+  const cib = context.writer.working;
+  const configuration = configurationOf(context);
+  if (!skipsProbes(configuration) || !propertiesIn(configuration).startupFencing) return false;
+
+  const isRemote = ({ attributes: { id = "" } }: Element) => remoteNodes(cib).get(id)?.kind === "remote";
+  return remoteStates(cib).some((state) => isUnseen(state) && isRemote(state));
 }
 
 export class Probes {
@@ -71,10 +81,11 @@ export class Probes {
   }
 
   /** True if a remote node that is about to be connected may have an active or a promoted copy. What the connection waits for does not wait in turn. */
-  awaitConnection({ id, operation, primitive }: GraphAction): boolean {
+  awaitConnection({ id, operation, primitive }: GraphAction, context: ControllerContext): boolean {
     const isService = primitive !== undefined && primitive.class !== "stonith" && !isConnection(primitive);
     const first = this.#firstConnections.filter((one) => this.#run.isOpen(one) || this.#run.stateOf(one) === "waiting");
-    if (isService && first.length > 0 && !first.some((start) => this.#run.dependsOn(start, id))) return true;
+    const isUnknown = first.length > 0 || hasUnreachedNode(context);
+    if (isService && isUnknown && !first.some((start) => this.#run.dependsOn(start, id))) return true;
     if (operation !== "promote") return false;
 
     const probes = this.#onRemotes.get(primitive?.id ?? "")?.filter((probe) => this.#run.stateOf(probe) === "waiting");

@@ -2,6 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
+import { CONSTRAINTS, CRM_CONFIG, RESOURCES } from "../../../../runtime/model/cib/sections.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
 import { type LeaseSend, RemoteWaits } from "../../../../runtime/services/watchdog/remote/waits.ts";
@@ -13,6 +15,12 @@ const device = (id: string, type: string, hosts: string): string =>
 
 /** Nothing fences n1. */
 const WATCHDOG = device("power", "systole:dummy", "n2 n3") + device("dog", "systole:watchdog", "r1");
+
+const PREFERENCE = [...CONSTRAINTS, { name: "rsc_location", id: "prefer" }];
+
+function change(cluster: RemoteCluster, ...edits: readonly CibEdit[]): void {
+  cluster.input(1, { type: "change", request: { id: `at-${cluster.nowMs}`, who: "test", why: "test", edits } });
+}
 
 /** `web` runs on r1, which n1 owns. n1 is also the coordinator. */
 function running(devices?: string): RemoteCluster {
@@ -81,4 +89,51 @@ test("a connection that was moving to a member which has restarted since is star
 
   const { placements } = schedule(cib, { nowEpochSeconds: 1, md5Hex });
   assert.deepEqual(placements.find(({ resource }) => resource === "r1")?.activeOn, []);
+});
+
+test("with probes disabled, a later plan also waits for a first connection that is still being made", () => {
+  const properties = `<nvpair id="o2" name="enable-startup-probes" value="false"/>`;
+  const constraints = `<rsc_location id="web-n3" rsc="web" node="n3" score="1000"/>${prefer("r1", "n1")}`;
+  const cluster = new RemoteCluster(configuration({ properties, constraints }));
+  cluster.node(4).services.set("web", "running");
+  cluster.cut.add(1);
+  cluster.form();
+
+  change(cluster, { edit: "set", path: PREFERENCE, attributes: { node: "n2" } });
+  cluster.run(SETTLE_MS);
+  assert.deepEqual([cluster.doubles, cluster.where("web")], [[], ["r1"]]);
+});
+
+test("a connection is not stopped while a probe behind it is running", () => {
+  const cluster = new RemoteCluster(configuration({ constraints: prefer("r1", "n1") }));
+  cluster.onAgentCall = (node, { verb }) => (node === "r1" && verb === "monitor" ? "hang" : undefined);
+  cluster.form();
+
+  const role = [
+    ...RESOURCES,
+    { name: "primitive", id: "r1" },
+    { name: "meta_attributes", id: "m" },
+    { name: "nvpair", id: "role" },
+  ];
+  change(cluster, { edit: "set", path: role, attributes: { name: "target-role", value: "Stopped" } });
+  cluster.run(SETTLE_MS);
+  assert.equal(cluster.owner, 1);
+});
+
+test("a node that was lost in maintenance is fenced afterwards, even if its connection is to move", () => {
+  const cluster = running();
+  const mode = [...CRM_CONFIG, { name: "cluster_property_set", id: "o" }, { name: "nvpair", id: "mode" }];
+  const maintenance = (value: string): CibEdit => ({
+    edit: "set",
+    path: mode,
+    attributes: { name: "maintenance-mode", value },
+  });
+  change(cluster, maintenance("true"));
+  cluster.run(SETTLE_MS);
+  cluster.silence(4);
+  cluster.run(2 * SETTLE_MS);
+
+  change(cluster, { edit: "set", path: PREFERENCE, attributes: { node: "n2" } }, maintenance("false"));
+  cluster.run(SETTLE_MS);
+  assert.equal(cluster.count({ action: "power-off", node: "r1" }), 1);
 });
