@@ -110,7 +110,7 @@ export function parameterNotes(before: Element, after: Element, actions: readonl
 
   return changed.flatMap((id) => {
     const verbs = actions.filter(({ subject }) => baseId(subject) === id).map(({ verb }) => verb);
-    if (verbs.every((verb) => verb === "Reload")) return `${id} takes the change without a restart.`;
+    if (verbs.every((verb) => verb === "Reload")) return `${id} applies the change without a restart.`;
     const restarts = verbs.filter((verb) => verb === "Restart").length;
     return restarts > 1 ? `The ${restarts} instances of ${id} restart together, not one at a time.` : [];
   });

@@ -65,7 +65,7 @@ function endOf(lifetime: string): string {
   if (!known || milliseconds === 0) {
     throw new SystoleError(
       "invalid-duration",
-      `"${lifetime}" is not a length of time, so nothing was moved. Give one such as 30min or PT1H.`,
+      `"${lifetime}" is not a duration, so nothing was moved. Give one such as 30min or PT1H.`,
     );
   }
   return new Date(Date.now() + milliseconds).toISOString().replace(/\.\d+Z$/, "Z");

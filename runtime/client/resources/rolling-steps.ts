@@ -55,7 +55,7 @@ export function subjectOf(now: Snapshot, name: string): Subject {
     throw refused("no-clone", text);
   }
   if (!["clone", "master", "bundle"].includes(top.name))
-    throw refused("no-clone", `Not restarted: a rolling restart needs a clone, and "${id}" is none. ${plain}`);
+    throw refused("no-clone", `Not restarted: a rolling restart needs a clone, and "${id}" is not one. ${plain}`);
 
   const running = (element.name === "bundle" ? [id] : now.partsOf([id])).flatMap((part) => now.running(part));
   const nodes = [...new Set(running.map(({ node }) => node))].sort();

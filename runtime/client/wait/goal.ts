@@ -114,7 +114,7 @@ function notMoved(goal: MoveGoal, now: Snapshot): Problem[] {
   const because = cause === undefined ? "" : `, because ${cause.text}`;
   const change = there?.changes.find((one) => one.goal === place)?.change;
   const commands = (change?.parts ?? []).map(({ command, text }) => command ?? text);
-  const next = commands.length === 0 ? "" : ` This would let it: ${commands.join("; ")}.`;
+  const next = commands.length === 0 ? "" : ` To allow it: ${commands.join("; ")}.`;
   return [{ resource: missing, text: `"${resource}" ${what}${because}.${next}`, isExplained: true }];
 }
 
@@ -142,7 +142,7 @@ export function reachedText(goal: Goal, now: Snapshot): string {
         : `All ${goal.resources.length} are stopped.`;
     case "moved": {
       const { resource, node, place } = goal;
-      if (isMoveDeferred(goal, now)) return `"${resource}" is stopped. The move counts when it is started again.`;
+      if (isMoveDeferred(goal, now)) return `"${resource}" is stopped. The move takes effect when it is started again.`;
       if (place === "promoted") return `"${resource}" is promoted on ${node} now.`;
       if (goal.promoted) {
         const primaries = namedBy(goal, now).flatMap((id) => primariesOf(now, id));
