@@ -3,7 +3,6 @@
 // A member tells each new coordinator what it is starting, or is fenced. A remote node does neither when its owner dies, so the status has to know.
 
 import type { CibEdit } from "../../../kernel/messages.ts";
-import { isSeen } from "../../../model/cib/remote-nodes.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { isPending, recordPending } from "../../executor/history.ts";
 import type { Operation } from "../../operation.ts";
@@ -15,6 +14,7 @@ import { skipsProbes } from "../maintenance/kept-services.ts";
 import { historyOf, historyPath } from "../status/history.ts";
 import { forgetResourceEdits } from "../status/results.ts";
 import type { PendingOperation, PendingOperations } from "../transition/pending-operations.ts";
+import { mayHideServices } from "../transition/probes.ts";
 import { nextEpoch } from "./sessions.ts";
 
 const ACTIVATING: ReadonlySet<string> = new Set(["start", "promote", "migrate_from"]);
@@ -54,9 +54,7 @@ function awaitsFindings(
 
   // Without probes, only the start records tell what runs there.
   const isFirstConnection = ({ operation }: PendingOperation): boolean =>
-    isConnection(operation.resource) &&
-    operation.action === "start" &&
-    !isSeen(context.writer.working, operation.resource.id);
+    isConnection(operation.resource) && operation.action === "start" && mayHideServices(operation.resource.id, context);
   return pending.all.some(isFirstConnection);
 }
 

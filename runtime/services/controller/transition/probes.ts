@@ -10,6 +10,7 @@ import { isSeen, remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { DELETED_PROBE } from "../../calls.ts";
 import { isConnection } from "../../remote/messages.ts";
 import { isUnseen, remoteStates } from "../../remote/node-state.ts";
+import { unobservedOn } from "../../start-records/reported.ts";
 import type { GraphAction } from "../../transition.ts";
 import { type ControllerContext, configurationOf } from "../effects.ts";
 import { skipsProbes } from "../maintenance/kept-services.ts";
@@ -28,7 +29,13 @@ function addTo<Key>(lists: Map<Key, number[]>, key: Key, id: number): void {
 
 export function isFirstConnection({ operation, primitive }: GraphAction, context: ControllerContext): boolean {
   if (operation !== "start" || primitive === undefined || !isConnection(primitive)) return false;
-  return skipsProbes(configurationOf(context)) && !isSeen(context.writer.working, primitive.id);
+  return mayHideServices(primitive.id, context);
+}
+
+/** Probes are disabled, and the remote node's start records are not reported or not probed yet. */
+export function mayHideServices(node: string, context: ControllerContext): boolean {
+  const cib = context.writer.working;
+  return skipsProbes(configurationOf(context)) && (!isSeen(cib, node) || unobservedOn(cib, node).length > 0);
 }
 
 /** Without probes, a remote node that an attempt to connect has not reached may run anything, until it is connected or fenced. */
