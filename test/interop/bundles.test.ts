@@ -132,6 +132,28 @@ test("bundles and a guest node", { skip }, async (t) => {
     assert.ok(!cluster.watch.events.slice(since).some(({ code }) => code === "remote-lost"));
   });
 
+  await t.test("a cleanup clears that failure and restarts nothing, and a restart keeps to its node", async () => {
+    const ids = () =>
+      Promise.all([containerId(cluster, n1, `web-podman-${1 - index}`), containerId(cluster, n2, container)]);
+    const failed = () => cluster.status(n1)?.failures.map(({ resource }) => resource);
+    await online(cluster, "web-0", "web-1");
+    assert.ok(failed()?.includes(container));
+    const [before, since] = [await ids(), cluster.watch.events.length];
+
+    await cluster.sh(n1, "systole resource cleanup web; systole resource start web --wait");
+    assert.deepEqual(failed(), []);
+    assert.deepEqual(
+      cluster.watch.events.slice(since).filter(({ code }) => code === "stop-done" || code === "fenced"),
+      [],
+    );
+
+    await cluster.sh(n1, "systole resource restart web --node n2 --wait");
+    const after = await ids();
+    assert.equal(after[0], before[0]);
+    assert.notEqual(after[1], before[1]);
+    assert.equal(await page(cluster, address), "n2");
+  });
+
   await t.test("a replica moves with its address, and leaves nothing behind", async () => {
     const other = await containerId(cluster, n1, `web-podman-${1 - index}`);
     await cluster.sh(n1, "systole standby n2 --wait");
