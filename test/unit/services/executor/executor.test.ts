@@ -528,3 +528,13 @@ test("an operation that times out before it may begin has not failed", () => {
   assert.equal(harness.last.status, "cancelled");
   assert.deepEqual(harness.verbs, ["monitor"]);
 });
+
+test("the executor is quiet while it only starts a connection", () => {
+  const harness = new Harness();
+  const resource = { id: "r1", class: "ocf", provider: "pacemaker", type: "remote" };
+  harness.run(operation("start", { id: "r1", resource }));
+  assert.deepEqual([harness.verbs, harness.results, harness.executor.isQuiet], [["start"], [], true]);
+
+  harness.run(operation("start"));
+  assert.equal(harness.executor.isQuiet, false, "the start of a service counts");
+});

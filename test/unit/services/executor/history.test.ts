@@ -73,3 +73,19 @@ test("the demotion that begins a requested restart does not turn it into a reloa
   const start = childNamed(demoted, "lrm_rsc_op", "env_start_0")?.attributes ?? {};
   assert.deepEqual([start["op-digest"], start["op-restart-digest"]], [RESTART_REQUESTED, undefined]);
 });
+
+test("the history of a guest's connection records its container, and keeps it when the guest is deleted", () => {
+  const ofType = (type: string, action: string, meta: Operation["meta"]): OperationResult => {
+    const base = result(action, 0, 0, 0);
+    const resource = { id: "g1", class: "ocf", provider: "pacemaker", type };
+    return { ...base, operation: { ...base.operation, resource, meta } };
+  };
+  const started = recordResult(undefined, ofType("remote", "start", { container: "vm" }), "n1", digest);
+  const stopped = recordResult(started, ofType("remote", "stop", {}), "n1", digest);
+  const service = recordResult(undefined, ofType("Dummy", "start", { container: "vm" }), "n1", digest);
+
+  assert.deepEqual(
+    [started, stopped, service].map(({ attributes }) => attributes["container"]),
+    ["vm", "vm", undefined],
+  );
+});

@@ -2,12 +2,15 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseXml } from "../../../../runtime/compat/xml.ts";
+import type { NodeId } from "../../../../runtime/kernel/membership/view.ts";
 import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
 import { CONSTRAINTS, CRM_CONFIG, RESOURCES } from "../../../../runtime/model/cib/sections.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
 import { type LeaseSend, RemoteWaits } from "../../../../runtime/services/watchdog/remote/waits.ts";
 import { ATTACHED, member, power, R1, remote, remoteCib } from "../../model/status/remote-cibs.ts";
+import { AGENT_MS } from "../cluster.ts";
 import { configuration, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
 
 const device = (id: string, type: string, hosts: string): string =>
@@ -16,10 +19,31 @@ const device = (id: string, type: string, hosts: string): string =>
 /** Nothing fences n1. */
 const WATCHDOG = device("power", "systole:dummy", "n2 n3") + device("dog", "systole:watchdog", "r1");
 
+/** The default timeout of an operation. */
+const START_TIMEOUT_MS = 20_000;
+
+const NODES = `<nodes>${[1, 2, 3].map((id) => `<node id="${id}" uname="n${id}"/>`).join("")}</nodes>`;
+
 const PREFERENCE = [...CONSTRAINTS, { name: "rsc_location", id: "prefer" }];
+
+const DISABLE_CONNECTION: CibEdit = {
+  edit: "set",
+  path: [
+    ...RESOURCES,
+    { name: "primitive", id: "r1" },
+    { name: "meta_attributes", id: "m" },
+    { name: "nvpair", id: "role" },
+  ],
+  attributes: { name: "target-role", value: "Stopped" },
+};
 
 function change(cluster: RemoteCluster, ...edits: readonly CibEdit[]): void {
   cluster.input(1, { type: "change", request: { id: `at-${cluster.nowMs}`, who: "test", why: "test", edits } });
+}
+
+function setMaintenance(cluster: RemoteCluster, id: NodeId, value: string): void {
+  cluster.input(id, { type: "attribute", name: "maintenance", value });
+  cluster.run(SETTLE_MS);
 }
 
 /** `web` runs on r1, which n1 owns. n1 is also the coordinator. */
@@ -91,33 +115,85 @@ test("a connection that was moving to a member which has restarted since is star
   assert.deepEqual(placements.find(({ resource }) => resource === "r1")?.activeOn, []);
 });
 
-test("with probes disabled, a later plan also waits for a first connection that is still being made", () => {
-  const properties = `<nvpair id="o2" name="enable-startup-probes" value="false"/>`;
-  const constraints = `<rsc_location id="web-n3" rsc="web" node="n3" score="1000"/>${prefer("r1", "n1")}`;
+/** `web` runs on r1 before the cluster forms, and would be started on n3. n2 is to connect r1. */
+function withoutProbes(more = ""): RemoteCluster {
+  const properties = `<nvpair id="o2" name="enable-startup-probes" value="false"/>${more}`;
+  const constraints = `<rsc_location id="web-n3" rsc="web" node="n3" score="1000"/>${prefer("r1", "n2")}`;
   const cluster = new RemoteCluster(configuration({ properties, constraints }));
   cluster.node(4).services.set("web", "running");
-  cluster.cut.add(1);
+  return cluster;
+}
+
+function assertMovedOnce(cluster: RemoteCluster): void {
+  assert.deepEqual([cluster.doubles, cluster.where("web")], [[], ["n3"]]);
+}
+
+test("with probes disabled, a start waits for a first connection that only an earlier plan knows", () => {
+  // Otherwise the later plan would fence r1.
+  const cluster = withoutProbes(`<nvpair id="o3" name="startup-fencing" value="false"/>`);
+  cluster.cut.add(2);
   cluster.form();
 
-  change(cluster, { edit: "set", path: PREFERENCE, attributes: { node: "n2" } });
-  cluster.run(SETTLE_MS);
-  assert.deepEqual([cluster.doubles, cluster.where("web")], [[], ["r1"]]);
+  change(cluster, DISABLE_CONNECTION);
+  cluster.run(1_000);
+  assert.deepEqual(cluster.where("web"), ["r1"]);
+
+  cluster.cut.clear();
+  cluster.run(2 * SETTLE_MS);
+  assertMovedOnce(cluster);
 });
 
-test("a connection is not stopped while a probe behind it is running", () => {
-  const cluster = new RemoteCluster(configuration({ constraints: prefer("r1", "n1") }));
-  cluster.onAgentCall = (node, { verb }) => (node === "r1" && verb === "monitor" ? "hang" : undefined);
+test("with probes disabled, nothing starts after the first connection has failed on a member in maintenance", () => {
+  const cluster = withoutProbes();
+  cluster.cut.add(2);
   cluster.form();
 
-  const role = [
-    ...RESOURCES,
-    { name: "primitive", id: "r1" },
-    { name: "meta_attributes", id: "m" },
-    { name: "nvpair", id: "role" },
-  ];
-  change(cluster, { edit: "set", path: role, attributes: { name: "target-role", value: "Stopped" } });
+  setMaintenance(cluster, 2, "true");
+  cluster.run(START_TIMEOUT_MS);
+  assert.notEqual(cluster.whenEvent({ code: "start-failed", resource: "r1" }), undefined);
+  assert.deepEqual(cluster.where("web"), ["r1"]);
+
+  setMaintenance(cluster, 2, "false");
+  assertMovedOnce(cluster);
+});
+
+test("with probes disabled, nothing starts while the start records that a lost owner has reported are unprobed", () => {
+  const cluster = withoutProbes();
+  cluster.agentMs.set("monitor web", 2 * SETTLE_MS);
+  cluster.form();
+  assert.equal(cluster.owner, 2);
+
+  cluster.agentMs.clear();
+  cluster.cut.add(1).add(3);
+  cluster.kill(2);
+  cluster.view([1, 3]);
+  cluster.run(SETTLE_MS);
+  assert.deepEqual(cluster.where("web"), ["r1"]);
+
+  cluster.cut.clear();
+  cluster.run(4 * SETTLE_MS);
+  assertMovedOnce(cluster);
+});
+
+test("a connection's stop waits for a probe behind it that only an earlier plan knows", () => {
+  const cluster = new RemoteCluster(configuration({ constraints: prefer("r1", "n1") }));
+  cluster.onAgentCall = (node) => {
+    // Started by hand, so the daemon has reported no start record.
+    if (node === "r1") cluster.node(4).services.set("web", "running");
+    cluster.agentMs.set("monitor web", node === "r1" ? 2.5 * SETTLE_MS : AGENT_MS);
+    return undefined;
+  };
+  cluster.form();
+  cluster.onAgentCall = undefined;
+  cluster.agentMs.clear();
+
+  const location = [...CONSTRAINTS, { name: "rsc_location", id: "web-r1" }];
+  change(cluster, DISABLE_CONNECTION, { edit: "set", path: location, attributes: { "resource-discovery": "never" } });
   cluster.run(SETTLE_MS);
   assert.equal(cluster.owner, 1);
+
+  cluster.run(SETTLE_MS);
+  assert.deepEqual([cluster.owner, cluster.doubles, cluster.where("web")], [undefined, [], ["n1"]]);
 });
 
 test("a node that was lost in maintenance is fenced afterwards, even if its connection is to move", () => {
@@ -136,4 +212,27 @@ test("a node that was lost in maintenance is fenced afterwards, even if its conn
   change(cluster, { edit: "set", path: PREFERENCE, attributes: { node: "n2" } }, maintenance("false"));
   cluster.run(SETTLE_MS);
   assert.equal(cluster.count({ action: "power-off", node: "r1" }), 1);
+});
+
+test("a renamed service does not start elsewhere while the owner of its remote node has left in maintenance", () => {
+  const xml = configuration({ constraints: prefer("r1", "n2") }).replace("<nodes/>", NODES);
+  const cluster = new RemoteCluster(xml).form();
+  setMaintenance(cluster, 2, "true");
+  cluster.input(2, { type: "shutdown" });
+  cluster.run(SETTLE_MS);
+  assert.equal(cluster.node(2).exit?.code, 0);
+  cluster.breakLinks();
+  cluster.view([1, 3], "left");
+  cluster.run(SETTLE_MS);
+
+  // With the same agent and parameters, the scheduler would recognise the service by itself.
+  const renamed = xml.replaceAll("web", "site").replace('type="dummy"', 'type="other"');
+  change(cluster, { edit: "replace-configuration", element: parseXml(`<configuration>${renamed}</configuration>`) });
+  cluster.run(SETTLE_MS);
+  assert.deepEqual([cluster.where("web"), cluster.where("site")], [["r1"], []]);
+
+  cluster.start(2);
+  cluster.form();
+  setMaintenance(cluster, 2, "false");
+  assert.deepEqual([cluster.where("web"), cluster.where("site")], [[], ["r1"]]);
 });
