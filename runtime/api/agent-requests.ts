@@ -1,15 +1,12 @@
 // Handler of `agent-request`: runs an operator action or a veto on any member. Actions and vetoed switchovers are recorded as events.
 
 import { given } from "../kernel/objects.ts";
+import { FEATURES } from "../kernel/release.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import type { PeerRpc } from "../node/rpc/peer-rpc.ts";
 import type { RemoteRoute } from "../node/rpc/remote-nodes.ts";
 import type { ApiParams } from "../protocol/control/schema.ts";
-import {
-  AGENT_REQUEST_FEATURE_LEVEL,
-  type PeerAgentRequest,
-  STOP_VETO_FEATURE_LEVEL,
-} from "../protocol/peer/agent-requests.ts";
+import type { PeerAgentRequest } from "../protocol/peer/agent-requests.ts";
 import type { RequestOutcome } from "../services/messages.ts";
 import { operatorEvent } from "./operator-actions.ts";
 
@@ -53,11 +50,11 @@ async function forward(
   const id = remote?.owner ?? config.nodes.find(({ name }) => name.toLowerCase() === node.toLowerCase())?.id;
   const member = host.standing?.view.members.find((one) => one.id === id);
   if (member === undefined) return { outcome: "refused", code: "not-member", reason: `${node} is not online.` };
-  if (member.featureLevel < AGENT_REQUEST_FEATURE_LEVEL) {
+  if (member.featureLevel < FEATURES.agentRequests) {
     const reason = `${node} runs an older release of Systole, which has neither actions nor vetoes. Upgrade it first.`;
     return { outcome: "refused", code: "node-too-old", reason };
   }
-  if (question.call.verb === "veto-stop" && member.featureLevel < STOP_VETO_FEATURE_LEVEL) {
+  if (question.call.verb === "veto-stop" && member.featureLevel < FEATURES.stopVeto) {
     const reason = `${node} runs an older release of Systole, which cannot veto a stop.`;
     return { outcome: "refused", code: "node-too-old", reason };
   }

@@ -7,10 +7,11 @@
 import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { FEATURES } from "../kernel/release.ts";
 import { concurrencyLimit } from "../os/concurrency.ts";
 import { API_LIMITS } from "../protocol/control/schema.ts";
 import { narrow, variantOf } from "../protocol/control/shape.ts";
-import { RELEASED_PUSHES, RELEASED_RESPONSES, TOLERANT_LEVEL } from "./released.ts";
+import { RELEASED_PUSHES, RELEASED_RESPONSES } from "./released.ts";
 
 /** The methods whose responses differ between levels 1 and 4. */
 const AMBIGUOUS: ReadonlySet<string> = new Set(["status", "plugin-list", "plugin-offer"]);
@@ -31,7 +32,7 @@ export class ClientLevel {
 
   /** Whether the client is of a release that states no level, and so cannot send `force`. */
   get isLegacy(): boolean {
-    return this.#level < TOLERANT_LEVEL;
+    return this.#level < FEATURES.tolerantClients;
   }
 
   /** Infers the level from a request. */
@@ -40,7 +41,7 @@ export class ClientLevel {
   }
 
   async narrowResult(method: string, result: unknown): Promise<unknown> {
-    if (this.#level >= TOLERANT_LEVEL) return result;
+    if (this.#level >= FEATURES.tolerantClients) return result;
     if (this.#level === 1 && AMBIGUOUS.has(method)) {
       this.#command ??= this.#isCommand();
       if (!(await this.#command)) this.#level = 4;
@@ -51,7 +52,7 @@ export class ClientLevel {
 
   /** Undefined for a kind of push that the client does not know. */
   narrowPush(push: unknown): unknown {
-    if (this.#level >= TOLERANT_LEVEL) return push;
+    if (this.#level >= FEATURES.tolerantClients) return push;
     const shape = variantOf(RELEASED_PUSHES, push);
     return shape && narrow(shape, push);
   }

@@ -5,6 +5,7 @@ import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeId } from "../kernel/membership/view.ts";
 import { given } from "../kernel/objects.ts";
+import { FEATURES } from "../kernel/release.ts";
 import { didYouMean } from "../model/nearest.ts";
 import {
   endpointsOf,
@@ -36,7 +37,7 @@ import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
 import type { SettingsStep } from "../protocol/peer/settings.ts";
 import { committedVoters } from "../services/controller/voters.ts";
 import { strandedNodes, whyUnusable } from "../services/roster/address-changes.ts";
-import { LIVE_CHANGE_FEATURE_LEVEL, ROSTER_FEATURE_LEVEL, type RosterCommand } from "../services/roster/contract.ts";
+import type { RosterCommand } from "../services/roster/contract.ts";
 import { levelFor, olderRelease } from "../services/roster/coordinator.ts";
 
 export interface MembersDeps {
@@ -129,7 +130,7 @@ async function runOnMembers(deps: MembersDeps, step: SettingsStep): Promise<stri
 /** Refuses a list that a member could not write to its file. If the cluster is full, the coordinator gives the better reason. */
 async function checkList(deps: MembersDeps, nodes: NodeList): Promise<void> {
   const outgrowsPair = deps.config.quorum.twoNode && nodes.length > 2;
-  refuseUnready(deps, outgrowsPair ? LIVE_CHANGE_FEATURE_LEVEL : ROSTER_FEATURE_LEVEL);
+  refuseUnready(deps, outgrowsPair ? FEATURES.liveRosterChanges : FEATURES.roster);
   if (nodes.length > MAX_NODES) return;
   const problem = await runOnMembers(deps, { what: "nodes", step: "check", nodes });
   if (problem !== undefined) throw refused(`${problem} Nothing was changed.`);
@@ -260,7 +261,7 @@ export async function changeAddresses(
 /** Refuses at once what needs no datagram to be found wrong. */
 async function checkAddresses(deps: MembersDeps, wanted: NodeList): Promise<void> {
   refuseOtherBackend(deps.config);
-  refuseUnready(deps, LIVE_CHANGE_FEATURE_LEVEL);
+  refuseUnready(deps, FEATURES.liveRosterChanges);
   const twice = wanted.find((node) => entryOf(wanted, node.id) !== node);
   if (twice !== undefined) throw refused(`${twice.name} is named twice, so nothing was changed.`);
 

@@ -9,6 +9,7 @@ import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts
 import { versionOf } from "../kernel/cib/version.ts";
 import { given } from "../kernel/objects.ts";
 import { effectiveQuorum } from "../kernel/quorum/effective.ts";
+import { FEATURES } from "../kernel/release.ts";
 import { recordSince } from "../model/availability/totals.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { isUnfenced } from "../model/cib/unfenced-mode.ts";
@@ -45,7 +46,6 @@ import { localZone, momentNow } from "../os/time-zone.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { PluginError } from "../plugin-host/plugin-error.ts";
 import { API_LIMITS, type ApiParams, type ApiResult, type StatusReport } from "../protocol/control/schema.ts";
-import { LIFECYCLE_FEATURE_LEVEL, PURPOSE_FEATURE_LEVEL } from "../protocol/peer/bundle.ts";
 import type { ArbiterStatus } from "../services/arbiter/monitor.ts";
 import { quorumUnder, recountVotes } from "../services/validation.ts";
 import type { Caller } from "./access.ts";
@@ -325,7 +325,7 @@ async function trialOnAllMembers(
   trial: ApiParams<"plugin-prove">,
 ): Promise<ApiResult<"plugin-prove">> {
   const members = trial.purpose === undefined ? [] : (host.standing?.view.members ?? []);
-  const level = trial.purpose === "active" ? LIFECYCLE_FEATURE_LEVEL : PURPOSE_FEATURE_LEVEL;
+  const level = trial.purpose === "active" ? FEATURES.pluginLifecycle : FEATURES.trialPurpose;
   const older = members.filter(({ featureLevel }) => featureLevel < level).map(({ id }) => id);
   const others = collectTrials(host.rpc, trial, older);
   const remotes = collectRemoteTrials(host, trial);

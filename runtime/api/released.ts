@@ -3,9 +3,6 @@
 
 import { closed, either, oneOf, open, type Shape } from "../protocol/control/shape.ts";
 
-/** The first feature level whose clients state their level and ignore unknown members. */
-export const TOLERANT_LEVEL = 5;
-
 /** The released levels with strict clients. */
 export type StrictLevel = 1 | 4;
 

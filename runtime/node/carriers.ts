@@ -4,6 +4,7 @@ import { backoff } from "../kernel/backoff.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { Timers } from "../kernel/driver.ts";
 import type { QuorumState } from "../kernel/messages.ts";
+import { FEATURES } from "../kernel/release.ts";
 import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
 import type { Moment } from "../model/cib/moment.ts";
 import { bindingOn, virtualIpsOf } from "../model/cib/virtual-ips.ts";
@@ -20,8 +21,6 @@ export const FIRST_HOLD_MS = 10_000;
 const MAX_HOLD_MS = 300_000;
 /** A loss is forgotten after the link has been steady for this long. */
 export const FORGET_MS = 60_000;
-/** An earlier release reports nothing, which would read as a good link. */
-const FEATURE_LEVEL = 6;
 
 export interface CarrierDeps {
   readonly self: { readonly id: number; readonly name: string };
@@ -149,7 +148,7 @@ export class Carriers {
     const { host, self, timers } = this.#deps;
     const nowMs = timers.nowMs();
     const members = host.standing?.view.members ?? [];
-    const followed = members.every(({ featureLevel }) => featureLevel >= FEATURE_LEVEL) ? this.#followed : [];
+    const followed = members.every(({ featureLevel }) => featureLevel >= FEATURES.carriers) ? this.#followed : [];
     const wanted = new Map(followed.map(({ attribute, link }) => [attribute, this.#links.get(link)?.stateAt(nowMs)]));
 
     const pairs = transientPairs(host.cib, `${self.id}`).map(({ attributes: { name = "", value } }) => ({

@@ -5,6 +5,7 @@ import type { Timers } from "../kernel/driver.ts";
 import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { runsServices } from "../kernel/quorum/unfenced.ts";
+import { FEATURES } from "../kernel/release.ts";
 import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
 import { implyingBundle } from "../model/cib/implied-primitives.ts";
 import type { Moment } from "../model/cib/moment.ts";
@@ -48,8 +49,6 @@ const MAX_YIELD_MS = 10_000;
 const PUBLISH_INTERVAL_MS = 5_000;
 /** Well within the timeout of the health check. */
 const REFRESH_TIMEOUT_MS = 8_000;
-/** An earlier release would show the attribute, send alerts for it, and plan again at each change. */
-const FEATURE_LEVEL = 6;
 
 const READY: Preflight = { state: "ready" };
 const HAS_START_PARAMETERS: Preflight = { state: "unknown", reason: "Its start has parameters of its own." };
@@ -206,7 +205,9 @@ export class Preflights {
 
   get #isActive(): boolean {
     const { standing, stopping } = this.#deps.host;
-    return !stopping && standing?.view.members.every(({ featureLevel }) => featureLevel >= FEATURE_LEVEL) === true;
+    return (
+      !stopping && standing?.view.members.every(({ featureLevel }) => featureLevel >= FEATURES.preflights) === true
+    );
   }
 
   #readCib(): void {

@@ -9,11 +9,11 @@ import { QUERY_TIMEOUT_MS } from "../client/timeouts.ts";
 import { readText, TextError } from "../compat/text.ts";
 import { agentAuthor } from "../kernel/cib/authors.ts";
 import { given } from "../kernel/objects.ts";
+import { FEATURES } from "../kernel/release.ts";
 import { writeFileAtomic } from "../os/atomic-file.ts";
 import { readFileBounded } from "../os/bounded-read.ts";
 import { errorText, SystoleError } from "../os/errors.ts";
 import { DEFAULT_SOCKET } from "../os/paths.ts";
-import { ATTRIBUTE_FEATURE_LEVEL } from "../services/attributes/requests.ts";
 import { cibFileOf, requireLocalAccess } from "./cib/environment.ts";
 import { fileStore, liveStore } from "./cib-store.ts";
 import type { LocalNode, ProcessContext, ToolContext } from "./context.ts";
@@ -73,7 +73,7 @@ async function localNode(session: Session): Promise<LocalNode> {
     report: () => report,
     pendingAttribute: () => undefined,
     setAttribute: async (target, name, value, dampeningMs, increment) => {
-      const atomic = (session.hello.featureLevel ?? 0) >= ATTRIBUTE_FEATURE_LEVEL ? given({ increment }) : {};
+      const atomic = (session.hello.featureLevel ?? 0) >= FEATURES.attributeRequests ? given({ increment }) : {};
       await sendRequest(session, { request: "attribute", node: target, name, value, dampeningMs, ...atomic });
     },
   };

@@ -7,6 +7,7 @@
 
 import { constants, deflateRawSync, inflateRawSync } from "node:zlib";
 import { DOCUMENT_LIMITS, MESSAGE_LIMITS } from "../kernel/limits.ts";
+import { FEATURES } from "../kernel/release.ts";
 import type { Message } from "../services/messages.ts";
 import { decodeCbor, encodeCbor } from "./cbor.ts";
 import { type Codec, createCodec, type Decoded, type Rejection } from "./codec.ts";
@@ -28,9 +29,6 @@ const ARRAY = 4;
 const BYTE_STRING = 2;
 /** Anything shorter fits into one datagram. */
 const MIN_COMPRESSED_BYTES = 1_200;
-/** Nodes of an earlier level cannot decompress. */
-export const COMPRESSION_FEATURE_LEVEL = 3;
-const JSON_FEATURE_LEVEL = 4;
 /** In CBOR, only a text of more than 4 GiB starts with this byte. */
 const JSON_BEGINS = "{".charCodeAt(0);
 
@@ -74,7 +72,7 @@ export function createMessageCodec(): MessageCodec {
       return parts.map((part: unknown) => (part instanceof Uint8Array ? decode(part) : unusable("not-plain")));
     },
     encode(message, featureLevel = 1) {
-      const isJson = featureLevel >= JSON_FEATURE_LEVEL && !isRpcMessage(message);
+      const isJson = featureLevel >= FEATURES.jsonMessages && !isRpcMessage(message);
       if (last?.message !== message || last.isJson !== isJson)
         last = { message, isJson, bytes: serialize(message, isJson) };
       return last.bytes;

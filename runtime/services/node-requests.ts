@@ -4,6 +4,7 @@ import type { ErrorCode } from "../kernel/error-codes.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
 import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
+import { FEATURES } from "../kernel/release.ts";
 import { SECRET_REQUEST } from "../model/records/cluster-secrets.ts";
 import { type AttributeRequest, AttributeRequests } from "./attributes/requests.ts";
 import { validateAttributeRequest } from "./attributes/validate.ts";
@@ -12,12 +13,8 @@ import { refuseKeepServices } from "./controller/maintenance/kept-services.ts";
 import type { CoordinatorRequest, RequestOutcome } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import type { Router } from "./router.ts";
-import { RELEASE_LEVEL } from "./start-records/reported.ts";
 
 export const MAX_PENDING_REQUESTS = 1024;
-
-/** First feature level that accepts `skipped` in an answer. */
-const SKIPPED_LEVEL = 6;
 
 type RequestRouter = Pick<Router, "kernel" | "post">;
 
@@ -26,7 +23,7 @@ const RELEASE_TOO_NEW =
 
 function isReleaseTooNew(request: CoordinatorRequest, standing: QuorumState | undefined): boolean {
   if (request.request !== "cleanup" || request.release !== true) return false;
-  return standing?.view.members.some(({ featureLevel }) => featureLevel < RELEASE_LEVEL) === true;
+  return standing?.view.members.some(({ featureLevel }) => featureLevel < FEATURES.recordRelease) === true;
 }
 
 export class NodeRequests {
@@ -126,7 +123,7 @@ export class NodeRequests {
   /** An earlier release would drop an answer with `skipped`. */
   #understoodBy(to: NodeId, outcome: RequestOutcome): RequestOutcome {
     const member = this.#router.kernel.standing?.view.members.find(({ id }) => id === to);
-    if (outcome.outcome !== "done" || (member?.featureLevel ?? 0) >= SKIPPED_LEVEL) return outcome;
+    if (outcome.outcome !== "done" || (member?.featureLevel ?? 0) >= FEATURES.skippedInAnswers) return outcome;
     return { outcome: "done", text: outcome.text };
   }
 

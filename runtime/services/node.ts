@@ -10,6 +10,7 @@ import { earliest } from "../kernel/machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { ChangeRequest, LogSnapshot, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
+import { FEATURES } from "../kernel/release.ts";
 import { momentAt } from "../model/cib/moment.ts";
 import { configuredRequest } from "./agent-requests.ts";
 import type { ArbiterStatus } from "./arbiter/monitor.ts";
@@ -19,7 +20,7 @@ import type { TransitionStatus } from "./controller/transition/moves.ts";
 import { endsRecurring } from "./executor/history.ts";
 import { FenceReaction } from "./fence-reaction.ts";
 import { stepOutCause } from "./fencer/causes.ts";
-import { FENCING_LEVEL, type FenceRecord } from "./fencer/types.ts";
+import type { FenceRecord } from "./fencer/types.ts";
 import type { AgentRequest, ClusterEvent, Message, NodeEffect, NodeInput, ServiceMessage } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import { failingEvent, quorumEvent, viewEvents } from "./node-events.ts";
@@ -404,7 +405,9 @@ class ClusterNode implements NodeMachine {
   /** Sends the cause of this node's failure to the others. Returns false if no member would understand it. */
   #announceFailure(code: string): boolean {
     const members = this.#previousView?.members ?? [];
-    const others = members.filter(({ id, featureLevel }) => id !== this.#config.self && featureLevel >= FENCING_LEVEL);
+    const others = members.filter(
+      ({ id, featureLevel }) => id !== this.#config.self && featureLevel >= FEATURES.fenceDetails,
+    );
     for (const { id } of others) this.#send(id, { type: "node-failing", cause: stepOutCause(code) });
     return others.length > 0;
   }

@@ -4,20 +4,14 @@ import { applyEdits, isStatusEdit } from "../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { LEVEL_5_LIMITS } from "../kernel/limits.ts";
 import type { ChangeOutcome, ChangeRequest, ConfigurationProblem, QuorumState } from "../kernel/messages.ts";
+import { FEATURES } from "../kernel/release.ts";
 import { REMOTE_AGENT } from "../model/agent-names.ts";
 import { remoteNodes } from "../model/cib/remote-nodes.ts";
 import { configSection } from "../model/cib/sections.ts";
 import { activatedSettings, withActivations } from "../model/records/activation.ts";
-import { ownerId, referencedSecret, SECRETS_FEATURE_LEVEL, secretUses } from "../model/records/cluster-secrets.ts";
+import { ownerId, referencedSecret, secretUses } from "../model/records/cluster-secrets.ts";
 import type { Operation } from "./operation.ts";
-import { REMOTE_FEATURE_LEVEL } from "./remote/messages.ts";
 import { refusedByUnfencedMode } from "./unfenced.ts";
-
-/** First feature level that receives every operation, and refuses a configuration that earlier levels could not run. */
-const SHARED_LIMITS_FEATURE_LEVEL = 6;
-
-/** First feature level that obeys the settings of model/records/activation.ts. */
-const ACTIVATION_FEATURE_LEVEL = 6;
 
 const SIZE_CODES: ReadonlySet<string> = new Set(["too-long", "too-large"]);
 
@@ -26,7 +20,7 @@ const CONFIGURING: ReadonlySet<string> = new Set(["start", "migrate_from", "relo
 
 /** False only for what an earlier release has stored, for notifications about thousands of instances, and for a node that has missed the upgrade. */
 export function canReceive(featureLevel: number, operation: Operation): boolean {
-  if (featureLevel >= SHARED_LIMITS_FEATURE_LEVEL) return true;
+  if (featureLevel >= FEATURES.sharedLimits) return true;
 
   const { operationKey, action, resource, parameters, meta } = operation;
   // It would call Pacemaker's script of this name, whose probe and stop fail.
@@ -65,7 +59,7 @@ function remoteTooNew(
   { previous, next }: CibChange,
   standing: QuorumState | undefined,
 ): ConfigurationProblem | undefined {
-  const hasOlder = standing?.view.members.some(({ featureLevel }) => featureLevel < REMOTE_FEATURE_LEVEL) === true;
+  const hasOlder = standing?.view.members.some(({ featureLevel }) => featureLevel < FEATURES.remoteNodes) === true;
   if (!hasOlder || childNamed(previous, "configuration") === childNamed(next, "configuration")) return undefined;
 
   const known = new Set(remoteFeatures(previous));
@@ -93,7 +87,7 @@ function secretsTooNew(
   standing: QuorumState | undefined,
 ): ConfigurationProblem | undefined {
   const [before, after] = [previous, next].map((cib) => childNamed(cib, "configuration"));
-  const hasOlder = standing?.view.members.some(({ featureLevel }) => featureLevel < SECRETS_FEATURE_LEVEL) === true;
+  const hasOlder = standing?.view.members.some(({ featureLevel }) => featureLevel < FEATURES.clusterSecrets) === true;
   if (!hasOlder || before === after) return undefined;
 
   const known = new Set(secretUses(before).map((use) => `${ownerId(use)} ${use.name}`));
@@ -109,7 +103,7 @@ function settingTooNew(
   { previous, next }: CibChange,
   standing: QuorumState | undefined,
 ): ConfigurationProblem | undefined {
-  const hasOlder = standing?.view.members.some(({ featureLevel }) => featureLevel < ACTIVATION_FEATURE_LEVEL) === true;
+  const hasOlder = standing?.view.members.some(({ featureLevel }) => featureLevel < FEATURES.activations) === true;
   const [added] = hasOlder ? activatedSettings(previous, withActivations(previous, next)) : [];
   if (added === undefined) return undefined;
 
@@ -124,7 +118,7 @@ export function refusalForOlderCoordinator(
   validate: (next: Element, previous: Element) => readonly ConfigurationProblem[],
 ): ChangeOutcome | undefined {
   const coordinator = standing?.view.members.find(({ id }) => id === standing.coordinator);
-  if ((coordinator?.featureLevel ?? 0) >= SHARED_LIMITS_FEATURE_LEVEL || edits.every(isStatusEdit)) return undefined;
+  if ((coordinator?.featureLevel ?? 0) >= FEATURES.sharedLimits || edits.every(isStatusEdit)) return undefined;
 
   const edited = applyEdits(cib, edits);
   if (!edited.ok) return undefined;

@@ -6,8 +6,8 @@
 import { type BugInjection, isBugInjected } from "../kernel/injected-bug.ts";
 import type { Incarnation, NodeId, View, ViewMember } from "../kernel/membership/view.ts";
 import { given } from "../kernel/objects.ts";
+import { FEATURES } from "../kernel/release.ts";
 import type { DeviceCall, DeviceOutcome } from "./calls.ts";
-import { FENCING_LEVEL } from "./fencer/types.ts";
 import type { NodeEffect } from "./messages.ts";
 
 export const MAX_REMOTE_DEVICE_CALLS = 256;
@@ -86,14 +86,12 @@ export class RemoteCalls {
   }
 }
 
-/** First feature level that knows `isBusy`. */
-const BUSY_LEVEL = 6;
-
 /** Strips the members that would make an earlier release drop the message. */
 function understoodAt(featureLevel: number, outcome: DeviceOutcome): DeviceOutcome {
-  if (outcome.outcome === "power" && featureLevel < FENCING_LEVEL) return { outcome: "power", power: outcome.power };
-  if (outcome.outcome !== "error" || featureLevel >= BUSY_LEVEL) return outcome;
+  if (outcome.outcome === "power" && featureLevel < FEATURES.fenceDetails)
+    return { outcome: "power", power: outcome.power };
+  if (outcome.outcome !== "error" || featureLevel >= FEATURES.busyDevices) return outcome;
 
-  const isPermanent = featureLevel < FENCING_LEVEL ? undefined : outcome.isPermanent;
+  const isPermanent = featureLevel < FEATURES.fenceDetails ? undefined : outcome.isPermanent;
   return { outcome: "error", reason: outcome.reason, ...given({ isPermanent }) };
 }

@@ -7,12 +7,12 @@ import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, KernelEffect, KernelInput, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { runsServices } from "../kernel/quorum/unfenced.ts";
+import { FEATURES } from "../kernel/release.ts";
 import { hasServices } from "../model/watchdog.ts";
 import type { AlertsEffect } from "./alerts/alerts.ts";
 import { toPluginCall } from "./arbiter/call.ts";
 import type { ArbiterMonitorEffect } from "./arbiter/monitor.ts";
 import type { AttributesEffect } from "./attributes/attributes.ts";
-import { ATTRIBUTE_FEATURE_LEVEL } from "./attributes/requests.ts";
 import type { PluginOutcome } from "./calls.ts";
 import { COMPONENTS, type ComponentInput, type Requester, type RouterDeps } from "./component-inputs.ts";
 import { Components } from "./components.ts";
@@ -33,9 +33,6 @@ import type { WatchdogsEffect } from "./watchdog/watchdogs.ts";
 
 /** Loop guard. */
 export const MAX_DELIVERIES_PER_STEP = 1_000_000;
-
-/** Members of this feature level terminate when notified that they survived their fence; older ones stay and are probed again. */
-const SURVIVOR_FEATURE_LEVEL = 2;
 
 const EXECUTING = ["connections", "executor"] as const;
 
@@ -207,7 +204,7 @@ export class Router extends Components {
     }
     const { established, view } = quorumState;
     const member = established ? view.members.find(({ id }) => id === quorumState.coordinator) : undefined;
-    const coordinator = member && { id: member.id, givesReceipts: member.featureLevel >= ATTRIBUTE_FEATURE_LEVEL };
+    const coordinator = member && { id: member.id, givesReceipts: member.featureLevel >= FEATURES.attributeRequests };
     this.#openGate(quorumState);
     this.post({ part: "attributes", input: { type: "coordinator", coordinator } });
     // The executor's list comes last, because it ends the coordinator's wait for this node.
@@ -365,7 +362,7 @@ export class Router extends Components {
       if (member === undefined) continue;
       this.#survivors.delete(id);
       if (member.incarnation !== incarnation) continue;
-      if (member.featureLevel >= SURVIVOR_FEATURE_LEVEL)
+      if (member.featureLevel >= FEATURES.fenceSurvived)
         this.#deps.send(id, { type: "fence-survived", incarnation, device });
       else this.post({ part: "controller", input: { type: "still-alive", node: id, incarnation } });
     }

@@ -2,7 +2,7 @@
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { ConfigurationProblem, QuorumState } from "../kernel/messages.ts";
-import { UNFENCED_FEATURE_LEVEL } from "../kernel/quorum/unfenced.ts";
+import { FEATURES } from "../kernel/release.ts";
 import { literalValue } from "../model/cib/attribute-sets.ts";
 import { configSection, configuredNodes } from "../model/cib/sections.ts";
 import { isUnfenced, unfencedObstacle } from "../model/unfenced.ts";
@@ -17,7 +17,7 @@ export function refusedByUnfencedMode(
     return undefined;
 
   const [was, is] = [isUnfenced(previous), isUnfenced(next)];
-  if (is && !was && standing.view.members.some(({ featureLevel }) => featureLevel < UNFENCED_FEATURE_LEVEL)) {
+  if (is && !was && standing.view.members.some(({ featureLevel }) => featureLevel < FEATURES.unfencedMode)) {
     const text = "A member runs an older release, which has no unfenced mode. Upgrade all nodes first.";
     return { code: "node-too-old", text };
   }

@@ -4,6 +4,7 @@
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
 import { given } from "../../runtime/kernel/objects.ts";
 import type { QuorumNode } from "../../runtime/kernel/quorum/types.ts";
+import { FEATURES } from "../../runtime/kernel/release.ts";
 import {
   entryOf,
   isSameList,
@@ -13,7 +14,7 @@ import {
   transportAddress,
   votesOf,
 } from "../../runtime/model/node-list.ts";
-import { ROSTER_FEATURE_LEVEL, type RosterOrder, type RosterReport } from "../../runtime/services/roster/contract.ts";
+import type { RosterOrder, RosterReport } from "../../runtime/services/roster/contract.ts";
 import type { VoteSettings } from "../../runtime/services/validation.ts";
 import { Addresses } from "./addresses.ts";
 import type { Computer } from "./computer.ts";
@@ -146,8 +147,8 @@ export class Settings {
 
   /** A node of an earlier release has no roster. */
   #report(report: RosterReport): void {
-    const level = this.#world.dials.featureLevels?.[this.#computer.id - 1] ?? ROSTER_FEATURE_LEVEL;
-    if (level >= ROSTER_FEATURE_LEVEL) this.#computer.life?.input({ type: "roster", ...report });
+    const level = this.#world.dials.featureLevels?.[this.#computer.id - 1] ?? FEATURES.roster;
+    if (level >= FEATURES.roster) this.#computer.life?.input({ type: "roster", ...report });
   }
 
   perform(order: RosterOrder): void {

@@ -1,8 +1,8 @@
 // What ACLs mean for a change: whether they would refuse it, and who loses access if it enables them.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
-import { ACL_FEATURE_LEVEL } from "../../model/acl/rules.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { Connection } from "../connection.ts";
@@ -11,7 +11,7 @@ import type { Draft } from "./types.ts";
 
 /** Undefined if they allow it. Only the node can tell, because the rules and what they protect may be hidden from the client. */
 export async function aclRefusal(connection: Connection, { before, edits }: Draft): Promise<string | undefined> {
-  if (edits.length === 0 || (connection.hello.featureLevel ?? 0) < ACL_FEATURE_LEVEL) return undefined;
+  if (edits.length === 0 || (connection.hello.featureLevel ?? 0) < FEATURES.acls) return undefined;
   if (!isPartialView(before) && !isEnforced(before)) return undefined;
 
   return (await connection.call("acl-check", { edits }, { timeoutMs: QUERY_TIMEOUT_MS })).refusal;

@@ -2,12 +2,13 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
 import { changesOnlyDrbdFences } from "../../model/records/drbd-fences.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { SystoleError } from "../../os/errors.ts";
-import { type PeerAgentRequest, STOP_VETO_FEATURE_LEVEL } from "../../protocol/peer/agent-requests.ts";
+import type { PeerAgentRequest } from "../../protocol/peer/agent-requests.ts";
 import {
   type Promoted,
   type ReplicaStop,
@@ -112,7 +113,7 @@ async function promotedWithVeto(session: AgentCaller, resources: readonly Resour
 }
 
 function isRelayed({ hello }: AgentCaller, verb: string): boolean {
-  return verb === "veto" || (hello.featureLevel ?? 0) >= STOP_VETO_FEATURE_LEVEL;
+  return verb === "veto" || (hello.featureLevel ?? 0) >= FEATURES.stopVeto;
 }
 
 function switchoverQuestion(switchover: Switchover, { isPreview }: VetoOptions): Question {

@@ -1,6 +1,6 @@
 // Switches the unfenced mode.
 
-import { UNFENCED_FEATURE_LEVEL } from "../../kernel/quorum/unfenced.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { unfencedEdits, unfencedObstacle } from "../../model/unfenced.ts";
 import { refused } from "../../os/errors.ts";
 import { Change } from "../change/change.ts";
@@ -17,7 +17,7 @@ export function setUnfenced(session: Session, wanted: boolean, { force = false }
     edit: (cib) => unfencedEdits(cib, wanted, { force }),
     // The coordinator checks this too, but a preview does not get there, and a node of an older release would accept it.
     check: async (before, after) => {
-      if (wanted && (session.hello.featureLevel ?? 0) < UNFENCED_FEATURE_LEVEL)
+      if (wanted && (session.hello.featureLevel ?? 0) < FEATURES.unfencedMode)
         throw refused(
           "node-too-old",
           "This node runs an older release, which has no unfenced mode. Upgrade all nodes first.",

@@ -1,6 +1,7 @@
 // Reads, adds and revokes the console's tokens in the cluster.
 
 import { randomBytes } from "node:crypto";
+import { FEATURES } from "../../kernel/release.ts";
 import { plan } from "../../model/edits/plan.ts";
 import { addTokenEdits, isNamedBy, revokeEdits, type TokenRecord, webTokens } from "../../model/records/web-tokens.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
@@ -10,9 +11,6 @@ import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
 import type { Session } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 
-/** Older nodes would show the records to read-only users, and let an older configuration replace them. */
-const FEATURE_LEVEL = 6;
-
 export type WebTokens = ApiResult<"web-tokens">;
 
 export function readWebTokens(connection: Connection, timeoutMs = QUERY_TIMEOUT_MS): Promise<WebTokens> {
@@ -21,7 +19,7 @@ export function readWebTokens(connection: Connection, timeoutMs = QUERY_TIMEOUT_
 
 /** The history shows its summary to read-only users, so that has no id. @throws SystoleError `node-too-old`, `no-quorum` */
 export async function addWebToken(session: Session, token: TokenRecord): Promise<void> {
-  refuseOlderNodes(await membersBelow(session, FEATURE_LEVEL), "share tokens", "Upgrade all nodes.");
+  refuseOlderNodes(await membersBelow(session, FEATURES.webTokens), "share tokens", "Upgrade all nodes.");
   const summary = `${token.name} has a new token for the web console, as ${token.role}.`;
   await new Change(session, { edit: (cib) => plan(addTokenEdits(cib, token), summary) }).apply();
 }
@@ -31,7 +29,7 @@ export async function revokeWebTokens(
   session: Session,
   subject: string,
 ): Promise<{ readonly revoked: readonly TokenRecord[]; readonly olderNodes: readonly string[] }> {
-  const olderNodes = await membersBelow(session, FEATURE_LEVEL);
+  const olderNodes = await membersBelow(session, FEATURES.webTokens);
   const [revocation, key] = [{ subject, epochMs: Date.now() }, randomBytes(6).toString("hex")];
   const summary = `Tokens for the web console are revoked: ${subject}.`;
   const change = new Change(session, { edit: (cib) => plan(revokeEdits(cib, revocation, key), summary) });

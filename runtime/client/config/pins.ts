@@ -4,10 +4,10 @@
 import { dirname, isAbsolute, resolve } from "node:path";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { ConfigFileError, type Pin } from "../../model/as-code/document.ts";
 import { type LockedPlugin, permissionChanges, readPluginLock } from "../../model/records/plugin-lock.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
-import { LIFECYCLE_FEATURE_LEVEL } from "../../protocol/peer/bundle.ts";
 import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
 import type { SignedBundle } from "../plugins/bundle.ts";
 import type { Plugin } from "../plugins/catalogue.ts";
@@ -94,7 +94,7 @@ function locatedError(error: unknown, place: string): unknown {
 async function requireCurrentNodes(session: Session): Promise<void> {
   const remedy = 'Finish the upgrade first, or use "systole plugin add" and "update".';
   refuseOlderNodes(
-    await membersBelow(session, LIFECYCLE_FEATURE_LEVEL),
+    await membersBelow(session, FEATURES.pluginLifecycle),
     "install a plugin with a configuration",
     remedy,
   );

@@ -1,21 +1,19 @@
 // Carries the tickets of the last running node of an earlier release through `stop --keep-services` (model/records/kept-tickets.ts).
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { TICKETS_FEATURE_LEVEL, ticketsOf } from "../../model/edits/ticket.ts";
+import { FEATURES } from "../../kernel/release.ts";
+import { ticketsOf } from "../../model/edits/ticket.ts";
 import { containerBootId } from "../../os/boot-id.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { leftRunning } from "../left-running.ts";
 import { type Session, sendRequest } from "../session.ts";
 
-/** From this level on, a node records its own kept state. */
-const KEPT_STATE_LEVEL = 5;
-
 /** Returns a warning for each granted ticket that will be lost. */
 export async function keepTickets(session: Session, cib: Element, report: StatusReport): Promise<string[]> {
   const { node, standing } = report;
   const tickets = ticketsOf(cib);
-  const isOnlyCopy = node.featureLevel < TICKETS_FEATURE_LEVEL && (standing?.view.members.length ?? 1) === 1;
+  const isOnlyCopy = node.featureLevel < FEATURES.tickets && (standing?.view.members.length ?? 1) === 1;
   if (!isOnlyCopy || tickets.length === 0 || (await recordTickets(session, cib, report))) return [];
 
   return tickets
@@ -30,7 +28,7 @@ export async function keepTickets(session: Session, cib: Element, report: Status
 async function recordTickets(session: Session, cib: Element, { node, standing }: StatusReport): Promise<boolean> {
   const boot = containerBootId();
   const hasServices = leftRunning(cib).some((left) => left.node === node.name);
-  if (node.featureLevel < KEPT_STATE_LEVEL || standing?.primary !== true || !hasServices || boot === "") return false;
+  if (node.featureLevel < FEATURES.keptState || standing?.primary !== true || !hasServices || boot === "") return false;
 
   // Other stops do not need its schemas.
   const { copyTickets, KEPT_TICKETS: name } = await import("../../model/records/kept-tickets.ts");

@@ -1,16 +1,11 @@
 // Detects plugins that need this release while older nodes are members. Such a node gives the plugin a `ctx` without the newer members,
 // so a stop that uses one fails there, and the node is fenced.
 
+import { FEATURES } from "../../kernel/release.ts";
 import { isTree, parseModule, systoleCodeTest, type Tree } from "../../plugin-host/bundling.ts";
 import type { PluginDescription } from "../../plugin-host/contracts.ts";
-import { LIFECYCLE_FEATURE_LEVEL } from "../../protocol/peer/bundle.ts";
 import type { Connection } from "../connection.ts";
 import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
-
-/** The first feature level with streams and the standard APIs. */
-const STREAM_FEATURE_LEVEL = 5;
-/** The first feature level with all of today's `ctx`. */
-const DNS_FEATURE_LEVEL = 6;
 
 const LEVEL_6_CONNECTION_OPTIONS = [
   ...["minVersion", "maxVersion", "ciphers", "ecdhCurve", "sigalgs", "minDHSize", "secureProtocol", "secureOptions"],
@@ -78,13 +73,13 @@ export async function checkOlderNodes(
 ): Promise<string | undefined> {
   if (plugin.parameters?.some(({ renamedTo, deprecated }) => (renamedTo ?? deprecated) !== undefined)) {
     const what = `load ${plugin.name}, because it has renamed or deprecated parameters`;
-    refuseOlderNodes(await membersBelow(connection, LIFECYCLE_FEATURE_LEVEL), what, "Finish the upgrade first.");
+    refuseOlderNodes(await membersBelow(connection, FEATURES.pluginLifecycle), what, "Finish the upgrade first.");
   }
 
-  const older = await membersBelow(connection, DNS_FEATURE_LEVEL);
+  const older = await membersBelow(connection, FEATURES.fullContext);
   if (older.length === 0) return undefined;
 
-  const hasOldest = (await membersBelow(connection, STREAM_FEATURE_LEVEL)).length > 0;
+  const hasOldest = (await membersBelow(connection, FEATURES.standardApis)).length > 0;
   const features = [...(hasOldest ? newerFeatures(plugin, bytes) : []), ...level6Features(plugin, bytes)];
   const needs = [...new Set(features)].join(", ");
   const nodes = older.join(", ");

@@ -3,13 +3,13 @@
 import type { Renames } from "../../../sdk/parameters.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { isPluginKind } from "../../model/plugin-kinds.ts";
 import type { LockedPlugin } from "../../model/records/plugin-lock.ts";
 import { renamesIn, synonymsOf } from "../../model/records/renamed-parameters.ts";
 import { hasCode } from "../../os/errors.ts";
 import type { ParameterDescription } from "../../plugin-host/contracts.ts";
 import { configuredUses, type Use } from "../../plugin-host/uses.ts";
-import { LIFECYCLE_FEATURE_LEVEL } from "../../protocol/peer/bundle.ts";
 import type { Connection } from "../connection.ts";
 import type { Plugin } from "./catalogue.ts";
 import { OFFER_TIMEOUT_MS } from "./offer.ts";
@@ -48,7 +48,7 @@ export async function describeVersion(
   const options = { timeoutMs: OFFER_TIMEOUT_MS };
   try {
     const { plugins } =
-      (connection.hello.featureLevel ?? 1) >= LIFECYCLE_FEATURE_LEVEL
+      (connection.hello.featureLevel ?? 1) >= FEATURES.pluginLifecycle
         ? await connection.call("plugin-version", { sha512 }, options)
         : await connection.call("plugin-list", {}, options);
     return plugins.find((one) => one.name === name && one.file === sha512 && one.verbs.length > 0);

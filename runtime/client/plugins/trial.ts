@@ -1,10 +1,10 @@
 // Runs a plugin version beside the installed one on all nodes before the cluster switches to it.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { FEATURES } from "../../kernel/release.ts";
 import type { LockedPlugin, PluginVersion } from "../../model/records/plugin-lock.ts";
 import { refused } from "../../os/errors.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
-import { LIFECYCLE_FEATURE_LEVEL, PURPOSE_FEATURE_LEVEL } from "../../protocol/peer/bundle.ts";
 import type { Connection } from "../connection.ts";
 import { queryReport } from "../session.ts";
 
@@ -55,7 +55,7 @@ export async function checkRollback(connection: Connection, plugin: LockedPlugin
 
 /** Waits until each member has switched to this version. Before that, a start with a new parameter could reach the version that lacks it. */
 export async function requireActive(connection: Connection, plugin: PluginName, version: PluginVersion): Promise<void> {
-  if ((connection.hello.featureLevel ?? 1) < LIFECYCLE_FEATURE_LEVEL || version.grants === undefined) return;
+  if ((connection.hello.featureLevel ?? 1) < FEATURES.pluginLifecycle || version.grants === undefined) return;
 
   const endMs = performance.now() + ACTIVATION_TIMEOUT_MS;
   for (;;) {
@@ -72,7 +72,7 @@ export async function requireActive(connection: Connection, plugin: PluginName, 
 }
 
 function knowsPurposes({ hello }: Connection): boolean {
-  return (hello.featureLevel ?? 1) >= PURPOSE_FEATURE_LEVEL;
+  return (hello.featureLevel ?? 1) >= FEATURES.trialPurpose;
 }
 
 /** Whether a node that missed the trial is a member now. */

@@ -1,13 +1,13 @@
 // Lists and runs the custom actions that agents offer to operators.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { findStatus } from "../../model/edits/move.ts";
 import { findAnyNode, findResource, resourcePlaces } from "../../model/edits/plan.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
-import { LEVEL_OF_AGENT_REQUESTS } from "../../node/rpc/agent-requests.ts";
 import { orThrow, refused, SystoleError } from "../../os/errors.ts";
 import { MAX_AGENT_REQUEST_MS } from "../../protocol/peer/agent-requests.ts";
 import { callAgent, describeAgent } from "../agent-requests.ts";
@@ -88,7 +88,7 @@ function timeoutOf(timeout: string): number {
 async function offeredBy(connection: Connection, cib: Element, id: string): Promise<AgentAction[]> {
   const place = orThrow(findResource(cib, id));
   const { node, featureLevel = 1 } = connection.hello;
-  const old = featureLevel < LEVEL_OF_AGENT_REQUESTS ? [node] : [];
+  const old = featureLevel < FEATURES.agentRequests ? [node] : [];
   refuseOlderNodes(old, "run the actions of an agent", "Upgrade and restart the node, or use another one.");
   const offered: AgentAction[] = [];
   const status = findStatus(clusterStatus(cib).resources, place.element.attributes["id"] ?? id);

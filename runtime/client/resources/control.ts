@@ -2,6 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { implicitResource } from "../../model/cib/implicit-resources.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { activeHosts, findStatus } from "../../model/edits/move.ts";
@@ -11,7 +12,6 @@ import { restartEdits } from "../../model/edits/restart.ts";
 import { editEach, selectResources } from "../../model/edits/selection.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { orThrow, refused } from "../../os/errors.ts";
-import { RELEASE_LEVEL } from "../../services/start-records/reported.ts";
 import { resolveSelector, type Selector, toSelection } from "../arguments.ts";
 import { Change } from "../change/change.ts";
 import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
@@ -117,7 +117,11 @@ export async function cleanupResources(
  * one node. Returns a summary.
  */
 export async function releaseResource(session: Session, id: string, nodeName?: string): Promise<string> {
-  refuseOlderNodes(await membersBelow(session, RELEASE_LEVEL), "release a resource", "Upgrade all nodes first.");
+  refuseOlderNodes(
+    await membersBelow(session, FEATURES.recordRelease),
+    "release a resource",
+    "Upgrade all nodes first.",
+  );
 
   const { cib } = await queryCib(session);
   const node = nodeName === undefined ? undefined : orThrow(findAnyNode(cib, nodeName)).name;

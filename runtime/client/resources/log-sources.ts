@@ -1,6 +1,7 @@
 // Finds where the output of a resource can be read, and explains where it cannot.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import {
@@ -16,7 +17,7 @@ import { historiesOf } from "../../model/history/entries.ts";
 import { orThrow, SystoleError } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
-import { OUTPUT_FEATURE_LEVEL, OUTPUT_LIMITS } from "../../protocol/peer/output.ts";
+import { OUTPUT_LIMITS } from "../../protocol/peer/output.ts";
 import { isConnected, remoteStates } from "../../services/remote/node-state.ts";
 import type { Connection } from "../connection.ts";
 import { refuseOlderNodes } from "../older-nodes.ts";
@@ -43,7 +44,7 @@ export interface LogSources {
 /** @throws SystoleError `no-output` if Systole keeps the output of none of its primitives */
 export async function findSources(connection: Connection, id: string, node: string | undefined): Promise<LogSources> {
   const { node: connected, featureLevel = 1 } = connection.hello;
-  const older = featureLevel < OUTPUT_FEATURE_LEVEL ? [connected] : [];
+  const older = featureLevel < FEATURES.serviceOutput ? [connected] : [];
   refuseOlderNodes(older, "read the output of services", "Upgrade and restart the node, or use another one.");
 
   const { cib, nodes: all, epochMs } = await queryReport(connection);

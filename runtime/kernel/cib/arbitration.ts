@@ -5,6 +5,7 @@ import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome } from "../messages.ts";
 import { ArbiterClaim } from "../quorum/claim.ts";
 import type { ArbiterVote } from "../quorum/types.ts";
+import { FEATURES } from "../release.ts";
 import type { Outlet } from "./replication.ts";
 
 export interface ArbitrationDeps extends BugInjection {
@@ -25,9 +26,6 @@ export interface VoteRequest {
   /** The head start of the other half. Default 0. */
   readonly delayMs?: number;
 }
-
-/** First feature level that accepts `advisesOverride` in a vote. */
-const ADVICE_FEATURE_LEVEL = 6;
 
 export class Arbitration {
   readonly #deps: ArbitrationDeps;
@@ -69,7 +67,7 @@ export class Arbitration {
     if (state === undefined) return undefined;
 
     const vote = { register: this.#register, number: state.state === "granted" ? state.number : 0, text: state.text };
-    const isUnderstood = this.#deps.view.members.every(({ featureLevel }) => featureLevel >= ADVICE_FEATURE_LEVEL);
+    const isUnderstood = this.#deps.view.members.every(({ featureLevel }) => featureLevel >= FEATURES.overrideAdvice);
     return isUnderstood && "advisesOverride" in state ? { ...vote, advisesOverride: true } : vote;
   }
 

@@ -2,11 +2,9 @@
 
 import type { View } from "../membership/view.ts";
 import type { KernelMessage } from "../messages.ts";
+import { FEATURES } from "../release.ts";
 
 export type Append = Extract<KernelMessage, { type: "append" }>;
-
-/** Earlier feature levels do not know `more`, and persist the first entry of a batch separately. */
-const BATCH_FEATURE_LEVEL = 4;
 
 /** Longest wait for the previous batch. A member that missed an entry only notices when the next one arrives. */
 export const BATCH_WAIT_MS = 100;
@@ -18,7 +16,7 @@ export class AppendBatcher {
   #open: { readonly last: number; readonly beganMs: number }[] = [];
 
   constructor(members: View["members"]) {
-    this.#supportsMore = members.every(({ featureLevel }) => featureLevel >= BATCH_FEATURE_LEVEL);
+    this.#supportsMore = members.every(({ featureLevel }) => featureLevel >= FEATURES.batchedAppends);
   }
 
   /** When the oldest uncommitted batch was sent. */

@@ -13,6 +13,7 @@ import { given } from "../objects.ts";
 import { findConflicts, formatOwnConflict, formatPeerConflict } from "../quorum/node-list-conflicts.ts";
 import type { QuorumReason } from "../quorum/recovery.ts";
 import type { QuorumNode, QuorumVerdict } from "../quorum/types.ts";
+import { FEATURES } from "../release.ts";
 import { recordFenced } from "./carried.ts";
 import { sanitizeElement } from "./content.ts";
 import { discardedBy, formatDiscarded } from "./discarded.ts";
@@ -24,8 +25,6 @@ import { EMPTY_POSITION, evaluateStates, type MemberState, shareConfiguration } 
 import { composeCib, statusOf, versionOf } from "./version.ts";
 
 type MessageOf<Type extends KernelMessage["type"]> = Extract<KernelMessage, { type: Type }>;
-
-const BRIEF_STATE_FEATURE_LEVEL = 4;
 
 export interface FormationDeps extends OfferingDeps {
   readonly coordinator: NodeId;
@@ -103,7 +102,7 @@ export class Formation {
     const { carried, view, self, mergeNodeState } = this.#deps;
     const recorded = childNamed(statusOf(carried.shown), "node_state", `${self}`);
     if (recorded === undefined || carried.nodeState === undefined) return false;
-    if (view.members.some(({ featureLevel }) => featureLevel < BRIEF_STATE_FEATURE_LEVEL)) return false;
+    if (view.members.some(({ featureLevel }) => featureLevel < FEATURES.briefStates)) return false;
     return mergeNodeState(recorded, carried.nodeState) === recorded;
   }
 

@@ -1,6 +1,7 @@
 // The coordinator's check of a request against the changes since its base (`ChangeRequest`).
 
 import type { ChangeRequest, CibVersion, LogEntry } from "../messages.ts";
+import { FEATURES } from "../release.ts";
 import { isByAgent } from "./authors.ts";
 import { applyEdits, type EditResult } from "./edits.ts";
 import type { Element } from "./element.ts";
@@ -8,9 +9,6 @@ import { documentAfter } from "./history.ts";
 import type { LogState } from "./log.ts";
 import { configurationOf, rebase, withConfiguration } from "./rebase.ts";
 import { formatVersion, versionOf } from "./version.ts";
-
-/** Coordinators from this level on understand `tolerates`. */
-export const TOLERANCE_FEATURE_LEVEL = 6;
 
 interface Stale {
   readonly ok: false;
@@ -48,7 +46,7 @@ export function applyRequest(head: Element, request: ChangeRequest, log: HeadLog
 
 /** An older coordinator could not decode `tolerates` or `acceptLoss`. Without them it is only stricter. */
 export function requestForLevel(request: ChangeRequest, featureLevel: number): ChangeRequest {
-  if (featureLevel >= TOLERANCE_FEATURE_LEVEL) return request;
+  if (featureLevel >= FEATURES.tolerantChanges) return request;
   const { tolerates: _tolerates, acceptLoss: _acceptLoss, ...strict } = request;
   return strict;
 }

@@ -3,6 +3,7 @@
 // Only five heartbeats fit into the timeout, and at 20 % loss five in a row are lost every few minutes. So a peer that has been silent for half the timeout is
 // probed repeatedly. A healthy network carries no probes.
 
+import { FEATURES } from "../release.ts";
 import type { FailureDetector, LostPeer } from "./failure-detector.ts";
 import type { Peer } from "./peers.ts";
 
@@ -10,7 +11,6 @@ const NO_PEERS: readonly LostPeer[] = [];
 
 /** Probes sent before a peer is declared failed. */
 const PROBES = 12;
-const PROBE_FEATURE_LEVEL = 3;
 
 export class HeartbeatDetector implements FailureDetector {
   readonly noticesSilence = true;
@@ -54,7 +54,7 @@ export class HeartbeatDetector implements FailureDetector {
   #probeOverdue(peers: readonly Peer[], nowMs: number): void {
     const isProbeDue = nowMs >= this.#nextProbeMs;
     for (const peer of peers) {
-      if (!peer.isAlive || peer.featureLevel < PROBE_FEATURE_LEVEL) continue;
+      if (!peer.isAlive || peer.featureLevel < FEATURES.heartbeatProbes) continue;
       const overdueMs = peer.silentFromMs + this.#timeoutMs / 2;
       if (isProbeDue && nowMs >= overdueMs) {
         this.#probe(peer);

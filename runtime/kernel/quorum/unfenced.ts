@@ -2,13 +2,11 @@
 
 import type { View } from "../membership/view.ts";
 import type { QuorumState } from "../messages.ts";
+import { FEATURES } from "../release.ts";
 import { effectiveQuorum } from "./effective.ts";
 import { recoveryOf, START_OVERRIDE_COMMAND } from "./recovery.ts";
 import type { ArbiterVote, QuorumConfig, QuorumVerdict, VoterState } from "./types.ts";
 import { evaluateQuorum } from "./votes.ts";
-
-/** With an older member the mode has no effect, because all members must reach the same verdict. */
-export const UNFENCED_FEATURE_LEVEL = 6;
 
 /** Whether the view may start resources. Only a primary one may also commit changes. */
 export function runsServices(standing: Pick<QuorumState, "primary" | "unfenced"> | undefined): boolean {
@@ -22,7 +20,7 @@ export function evaluateView(
   states: readonly VoterState[],
   vote?: ArbiterVote,
 ): QuorumVerdict {
-  const hasOlder = view.members.some(({ featureLevel }) => featureLevel < UNFENCED_FEATURE_LEVEL);
+  const hasOlder = view.members.some(({ featureLevel }) => featureLevel < FEATURES.unfencedMode);
   if (config.unfenced !== true || hasOlder) return evaluateQuorum(config, view, states, vote);
 
   // As with two_node, one of two nodes is primary after the other has left cleanly, and not after a start alone.

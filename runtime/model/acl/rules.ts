@@ -7,9 +7,6 @@ import { type Condition, parseSelector, type Step } from "../xpath/parse.ts";
 import { impliedByTag } from "./histories.ts";
 import { type Extent, tagView, VIEW_PREFIX } from "./tag-view.ts";
 
-/** First feature level that enforces ACLs. */
-export const ACL_FEATURE_LEVEL = 6;
-
 /** Whoever scrapes the metrics counts as this user. */
 export const METRICS_USER = "systole-metrics";
 

@@ -12,9 +12,6 @@ import { formatInstant } from "../values/iso8601.ts";
 import { isTrue } from "../values/text.ts";
 import { type EditResult, plan } from "./plan.ts";
 
-/** From this feature level on, nodes save and merge tickets, and end their leases. */
-export const TICKETS_FEATURE_LEVEL = 6;
-
 const TICKETS: CibPath = [{ name: "status" }, { name: "tickets" }];
 
 export const ticketPath = (id: string): CibPath => [...TICKETS, { name: "ticket_state", id }];

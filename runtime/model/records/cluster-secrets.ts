@@ -9,8 +9,6 @@ import { CRM_CONFIG, configSection } from "../cib/sections.ts";
 import { compareText, tryParseJson } from "../values/text.ts";
 import { CLUSTER_SECRET, safetyRecords } from "./safety-state.ts";
 
-/** An older node would pass a reference to its agent as the password. */
-export const SECRETS_FEATURE_LEVEL = 6;
 /** Begins the id of each request that a node makes for its secrets. */
 export const SECRET_REQUEST = "secret:";
 

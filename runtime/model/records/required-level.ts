@@ -4,11 +4,11 @@
 // Every quorum includes a node that has stored the configuration, so no quorum includes an older member.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { ACL_FEATURE_LEVEL } from "../acl/rules.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { literalValue } from "../cib/attribute-sets.ts";
 import { configSection } from "../cib/sections.ts";
 import { ACTIVATION_PREFIX } from "./activation.ts";
-import { remoteKeyRecords, SECRETS_FEATURE_LEVEL } from "./cluster-secrets.ts";
+import { remoteKeyRecords } from "./cluster-secrets.ts";
 
 /** 0 if any release will do. Only records count that earlier releases never write, so that nothing that they have stored can split a rolling upgrade. */
 export function requiredLevel(cib: Element): number {
@@ -18,7 +18,7 @@ export function requiredLevel(cib: Element): number {
     `${ACTIVATION_PREFIX}enable-acl`,
   );
   return Math.max(
-    hasAcls === undefined ? 0 : ACL_FEATURE_LEVEL,
-    remoteKeyRecords(cib).size === 0 ? 0 : SECRETS_FEATURE_LEVEL,
+    hasAcls === undefined ? 0 : FEATURES.acls,
+    remoteKeyRecords(cib).size === 0 ? 0 : FEATURES.clusterSecrets,
   );
 }

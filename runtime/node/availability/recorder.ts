@@ -1,6 +1,7 @@
 // Keeps the availability record of a running node: connects the witness, the replica and the file to the node's host.
 
 import { uptime } from "node:os";
+import { FEATURES } from "../../kernel/release.ts";
 import { MAX_MARK_TEXT, type Mark } from "../../model/availability/marks.ts";
 import type { AvailabilityRecord } from "../../model/availability/record.ts";
 import { containerBootId } from "../../os/boot-id.ts";
@@ -8,7 +9,7 @@ import { epochMs } from "../../os/clock.ts";
 import type { Log } from "../../os/log.ts";
 import { realTimers } from "../../os/timers.ts";
 import { monitoredRole } from "../../services/availability/sightings.ts";
-import { RECORD_LEVEL, Witness } from "../../services/availability/witness.ts";
+import { Witness } from "../../services/availability/witness.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import type { NodeConfig } from "../config/config.ts";
 import type { KnownSecrets } from "../diagnostics/known-secrets.ts";
@@ -106,7 +107,9 @@ function now(): number {
 
 function peersOf({ standing }: NodeHost, { self }: NodeConfig): number[] {
   const members = standing?.view.members ?? [];
-  return members.filter(({ id, featureLevel }) => id !== self.id && featureLevel >= RECORD_LEVEL).map(({ id }) => id);
+  return members
+    .filter(({ id, featureLevel }) => id !== self.id && featureLevel >= FEATURES.availabilityRecord)
+    .map(({ id }) => id);
 }
 
 function identityOf(config: NodeConfig, started: Mark) {

@@ -1,8 +1,9 @@
 // Splits a node list into datagrams of one node each, for a peer that is outside the sender's view and so has no channel to it.
 
+import { FEATURES } from "../../kernel/release.ts";
 import type { NodeList } from "../../model/node-list.ts";
 import type { Configured } from "../../protocol/peer/roster-announcement.ts";
-import { type Announcement, ROSTER_FEATURE_LEVEL } from "../../services/roster/contract.ts";
+import type { Announcement } from "../../services/roster/contract.ts";
 
 /** The datagrams for a receiver of this feature level. */
 export function splitAnnouncement({ nodes, version }: Announcement, incarnation: number, level: number): Configured[] {
@@ -11,7 +12,7 @@ export function splitAnnouncement({ nodes, version }: Announcement, incarnation:
     ...common,
     index,
     node,
-    ...(level >= ROSTER_FEATURE_LEVEL ? { version } : {}),
+    ...(level >= FEATURES.roster ? { version } : {}),
   }));
 }
 

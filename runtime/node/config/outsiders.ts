@@ -2,13 +2,10 @@
 
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import type { RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
-import { ROSTER_FEATURE_LEVEL } from "../../services/roster/contract.ts";
 import type { AnnounceOrder, FromNetwork } from "../network/worker-protocol.ts";
 import { AnnouncementAssembler, splitAnnouncement } from "./announcements.ts";
-
-/** First feature level that accepts an announced list. */
-const ANNOUNCEMENT_FEATURE_LEVEL = 3;
 
 /** A removed node sends on every link with each heartbeat. */
 const REPORT_INTERVAL_MS = 250;
@@ -35,7 +32,7 @@ export class Outsiders {
     const { incarnation, levelOf, send } = this.#deps;
     for (const node of to) {
       const level = levelOf(node) ?? 0;
-      if (level < (toOlder ? ANNOUNCEMENT_FEATURE_LEVEL : ROSTER_FEATURE_LEVEL)) continue;
+      if (level < (toOlder ? FEATURES.announcedNodeList : FEATURES.roster)) continue;
       for (const piece of splitAnnouncement(announcement, incarnation, level)) send(node, piece);
     }
   }

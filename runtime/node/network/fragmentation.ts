@@ -7,6 +7,7 @@
 import * as Type from "typebox";
 import type { Datagram } from "../../kernel/membership/datagram.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { createCodec, type Decoded } from "../../protocol/codec.ts";
 import { createDatagramCodec } from "../../protocol/codec-datagram.ts";
 import { count } from "../../protocol/peer/kernel.ts";
@@ -16,8 +17,6 @@ import { type Decrypted, ENCRYPTION_OVERHEAD_BYTES } from "./encryption.ts";
 /** The largest encrypted datagram: 1,280 less the headers of IPv6 (40) and UDP (8). */
 export const DATAGRAM_BYTES = 1_232;
 
-/** Nodes of earlier levels drop parts, so they get the datagram whole. */
-const FRAGMENTATION_FEATURE_LEVEL = 5;
 /** Encoding overhead of a part. */
 const PART_HEAD_BYTES = 64;
 /** Enough for the largest datagram over the narrowest transport. */
@@ -59,7 +58,7 @@ export class DatagramParts {
   /** The plaintexts to send to a peer of this feature level (undefined: not known yet). */
   encode(datagram: Datagram | RosterDatagram, featureLevel = 0): readonly Uint8Array[] {
     const whole = this.#datagrams.encode(datagram);
-    if (whole.length <= this.#plainBytes || featureLevel < FRAGMENTATION_FEATURE_LEVEL) return [whole];
+    if (whole.length <= this.#plainBytes || featureLevel < FEATURES.fragmentation) return [whole];
     const size = this.#plainBytes - PART_HEAD_BYTES;
     const of = Math.ceil(whole.length / size);
     this.#lastId += 1;

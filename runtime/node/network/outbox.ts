@@ -3,13 +3,8 @@
 
 import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import {
-  bundle,
-  COMPRESSION_FEATURE_LEVEL,
-  compress,
-  type MessageCodec,
-  type WireMessage,
-} from "../../protocol/codec-message.ts";
+import { FEATURES } from "../../kernel/release.ts";
+import { bundle, compress, type MessageCodec, type WireMessage } from "../../protocol/codec-message.ts";
 import type { NodeMachine } from "../../services/node.ts";
 
 /** A longer message travels alone. */
@@ -92,7 +87,7 @@ export class Outbox {
 
   #wrap(to: NodeId, parts: readonly Uint8Array[]): Uint8Array {
     const bytes = bundle(parts);
-    if (this.#levelOf(to) < COMPRESSION_FEATURE_LEVEL) return bytes;
+    if (this.#levelOf(to) < FEATURES.compression) return bytes;
     const short = this.#packed.get(bytes) ?? compress(bytes);
     this.#packed.set(bytes, short);
     return short;

@@ -2,8 +2,9 @@
 
 import type { QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { runClock } from "../../os/clock.ts";
-import { ACTIVITY_FEATURE_LEVEL, MAX_ACTIVITY_ITEMS } from "../../protocol/peer/activity.ts";
+import { MAX_ACTIVITY_ITEMS } from "../../protocol/peer/activity.ts";
 import type { RpcResult } from "../../protocol/peer/rpc.ts";
 import type { NodeMachine } from "../../services/node-machine.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
@@ -27,6 +28,6 @@ export async function collectActivity(
   standing: QuorumState | undefined,
 ): Promise<RpcResult<"activity"> | undefined> {
   const coordinator = standing?.view.members.find(({ id }) => id === standing.coordinator);
-  if (coordinator === undefined || coordinator.featureLevel < ACTIVITY_FEATURE_LEVEL) return undefined;
+  if (coordinator === undefined || coordinator.featureLevel < FEATURES.activity) return undefined;
   return await rpc.call(coordinator.id, "activity", {});
 }

@@ -6,8 +6,6 @@ import type { PeerAgentRequest } from "../../protocol/peer/agent-requests.ts";
 import type { AgentRequest, RequestOutcome } from "../../services/messages.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
 
-export { AGENT_REQUEST_FEATURE_LEVEL as LEVEL_OF_AGENT_REQUESTS } from "../../protocol/peer/agent-requests.ts";
-
 /** `execute` never rejects. */
 export function serveAgentRequests(rpc: PeerRpc, execute: (request: AgentRequest) => Promise<RequestOutcome>): void {
   rpc.serve("agent", async ({ question: { resource, call, timeoutMs }, remote }) => {

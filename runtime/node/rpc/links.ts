@@ -2,8 +2,8 @@
 
 import type { View } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
-import { LINKS_FEATURE_LEVEL } from "../../protocol/peer/links.ts";
 import type { ConfiguredNode } from "../config/config.ts";
 import type { TransportReport } from "../network/worker-protocol.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
@@ -29,9 +29,9 @@ export function collectLinks(
   return Promise.all(
     nodes.map(async ({ id, name, links }) => {
       const node = { id, name, addresses: links.map(({ address }) => address) };
-      const level = id === rpc.self ? LINKS_FEATURE_LEVEL : members.find((member) => member.id === id)?.featureLevel;
+      const level = id === rpc.self ? FEATURES.linkReports : members.find((member) => member.id === id)?.featureLevel;
       if (level === undefined) return { ...node, state: "absent" as const };
-      if (level < LINKS_FEATURE_LEVEL) return { ...node, state: "older" as const };
+      if (level < FEATURES.linkReports) return { ...node, state: "older" as const };
       const heard = await rpc.call(id, "links", {});
       return heard === undefined
         ? { ...node, state: "silent" as const }

@@ -2,11 +2,12 @@
 
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { epochMs, nowMs } from "../../os/clock.ts";
 import { thisMachine } from "../../os/machine-identity.ts";
 import { momentNow } from "../../os/time-zone.ts";
-import { type Observation, READINESS_FEATURE_LEVEL } from "../../protocol/peer/readiness.ts";
+import type { Observation } from "../../protocol/peer/readiness.ts";
 import { MAX_RPC_TEXT } from "../../protocol/peer/rpc.ts";
 import type { NodeMachine } from "../../services/node.ts";
 import type { PowerCheck } from "../fencing/power-check.ts";
@@ -43,7 +44,7 @@ export function serveObservations(rpc: PeerRpc, { machine, powers, monitor, pref
 
 /** The members that take part in the assessment, sorted by id. */
 export function assessingMembers(view: View | undefined): NodeId[] {
-  const members = view?.members.filter(({ featureLevel }) => featureLevel >= READINESS_FEATURE_LEVEL) ?? [];
+  const members = view?.members.filter(({ featureLevel }) => featureLevel >= FEATURES.readiness) ?? [];
   return members.map(({ id }) => id).sort((a, b) => a - b);
 }
 

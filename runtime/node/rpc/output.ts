@@ -3,13 +3,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { View } from "../../kernel/membership/view.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { epochMs } from "../../os/clock.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { PluginHost } from "../../plugin-host/contracts.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
-import { OUTPUT_FEATURE_LEVEL, OUTPUT_LIMITS } from "../../protocol/peer/output.ts";
+import { OUTPUT_LIMITS } from "../../protocol/peer/output.ts";
 import type { RpcParams, RpcResult } from "../../protocol/peer/rpc.ts";
 import { parametersOn } from "../../services/agent-requests.ts";
 import type { ConfiguredNode } from "../config/config.ts";
@@ -70,9 +71,9 @@ export async function collectOutput(
   { node, ...query }: ApiParams<"resource-output">,
 ): Promise<ApiResult<"resource-output">> {
   const id = nodes.find(({ name }) => name.toLowerCase() === node.toLowerCase())?.id;
-  const level = id === rpc.self ? OUTPUT_FEATURE_LEVEL : members.find((member) => member.id === id)?.featureLevel;
+  const level = id === rpc.self ? FEATURES.serviceOutput : members.find((member) => member.id === id)?.featureLevel;
   if (id === undefined || level === undefined) return { state: "absent", outputs: [] };
-  if (level < OUTPUT_FEATURE_LEVEL) return { state: "older", outputs: [] };
+  if (level < FEATURES.serviceOutput) return { state: "older", outputs: [] };
 
   const result = await rpc.call(id, "output", { query }, query.waitMs);
   return result === undefined ? { state: "silent", outputs: [] } : { state: "answered", outputs: result.outputs };

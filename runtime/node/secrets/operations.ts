@@ -5,12 +5,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit, CibVersion, QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import {
   MAX_SECRET_BYTES,
   MAX_SECRETS,
   SECRET_REQUEST,
-  SECRETS_FEATURE_LEVEL,
   secretRecordEdit,
   secretRecords,
   secretUsers,
@@ -153,7 +153,7 @@ export class SecretOperations {
       );
 
     const { members } = standing.view;
-    const older = members.filter(({ featureLevel }) => featureLevel < SECRETS_FEATURE_LEVEL);
+    const older = members.filter(({ featureLevel }) => featureLevel < FEATURES.clusterSecrets);
     if (older.length > 0) {
       const names = older.map(({ id }) => this.#nameOf(id)).join(", ");
       const text = `Nothing was changed: the older release on ${names} cannot store secrets or the keys of remote nodes. Upgrade all nodes first.`;
@@ -183,7 +183,7 @@ export class SecretOperations {
     const members = host.standing?.view.members ?? [];
     const responds = (node: number) =>
       node === host.rpc.self ||
-      members.some(({ id, featureLevel }) => id === node && featureLevel >= SECRETS_FEATURE_LEVEL);
+      members.some(({ id, featureLevel }) => id === node && featureLevel >= FEATURES.clusterSecrets);
 
     const params = { version: { ...version, numUpdates: 0 } };
     return Promise.all(

@@ -7,6 +7,7 @@ import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibVersion, QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { lastWritten } from "../../model/cib/moment.ts";
 import { baseId, fenceDevicesOf } from "../../model/cib/resources.ts";
@@ -14,7 +15,6 @@ import {
   isValidSecretName,
   remoteKeyName,
   remoteKeyRecords,
-  SECRETS_FEATURE_LEVEL,
   secretRecords,
   secretReference,
   secretUsers,
@@ -204,7 +204,7 @@ export class SecretReplica {
     const { host, files } = this.#deps;
     const missing = () => revisions.filter((revision) => files.get(revision) === undefined);
     const peers = (host.standing?.view.members ?? []).filter(
-      ({ id, featureLevel }) => id !== host.rpc.self && featureLevel >= SECRETS_FEATURE_LEVEL,
+      ({ id, featureLevel }) => id !== host.rpc.self && featureLevel >= FEATURES.clusterSecrets,
     );
 
     return new Promise((resolve, reject) => {

@@ -4,7 +4,6 @@ import * as Type from "typebox";
 import { MoveSchema } from "../../model/status/schema.ts";
 import { count, nodeId } from "./kernel.ts";
 
-export const ACTIVITY_FEATURE_LEVEL = 6;
 /** Of each list. */
 export const MAX_ACTIVITY_ITEMS = 500;
 

@@ -4,10 +4,6 @@ import type { Static } from "typebox";
 import * as Type from "typebox";
 import { id } from "./kernel.ts";
 
-/** First feature level with actions and vetoes. */
-export const AGENT_REQUEST_FEATURE_LEVEL = 5;
-/** First feature level with the veto of a stop. */
-export const STOP_VETO_FEATURE_LEVEL = 6;
 /** The instance is not monitored during an action, so the action must be bounded. */
 export const MAX_AGENT_REQUEST_MS = 60 * 60_000;
 

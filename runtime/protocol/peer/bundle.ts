@@ -5,12 +5,6 @@ import * as Type from "typebox";
 import { MAX_BUNDLE_BYTES, MAX_SHADOW_MS } from "../../plugin-host/contracts.ts";
 import type { Immutable } from "./type-equality.ts";
 
-/** First feature level that knows the `purpose` of a trial. */
-export const PURPOSE_FEATURE_LEVEL = 5;
-
-/** First feature level with renamed and deprecated parameters, `plugin-version`, and the purpose `active`. */
-export const LIFECYCLE_FEATURE_LEVEL = 6;
-
 export const sha512 = Type.String({ pattern: "^sha512-[A-Za-z0-9+/]{86}==$" });
 export const bundleSchema = Type.Refine(
   Type.Unsafe<Uint8Array>({}),

@@ -2,9 +2,6 @@
 
 import * as Type from "typebox";
 
-/** Older members are not asked. */
-export const LINKS_FEATURE_LEVEL = 5;
-
 const MAX_PEERS = 1_024;
 const MAX_LINKS = 64;
 

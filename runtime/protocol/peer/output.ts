@@ -3,9 +3,6 @@
 import * as Type from "typebox";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 
-/** Older members are not asked. */
-export const OUTPUT_FEATURE_LEVEL = 6;
-
 export const OUTPUT_LIMITS = {
   /** Resources in a request, and instances in a result. */
   instances: 64,

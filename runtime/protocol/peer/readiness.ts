@@ -6,9 +6,6 @@ import { ReadinessSchema } from "../../model/status/readiness-schema.ts";
 import { versionSchema } from "./kernel.ts";
 import type { Immutable } from "./type-equality.ts";
 
-/** The first feature level whose nodes take part in the assessment. */
-export const READINESS_FEATURE_LEVEL = 6;
-
 const closed = { additionalProperties: false } as const;
 
 /** What only the node itself knows. */

@@ -6,10 +6,9 @@
 import type { RefusalCode } from "../../kernel/error-codes.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import type { RequestOutcome, ServiceMessage, ServiceRequest } from "../messages.ts";
 
-/** From this level on, a node takes requests for its attributes, and a coordinator gives receipts. */
-export const ATTRIBUTE_FEATURE_LEVEL = 6;
 /** Covers the detection of a lost member, and the next view. */
 export const ATTRIBUTE_TIMEOUT_MS = 30_000;
 
@@ -72,7 +71,7 @@ export class AttributeRequests {
   #route(pending: Pending, { view, coordinator }: QuorumState): void {
     const { request, owner, handler: earlier } = pending;
     const handler =
-      view.members.find(({ id, featureLevel }) => id === owner && featureLevel >= ATTRIBUTE_FEATURE_LEVEL) ??
+      view.members.find(({ id, featureLevel }) => id === owner && featureLevel >= FEATURES.attributeRequests) ??
       view.members.find(({ id }) => id === coordinator);
     if (handler === undefined || (handler.id === earlier?.id && handler.incarnation === earlier.incarnation)) return;
 
@@ -84,7 +83,7 @@ export class AttributeRequests {
 
     pending.handler = handler;
     const { increment: _, ...plain } = request;
-    const understood = handler.featureLevel >= ATTRIBUTE_FEATURE_LEVEL ? request : plain;
+    const understood = handler.featureLevel >= FEATURES.attributeRequests ? request : plain;
     this.#deps.send(handler.id, { type: "request", request: understood });
   }
 

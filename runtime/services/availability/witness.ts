@@ -7,6 +7,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { REMOTE_AGENT } from "../../model/agent-names.ts";
 import { instanceKey, MAX_ADDRESSES, type Mark, type MarkOf } from "../../model/availability/marks.ts";
 import type { Replayed } from "../../model/availability/replay.ts";
@@ -29,9 +30,6 @@ import { MemberWitness, type MemberWitnessConfig } from "./members.ts";
 import { connectionMarks, guestOf, RemoteHistories, withLostGuests } from "./remote-nodes.ts";
 import { recordedSighting, type Sighting, sightingOf } from "./sightings.ts";
 import { Triggers } from "./triggers.ts";
-
-/** Members of this feature level keep the record. */
-export const RECORD_LEVEL = 6;
 
 export interface WitnessConfig extends MemberWitnessConfig {
   readonly self: NodeId;
@@ -182,13 +180,16 @@ export class Witness {
 
   get #isSpeaker(): boolean {
     const { standing } = this.#state;
-    const ids = standing?.view.members.filter(({ featureLevel }) => featureLevel >= RECORD_LEVEL).map(({ id }) => id);
+    const ids = standing?.view.members
+      .filter(({ featureLevel }) => featureLevel >= FEATURES.availabilityRecord)
+      .map(({ id }) => id);
     return standing?.established === true && Math.min(...(ids ?? [])) === this.#config.self;
   }
 
   /** The members that this node speaks for. */
   #olderIds(): NodeId[] {
-    const older = this.#state.standing?.view.members.filter(({ featureLevel }) => featureLevel < RECORD_LEVEL) ?? [];
+    const older =
+      this.#state.standing?.view.members.filter(({ featureLevel }) => featureLevel < FEATURES.availabilityRecord) ?? [];
     return older.length > 0 && this.#isSpeaker ? older.map(({ id }) => id) : [];
   }
 

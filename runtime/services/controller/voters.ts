@@ -10,6 +10,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit, CibPath, PathStep, QuorumState } from "../../kernel/messages.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { isUnfenced } from "../../model/cib/unfenced-mode.ts";
 import { foundingActivations } from "../../model/records/activation.ts";
 import { type ControllerConfig, type ControllerContext, nodeName } from "./effects.ts";
@@ -20,7 +21,6 @@ export const VOTERS = "systole-voters";
 export const ARBITER = "systole-arbiter";
 /** The cluster property with the ids of a two-node pair, during the joint state: `1 2`. */
 const PAIR = "systole-pair";
-const PAIR_FEATURE_LEVEL = 6;
 /** The property set for all three. */
 const SET = "systole-cluster";
 const ENTRY = /^([1-9]\d{0,9}):(\d{1,5})$/;
@@ -168,7 +168,7 @@ export function reconcileVoters(
   const present = quorumState.view.members.map((member) => member.id);
   const next = nextVoters(committed, wanted.votes, present, wanted.expectedVotes(committedCib));
   const step = stepTowards(committed, next, pair, wanted.twoNode === true || isUnfenced(committedCib));
-  const hasOlderMember = quorumState.view.members.some(({ featureLevel }) => featureLevel < PAIR_FEATURE_LEVEL);
+  const hasOlderMember = quorumState.view.members.some(({ featureLevel }) => featureLevel < FEATURES.twoNodeGrowth);
   if (step.pair !== undefined && hasOlderMember) return;
   const edits = [...(step.pair === pair ? [] : [pairEdit(step.pair)]), ...(step.votes ? [votersEdit(step.votes)] : [])];
   if (edits.length > 0) context.writer.write(edits);

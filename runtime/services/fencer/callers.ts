@@ -1,12 +1,12 @@
 // Selects the member that calls a fence device, and routes calls to it.
 
 import type { Departure, Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import type { DeviceCall } from "../calls.ts";
 import type { FencerConfig, FencerEffect, Member } from "./contract.ts";
 import type { FenceDevice } from "./device.ts";
 import { canFence, deviceOn } from "./devices.ts";
 import { isResponsible } from "./storage-fencing.ts";
-import { FENCING_LEVEL } from "./types.ts";
 
 export interface PendingCall {
   readonly id: number;
@@ -68,7 +68,9 @@ export class Callers {
 
   /** True if the member's release reports no device timing, and would drop the newer messages. */
   isOutdated(id: NodeId): boolean {
-    return id !== this.#config.self && (this.#members.get(id)?.featureLevel ?? FENCING_LEVEL) < FENCING_LEVEL;
+    return (
+      id !== this.#config.self && (this.#members.get(id)?.featureLevel ?? FEATURES.fenceDetails) < FEATURES.fenceDetails
+    );
   }
 
   /** This node if it may call the device, otherwise the first member that may. */

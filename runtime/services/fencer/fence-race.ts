@@ -9,14 +9,13 @@ import type { Incarnation, NodeId, View } from "../../kernel/membership/view.ts"
 import type { QuorumState } from "../../kernel/messages.ts";
 import { effectiveQuorum } from "../../kernel/quorum/effective.ts";
 import type { QuorumConfig } from "../../kernel/quorum/types.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { runsMoreServices } from "../even-split.ts";
 import { readDevices } from "./devices.ts";
 
 /** Time in which most devices cut the power. */
 const SWITCHING_MS = 4_000;
-/** Below this level, the lower id always has the first turn and the higher id the second. */
-const SWAP_FEATURE_LEVEL = 6;
 
 /** For the lower and the higher id. */
 export interface RaceDelays {
@@ -89,10 +88,10 @@ function turnMs(detectionTimeoutMs: number): number {
 }
 
 function swapGoalMs(cib: Element, { members: [lower, higher] }: View, detectionTimeoutMs: number): number {
-  if (lower === undefined || higher === undefined || lower.featureLevel < SWAP_FEATURE_LEVEL) return 0;
+  if (lower === undefined || higher === undefined || lower.featureLevel < FEATURES.swappedFenceTurns) return 0;
   if (!runsMoreServices(cib, [higher], [lower])) return 0;
   // The first step needs nothing of the higher id.
-  return higher.featureLevel < SWAP_FEATURE_LEVEL ? 1 : 2 * turnMs(detectionTimeoutMs);
+  return higher.featureLevel < FEATURES.swappedFenceTurns ? 1 : 2 * turnMs(detectionTimeoutMs);
 }
 
 /** The nodes can have the same turn only if their progress differs by a whole turn. */

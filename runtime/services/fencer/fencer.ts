@@ -22,7 +22,7 @@ import { announcementOf, type Fence, formatProgress, levelOf, longest, newFence,
 import { raceDelayMs } from "./fence-race.ts";
 import { FencedNodes, onlyWatchdogs } from "./fenced-nodes.ts";
 import { formatLeftOff, isKeptOff, noteLeftOff, powerOnsAfter } from "./left-off.ts";
-import { joins, type UsableLevels, usableLevels } from "./levels.ts";
+import { tryMergeRequest, type UsableLevels, usableLevels } from "./levels.ts";
 import { FencerPeers } from "./peers.ts";
 import { asPowerOn, formatPowerOn, PowerOns } from "./power-ons.ts";
 import { FenceRecords } from "./records.ts";
@@ -196,7 +196,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     const { target, action } = order;
     const nowMs = this.#nowMs;
     const running = this.#fences.get(target);
-    if (running !== undefined && joins(running, order)) {
+    if (running !== undefined && tryMergeRequest(running, order)) {
       if (running.want === "off") this.#causes.announce(announcementOf(running), nowMs);
       return;
     }

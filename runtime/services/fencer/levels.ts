@@ -53,7 +53,7 @@ function withPower(level: readonly Task[]): readonly Task[] {
 }
 
 /** Merges a request into the running fence, if that satisfies it. A power-on never satisfies "off" or "reboot". */
-export function joins(running: Fence, { action, byHand }: FenceOrder): boolean {
+export function tryMergeRequest(running: Fence, { action, byHand }: FenceOrder): boolean {
   if (running.action === "on" && action !== "on") return false;
   // "off" overrides "reboot": a node that must stay down may not come back.
   if (action === "off" && running.action === "reboot") running.action = "off";

@@ -99,9 +99,6 @@ export type FencerMessage =
   /** Aborts the `device-call` with this id. */
   | { readonly type: "device-abort"; readonly id: number; readonly why: string };
 
-/** The feature level of the newer messages, of causes in records, and of timing in the outcomes of devices. */
-export const FENCING_LEVEL = 5;
-
 export type DeviceUse = Pick<DeviceCall, "device" | "target"> & { readonly forMs: number };
 
 /** Tells the host to keep monitors off these devices' BMCs. Replaces the previous list. */

@@ -4,9 +4,6 @@ import type { Incarnation } from "../../kernel/membership/view.ts";
 import type { ResourceIdentity } from "../calls.ts";
 import type { ExecutorOrder } from "../operation.ts";
 
-/** From this level on, a member can own a connection and coordinate remote nodes. */
-export const REMOTE_FEATURE_LEVEL = 6;
-
 /** The meta attribute that gives the start or arrival of a connection its epoch. */
 export const EPOCH_META = "systole_epoch";
 

@@ -2,12 +2,12 @@
 
 import { sanitizeValue } from "../../kernel/cib/content.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import type { AttributesInput } from "../attributes/attributes.ts";
 import type { ComponentInput, RouterDeps } from "../component-inputs.ts";
 import { splitOperationList } from "../controller/transition/operation-lists.ts";
 import type { ServiceMessage } from "../messages.ts";
 import type { ConnectionsEffect } from "./effects.ts";
-import { REMOTE_FEATURE_LEVEL } from "./messages.ts";
 
 export interface RoutingDeps extends Pick<RouterDeps, "emit" | "send"> {
   readonly standing: QuorumState | undefined;
@@ -38,7 +38,7 @@ export function routeConnectionsEffect(effect: ConnectionsEffect, deps: RoutingD
     case "operations-under-way": {
       const { type, session, operations } = effect;
       const list = { type, viewNumber: deps.standing?.view.id.number ?? 0, session, operations };
-      for (const message of splitOperationList(list, REMOTE_FEATURE_LEVEL)) sendToCoordinator(message, deps);
+      for (const message of splitOperationList(list, FEATURES.remoteNodes)) sendToCoordinator(message, deps);
       break;
     }
     default:
@@ -49,6 +49,6 @@ export function routeConnectionsEffect(effect: ConnectionsEffect, deps: RoutingD
 /** Without a coordinator that understands it, the session repeats it in the next view. */
 function sendToCoordinator(message: ServiceMessage, { standing, send }: RoutingDeps): void {
   const coordinator = standing?.view.members.find(({ id }) => id === standing.coordinator);
-  if (standing?.established === true && coordinator !== undefined && coordinator.featureLevel >= REMOTE_FEATURE_LEVEL)
+  if (standing?.established === true && coordinator !== undefined && coordinator.featureLevel >= FEATURES.remoteNodes)
     send(coordinator.id, message);
 }

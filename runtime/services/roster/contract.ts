@@ -6,10 +6,6 @@ import type { NodeId } from "../../kernel/membership/view.ts";
 import { type Links, type NodeList, nodeEntrySchema, nodeListSchema } from "../../model/node-list.ts";
 import { fingerprintSchema } from "../../model/records/roster.ts";
 
-export const ROSTER_FEATURE_LEVEL = 5;
-/** For a change of address, the replacement of a machine, and the growth of a two-node cluster. */
-export const LIVE_CHANGE_FEATURE_LEVEL = 6;
-
 const closed = { additionalProperties: false } as const;
 const id = Type.String({ minLength: 1, maxLength: 256 });
 const who = Type.String({ maxLength: 8_192 });

@@ -3,6 +3,7 @@
 import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { endpointsOf, entryOf, isSameEntry, mergeLists } from "../../model/node-list.ts";
 import {
   isUnderWay,
@@ -16,13 +17,7 @@ import { nodeState, nodeStatePath } from "../attributes/edits.ts";
 import { DOWN } from "../controller/status/node-states.ts";
 import { followRoutes, formatPending, requestAddresses } from "./address-changes.ts";
 import { isUnstarted } from "./admission.ts";
-import {
-  LIVE_CHANGE_FEATURE_LEVEL,
-  type NodeFiles,
-  type Refusal,
-  ROSTER_FEATURE_LEVEL,
-  type RosterCommand,
-} from "./contract.ts";
+import type { NodeFiles, Refusal, RosterCommand } from "./contract.ts";
 import { beginKeyChange, dropKeyChange, keyChangeUnderWay, nextPhase } from "./key-changes.ts";
 import { addNode, type ClusterFacts, firstRoster, followFiles, hasVotes, removeNode } from "./node-changes.ts";
 import { replaceNode } from "./replacement.ts";
@@ -125,7 +120,7 @@ export function commandedChange(command: RosterCommand, situation: DecisionInput
 
 /** The feature level that all members need for a command. */
 export function levelFor({ command }: RosterCommand): number {
-  return command === "address" || command === "replace" ? LIVE_CHANGE_FEATURE_LEVEL : ROSTER_FEATURE_LEVEL;
+  return command === "address" || command === "replace" ? FEATURES.liveRosterChanges : FEATURES.roster;
 }
 
 export function olderRelease(names: readonly string[]): Refusal {
@@ -145,7 +140,9 @@ function add(
   const present = roster.nodes.find((node) => node.name === name);
   const refusal = present ? undefined : refuseListChange(situation);
   const older =
-    situation.twoNode && !present && roster.nodes.length >= 2 ? olderMembers(situation, LIVE_CHANGE_FEATURE_LEVEL) : [];
+    situation.twoNode && !present && roster.nodes.length >= 2
+      ? olderMembers(situation, FEATURES.liveRosterChanges)
+      : [];
   if (older.length > 0) return olderRelease(older);
   const next = refusal ?? addNode(roster, command, facts);
   if ("refused" in next) return next;
@@ -194,7 +191,7 @@ function refuseEndOfPair(name: string, roster: Roster, { twoNode, facts }: Decis
   return { refused: `This cluster has "quorum.twoNode", which needs two nodes. ${how}. ${instead}.` };
 }
 
-function olderMembers({ view, nameOf }: DecisionInput, level = ROSTER_FEATURE_LEVEL): string[] {
+function olderMembers({ view, nameOf }: DecisionInput, level = FEATURES.roster): string[] {
   return view.members.filter(({ featureLevel }) => featureLevel < level).map(({ id }) => nameOf(id));
 }
 

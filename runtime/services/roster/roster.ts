@@ -8,22 +8,21 @@ import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, QuorumState } from "../../kernel/messages.ts";
 import type { QuorumConfig } from "../../kernel/quorum/types.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { entryOf, isSameList, type NodeList } from "../../model/node-list.ts";
 import { keyStateOf, type Roster, replacementOf, rosterOf } from "../../model/records/roster.ts";
 import type { ClusterEvent, RequestOutcome } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
-import {
-  type Announcement,
-  type Contact,
-  LIVE_CHANGE_FEATURE_LEVEL,
-  type NodeFiles,
-  ROSTER_FEATURE_LEVEL,
-  type RosterHostEffect,
-  type RosterHostInput,
-  type RosterMessage,
-  type RosterOrder,
-  type RosterRequest,
-  type Route,
+import type {
+  Announcement,
+  Contact,
+  NodeFiles,
+  RosterHostEffect,
+  RosterHostInput,
+  RosterMessage,
+  RosterOrder,
+  RosterRequest,
+  Route,
 } from "./contract.ts";
 import { automaticChange, commandedChange, type Decision, type DecisionInput } from "./coordinator.ts";
 import { keyOrder, LEARN_TIMEOUT_MS } from "./key-changes.ts";
@@ -265,8 +264,8 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     if (last?.view === view && last.files === files && last.routes === routes) return;
     this.#reportedIn = { view, files, routes };
     const level = view.members.find(({ id }) => id === coordinator)?.featureLevel ?? 0;
-    const report = routes.length > 0 && level >= LIVE_CHANGE_FEATURE_LEVEL ? { ...files, routes } : files;
-    if (level >= ROSTER_FEATURE_LEVEL)
+    const report = routes.length > 0 && level >= FEATURES.liveRosterChanges ? { ...files, routes } : files;
+    if (level >= FEATURES.roster)
       this.#effects.push({ type: "send", to: coordinator, message: { type: "node-files", files: report } });
   }
 
@@ -306,7 +305,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     const { view } = quorumState;
     if (
       this.#isDecided ||
-      view.members.some(({ id, featureLevel }) => featureLevel >= ROSTER_FEATURE_LEVEL && !this.#files.has(id))
+      view.members.some(({ id, featureLevel }) => featureLevel >= FEATURES.roster && !this.#files.has(id))
     )
       return;
     this.#isDecided = true;

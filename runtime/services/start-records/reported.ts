@@ -9,9 +9,6 @@ import type { ResourceIdentity } from "../calls.ts";
 
 export const START_RECORD = "start_record";
 
-/** Members of this feature level can release a record. */
-export const RELEASE_LEVEL = 6;
-
 export function recordElement({ id, class: agentClass, provider, type }: ResourceIdentity): Element {
   return element(START_RECORD, { id, class: agentClass, provider, type });
 }

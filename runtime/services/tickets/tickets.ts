@@ -9,7 +9,8 @@ import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import { earliest } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit, QuorumState } from "../../kernel/messages.ts";
-import { TICKETS_FEATURE_LEVEL, ticketPath } from "../../model/edits/ticket.ts";
+import { FEATURES } from "../../kernel/release.ts";
+import { ticketPath } from "../../model/edits/ticket.ts";
 import {
   afterReboot,
   permitOf,
@@ -174,7 +175,7 @@ export class Tickets {
     const standing = this.#standing;
     if (standing?.established !== true || this.#isMerging || this.#requestId !== undefined) return false;
     const coordinator = standing.view.members.find(({ id }) => id === standing.coordinator);
-    return standing.coordinator === this.#config.self || (coordinator?.featureLevel ?? 0) < TICKETS_FEATURE_LEVEL;
+    return standing.coordinator === this.#config.self || (coordinator?.featureLevel ?? 0) < FEATURES.tickets;
   }
 
   #correct(): TicketsEffect[] {

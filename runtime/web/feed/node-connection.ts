@@ -4,8 +4,7 @@ import { type Connection, connectApi } from "../../client/connection.ts";
 import { type Cluster, connect } from "../../client/mod.ts";
 import { QUERY_TIMEOUT_MS } from "../../client/timeouts.ts";
 import { given } from "../../kernel/objects.ts";
-import { ACL_FEATURE_LEVEL } from "../../model/acl/rules.ts";
-import { OUTPUT_FEATURE_LEVEL } from "../../protocol/peer/output.ts";
+import { FEATURES } from "../../kernel/release.ts";
 
 const PROBE_INTERVAL_MS = 500;
 /** Silence is counted in intervals, so time in which this process gets no CPU does not count. */
@@ -23,7 +22,7 @@ interface ReadOptions {
 /** A connection to which the ACLs of `aclUser` apply; without one, those of this process. */
 export async function connectAs(socket: string, aclUser: string | undefined, timeoutMs?: number): Promise<Connection> {
   const connection = await connectApi(socket, given({ timeoutMs }));
-  if (aclUser === undefined || (connection.hello.featureLevel ?? 1) < ACL_FEATURE_LEVEL) return connection;
+  if (aclUser === undefined || (connection.hello.featureLevel ?? 1) < FEATURES.acls) return connection;
   try {
     await connection.call("act-as", { user: aclUser }, { timeoutMs: QUERY_TIMEOUT_MS });
     return connection;
@@ -40,7 +39,7 @@ export async function connectReadOnly(
 ): Promise<Cluster> {
   const connection = await connectAs(socket, aclUser, timeoutMs);
   try {
-    const params = keepOutput && (connection.hello.featureLevel ?? 1) >= OUTPUT_FEATURE_LEVEL ? { keepOutput } : {};
+    const params = keepOutput && (connection.hello.featureLevel ?? 1) >= FEATURES.serviceOutput ? { keepOutput } : {};
     await connection.call("look-only", params, { timeoutMs: QUERY_TIMEOUT_MS });
     return await connect({ connection });
   } catch (error) {

@@ -7,6 +7,7 @@
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId, View } from "../../../kernel/membership/view.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
+import { FEATURES } from "../../../kernel/release.ts";
 import { type Configuration, configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten, type Moment } from "../../../model/cib/moment.ts";
 import { CUT_OFF, LAST_BOOT, nodeRecord, nodeRecordEdits } from "../../../model/records/node-records.ts";
@@ -14,9 +15,6 @@ import { WATCHDOG } from "../../../model/watchdog.ts";
 import { readDevices } from "../../fencer/devices.ts";
 import { areStorageDevices } from "../../fencer/storage-fencing.ts";
 import { type ConfiguredNode, statusBoot } from "../status/node-states.ts";
-
-/** A coordinator of a lower level does not record boots, which would leave the records stale. */
-const BOOT_RECORD_FEATURE_LEVEL = 5;
 
 /** Cached, because they are read after every step. */
 const knownMarks = new WeakMap<Element, ReadonlyMap<string, string>>();
@@ -105,7 +103,7 @@ export function lastBootEdits(
   moment: Moment,
 ): CibEdit[] {
   const isKept =
-    hasCuttingDevice(cib, moment) && members.every(({ featureLevel }) => featureLevel >= BOOT_RECORD_FEATURE_LEVEL);
+    hasCuttingDevice(cib, moment) && members.every(({ featureLevel }) => featureLevel >= FEATURES.bootRecords);
   return nodes.flatMap(({ id }) => {
     const recorded = nodeRecord(cib, `${id}`, LAST_BOOT);
     const now = members.some((member) => member.id === id) ? statusBoot(cib, `${id}`) || undefined : recorded;

@@ -3,17 +3,15 @@
 
 import { MESSAGE_LIMITS } from "../../../kernel/limits.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
+import { FEATURES } from "../../../kernel/release.ts";
 import type { ServiceMessage } from "../../messages.ts";
 import type { Operation } from "../../operation.ts";
 
 export type OperationList = Extract<ServiceMessage, { type: "operations-under-way" }>;
 
-/** Earlier coordinators take each message for the whole list. */
-const SPLIT_FEATURE_LEVEL = 6;
-
 /** The messages that carry the list to a coordinator of this level. */
 export function splitOperationList(list: OperationList, featureLevel: number): OperationList[] {
-  if (featureLevel < SPLIT_FEATURE_LEVEL) return [list];
+  if (featureLevel < FEATURES.splitOperationLists) return [list];
 
   const messages: OperationList[] = [];
   let operations: Operation[] = [];

@@ -6,6 +6,7 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, QuorumState } from "../../../kernel/messages.ts";
+import { FEATURES } from "../../../kernel/release.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import type { Moment } from "../../../model/cib/moment.ts";
 import { type WatchdogUse, watchdogUse } from "../../../model/watchdog.ts";
@@ -13,7 +14,6 @@ import { nodeState } from "../../attributes/edits.ts";
 import { isDown } from "../../controller/status/node-states.ts";
 import type { UntimedEvent } from "../../node-events.ts";
 import type { LinkEffect, LinkId, LinkInput, RemoteEndpoint } from "../../remote/contract.ts";
-import { REMOTE_FEATURE_LEVEL } from "../../remote/messages.ts";
 import { isConnected, isUnseen, remoteStates } from "../../remote/node-state.ts";
 import { LeaseLinks } from "./lease-links.ts";
 import { leaseEndpointsIn, recordEdits, recordOf, watchFence } from "./records.ts";
@@ -247,7 +247,7 @@ function isOutdated({ member, viewNumber }: Waiter, { cib, standing }: GrantsSit
 
 function grantors({ view, coordinator }: QuorumState): (NodeId | undefined)[] {
   const deputy = view.members.find(
-    ({ id, featureLevel }) => id !== coordinator && featureLevel >= REMOTE_FEATURE_LEVEL,
+    ({ id, featureLevel }) => id !== coordinator && featureLevel >= FEATURES.remoteNodes,
   );
   return [coordinator, deputy?.id];
 }

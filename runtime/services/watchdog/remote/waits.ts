@@ -7,10 +7,11 @@ import type { BugInjection } from "../../../kernel/injected-bug.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
+import { FEATURES } from "../../../kernel/release.ts";
 import { promiseOfNode } from "../../../model/watchdog.ts";
 import { nodeState } from "../../attributes/edits.ts";
 import { isDown } from "../../controller/status/node-states.ts";
-import { type LeaseMessage, REMOTE_FEATURE_LEVEL } from "../../remote/messages.ts";
+import type { LeaseMessage } from "../../remote/messages.ts";
 import { waitMsFor } from "../wait-time.ts";
 import { watchFence } from "./records.ts";
 
@@ -105,7 +106,7 @@ export class RemoteWaits {
   }
 
   #ask(wait: Wait, { view }: QuorumState, nowMs: number): LeaseSend[] {
-    const members = view.members.filter(({ featureLevel }) => featureLevel >= REMOTE_FEATURE_LEVEL).map(({ id }) => id);
+    const members = view.members.filter(({ featureLevel }) => featureLevel >= FEATURES.remoteNodes).map(({ id }) => id);
     wait.viewNumber = view.id.number;
     wait.unconfirmed = new Set(members);
     wait.sinceMs = undefined;
