@@ -191,7 +191,7 @@ function refuseEndOfPair(name: string, roster: Roster, { twoNode, facts }: Decis
   return { refused: `This cluster has "quorum.twoNode", which needs two nodes. ${how}. ${instead}.` };
 }
 
-function olderMembers({ view, nameOf }: DecisionInput, level = FEATURES.roster): string[] {
+function olderMembers({ view, nameOf }: DecisionInput, level: number = FEATURES.roster): string[] {
   return view.members.filter(({ featureLevel }) => featureLevel < level).map(({ id }) => nameOf(id));
 }
 

@@ -34,12 +34,17 @@ function decisionsFor(cluster: Cluster): Decisions {
 function unconnectedGuests(decisions: Decisions): string[] {
   const { links, distrusted } = decisions.cluster;
   // A node that is leaving would take a machine that is left alone for one that may stay. A CIB of Pacemaker keeps Pacemaker's plan.
-  const canWait = ({ node, failed }: Fact): boolean =>
-    failed === undefined && !node.leaving && !distrusted.has(node) && node.state?.attributes[INCARNATION] !== undefined;
+  const canWait = ({ node, failed, pending }: Fact): boolean =>
+    failed === undefined &&
+    pending === undefined &&
+    !node.leaving &&
+    !distrusted.has(node) &&
+    node.state?.attributes[INCARNATION] !== undefined;
 
   return [...links].flatMap(([guest, { host, connection, isOwnerless }]) => {
     const isUnknown = guest.state === undefined && connection.active.length === 0;
     if (host === undefined || distrusted.has(guest) || !(isOwnerless === true || isUnknown)) return [];
+    if (connection.facts.some(({ failures }) => failures.some(({ operation }) => operation === "start"))) return [];
     return host.active.every(canWait) && hasStep(decisions, host, "stop") ? [guest.name] : [];
   });
 }

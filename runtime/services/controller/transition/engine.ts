@@ -213,6 +213,7 @@ export class TransitionEngine {
     const logsIn = action.primitive.class === "stonith" && action.operation === "start";
     if (logsIn && this.#fences.isFencing) return false;
     if (this.#probes?.mayMakeNeedless(action) && !areStopsUrgent(context)) return false;
+    if (this.#probes?.areCutOffBy(action)) return false;
     const mayActivate = context.runsServices || isBugInjected(context.config, "action-without-quorum");
     if (ACTIVATING.has(action.operation)) {
       if (!mayActivate || this.#probes?.arePendingFor(resource) || this.#runsElsewhere(action, context)) return false;

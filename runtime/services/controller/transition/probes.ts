@@ -106,6 +106,13 @@ export class Probes {
     return this.#ids.get(this.#related.setOf(primitive?.id ?? ""))?.some((id) => this.#run.isOpen(id)) === true;
   }
 
+  /** True for the stop of a connection that a probe still needs. The scheduler knows nothing of the probes of start records. */
+  areCutOffBy({ operation, primitive }: GraphAction): boolean {
+    return (
+      operation === "stop" && primitive !== undefined && isConnection(primitive) && this.arePendingOn(primitive.id)
+    );
+  }
+
   /** True if the node has a pending probe. */
   arePendingOn(nodeId: string): boolean {
     return this.#byNode.get(nodeId)?.some((id) => this.#isPending(id)) === true;
