@@ -1,8 +1,8 @@
 // Reads and validates CIBs from files and standard input.
 
-import { foreignFile } from "../compat/foreign.ts";
-import { readText, TextError } from "../compat/text.ts";
-import { parseXml, XmlError } from "../compat/xml.ts";
+import { foreignFile } from "../formats/foreign.ts";
+import { readText, TextError } from "../formats/text.ts";
+import { parseXml, XmlError } from "../formats/xml.ts";
 import { type Element, element } from "../kernel/cib/element.ts";
 import { type Problem, problemText, validateCib } from "../model/validate.ts";
 import { readFileBounded, TooLargeError } from "../os/bounded-read.ts";

@@ -67,7 +67,7 @@ export function printDangers(io: CliIo, dangers: readonly string[]): void {
 }
 
 async function confirmImpact(io: CliIo, { actions, interruptions }: Impact): Promise<boolean> {
-  const { plannedLines } = await import("../compat/simulate/report.ts");
+  const { plannedLines } = await import("../formats/simulate/report.ts");
   const lines = ["This interrupts services:", ...plannedLines(actions), ...interruptions.map(formatInterruption)];
   io.err(`${lines.join("\n")}\n`);
   return askYes(io, "Go on?");
@@ -151,7 +151,7 @@ export async function planLines({
 }: Plan): Promise<string[]> {
   if (isUnknown) return [PLAN_UNKNOWN];
 
-  const { plannedLines } = await import("../compat/simulate/report.ts");
+  const { plannedLines } = await import("../formats/simulate/report.ts");
   return [
     ...(actions.length === 0 ? ["No actions are planned."] : ["What follows:", ...plannedLines(actions)]),
     ...(alreadyPlanned.length === 0 ? [] : ["Under way or planned already:", ...plannedLines(alreadyPlanned)]),

@@ -2,7 +2,7 @@
 
 import { existsSync, statSync } from "node:fs";
 import { queryCib, type Session } from "../client/session.ts";
-import { formatXml, parseXml, XmlError } from "../compat/xml.ts";
+import { formatXml, parseXml, XmlError } from "../formats/xml.ts";
 import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, type Element, sameElement, withAttributes } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";

@@ -6,7 +6,7 @@ import { thisUser } from "../client/caller.ts";
 import { membershipOf } from "../client/cluster/membership.ts";
 import { createSession, queryReport, type Session, sendRequest } from "../client/session.ts";
 import { QUERY_TIMEOUT_MS } from "../client/timeouts.ts";
-import { readText, TextError } from "../compat/text.ts";
+import { readText, TextError } from "../formats/text.ts";
 import { agentAuthor } from "../kernel/cib/authors.ts";
 import { given } from "../kernel/objects.ts";
 import { FEATURES } from "../kernel/release.ts";

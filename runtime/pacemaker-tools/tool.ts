@@ -1,6 +1,6 @@
 // Defines a tool, and adds what all have in common: help, version, XML output and error reporting.
 
-import { escapeXml } from "../compat/xml.ts";
+import { escapeXml } from "../formats/xml.ts";
 import type { ToolContext } from "./context.ts";
 import { type Exit, exitCode, exitMessage, ToolError, toToolError } from "./exit-codes.ts";
 import { formatOptions, type OptionSpecs, type Options, parseOptions } from "./options.ts";

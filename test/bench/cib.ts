@@ -10,7 +10,7 @@ import { DemoCluster } from "../../runtime/cli/demo/cluster.ts";
 import { settledCoordinator } from "../../runtime/cli/demo/operator.ts";
 import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
 import { type Connection, connectApi } from "../../runtime/client/connection.ts";
-import { formatXml, parseXml } from "../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../runtime/formats/xml.ts";
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../runtime/kernel/messages.ts";
 import { changeParams } from "../../runtime/protocol/control/change-check.ts";

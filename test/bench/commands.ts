@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { readStatus } from "../../runtime/client/read-status.ts";
-import { parseXml } from "../../runtime/compat/xml.ts";
+import { parseXml } from "../../runtime/formats/xml.ts";
 import { eventually } from "../eventually.ts";
 import { configuration, PROGRAM } from "../lab/cluster.ts";
 import { requires } from "../lab/requires.ts";

@@ -6,7 +6,7 @@ import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
-import { parseXml } from "../../runtime/compat/xml.ts";
+import { parseXml } from "../../runtime/formats/xml.ts";
 import { setScheduling } from "../../runtime/os/native.ts";
 import { type Cluster, configuration } from "../lab/cluster.ts";
 import { requires } from "../lab/requires.ts";

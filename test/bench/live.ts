@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { readStatus } from "../../runtime/client/read-status.ts";
-import { parseXml } from "../../runtime/compat/xml.ts";
+import { parseXml } from "../../runtime/formats/xml.ts";
 import type { ClusterStatus } from "../../runtime/model/status/schema.ts";
 import { type Cluster, configuration, pairs } from "../lab/cluster.ts";
 import { reportComparison } from "./comparison.ts";

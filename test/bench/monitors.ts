@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { type Connection, connectApi } from "../../runtime/client/connection.ts";
 import { readStatus } from "../../runtime/client/read-status.ts";
-import { parseXml } from "../../runtime/compat/xml.ts";
+import { parseXml } from "../../runtime/formats/xml.ts";
 import { createKeyFile } from "../../runtime/node/config/key.ts";
 import { PROGRAM } from "../lab/cluster.ts";
 import { median } from "./figures.ts";

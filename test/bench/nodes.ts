@@ -4,7 +4,7 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
-import { parseXml } from "../../runtime/compat/xml.ts";
+import { parseXml } from "../../runtime/formats/xml.ts";
 import type { KernelMessage } from "../../runtime/kernel/messages.ts";
 import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import { ENCRYPTION_OVERHEAD_BYTES } from "../../runtime/node/network/encryption.ts";

@@ -3,7 +3,7 @@
 
 import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
-import { parseXml } from "../../runtime/compat/xml.ts";
+import { parseXml } from "../../runtime/formats/xml.ts";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
 import { FakeBmc } from "../../runtime/testing/devices/bmc.ts";
 import { type ServedDevice, serveUdp } from "../../runtime/testing/devices/serve.ts";

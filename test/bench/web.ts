@@ -9,7 +9,7 @@ import { gzipSync } from "node:zlib";
 import type { Browser, Page } from "playwright-core";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { readStatus } from "../../runtime/client/read-status.ts";
-import { parseXml } from "../../runtime/compat/xml.ts";
+import { parseXml } from "../../runtime/formats/xml.ts";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
 import { eventually } from "../eventually.ts";
 import { type Cluster, configuration, PROGRAM } from "../lab/cluster.ts";

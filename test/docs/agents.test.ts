@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { parseXml } from "../../runtime/compat/xml.ts";
+import { parseXml } from "../../runtime/formats/xml.ts";
 import { checkUse } from "../../runtime/plugin-host/catalogue/use-check.ts";
 import { agentReference, BEGIN, readAgents } from "./agents-page.ts";
 import { ROOT, readPage } from "./pages.ts";

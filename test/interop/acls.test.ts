@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { formatXml, parseXml, parseXmlFragment } from "../../runtime/compat/xml.ts";
+import { formatXml, parseXml, parseXmlFragment } from "../../runtime/formats/xml.ts";
 import { applyEdits } from "../../runtime/kernel/cib/edits.ts";
 import { type Element, element, sameElement, withAttributes, withChildren } from "../../runtime/kernel/cib/element.ts";
 import { elementAt, formatPath, stepOf } from "../../runtime/kernel/cib/version.ts";

@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { formatXml, parseXml } from "../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../runtime/formats/xml.ts";
 import { ATTRIBUTES_CIB } from "../unit/pacemaker-tools/attributes-cib.ts";
 import { callTool } from "../unit/pacemaker-tools/call-tool.ts";
 import { comparable } from "./simulation-output.ts";

@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import fc from "fast-check";
-import { formatXml, parseXml } from "../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../runtime/formats/xml.ts";
 import { withAttributes } from "../../runtime/kernel/cib/element.ts";
 import { FEATURE_SET } from "../../runtime/kernel/cib/version.ts";
 import { requires } from "../lab/requires.ts";

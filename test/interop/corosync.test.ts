@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conformTransport, findingsIn } from "systole/sdk/testing";
 import corosync from "../../plugins/comms/corosync/mod.ts";
-import { parseXml } from "../../runtime/compat/xml.ts";
+import { parseXml } from "../../runtime/formats/xml.ts";
 import { EXIT } from "../../runtime/os/errors.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, dummy } from "../lab/cluster.ts";

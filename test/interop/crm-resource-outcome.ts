@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { formatXml, parseXml } from "../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../runtime/formats/xml.ts";
 import { childNamed } from "../../runtime/kernel/cib/element.ts";
 import { callTool } from "../unit/pacemaker-tools/call-tool.ts";
 

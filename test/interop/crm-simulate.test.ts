@@ -13,7 +13,7 @@ import { demoConfiguration } from "../../runtime/cli/demo/cluster-xml.ts";
 import { change, configurationOf, settledCoordinator, settledWeb } from "../../runtime/cli/demo/operator.ts";
 import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
 import type { Connection } from "../../runtime/client/connection.ts";
-import { formatXml, parseXml } from "../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../runtime/formats/xml.ts";
 import { childrenNamed, type Element } from "../../runtime/kernel/cib/element.ts";
 import { findProcesses, signalProcess } from "../../runtime/os/processes/find.ts";
 import { nodeState } from "../../runtime/services/attributes/edits.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { test } from "node:test";
-import { parseXml } from "../../runtime/compat/xml.ts";
+import { parseXml } from "../../runtime/formats/xml.ts";
 import { describeFenceAgent } from "../../runtime/plugin-host/catalogue/describe-installed.ts";
 import { checkUse } from "../../runtime/plugin-host/catalogue/use-check.ts";
 import { InstalledFenceAgents } from "../../runtime/plugin-host/classes/installed-fence-agents.ts";

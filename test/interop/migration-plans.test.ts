@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkMigration } from "../../runtime/cli/migrate/check/check.ts";
 import { planWithPacemaker } from "../../runtime/cli/migrate/check/plans.ts";
-import { formatXml, parseXml } from "../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../runtime/formats/xml.ts";
 import { requires } from "../lab/requires.ts";
 import { convert, primitive, SWITCH, surveyOf } from "../unit/cli/migrate/surveys.ts";
 

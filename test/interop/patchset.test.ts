@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { parseXml } from "../../runtime/compat/xml.ts";
+import { parseXml } from "../../runtime/formats/xml.ts";
 import { diffElements } from "../../runtime/kernel/cib/diff.ts";
 import { CIB_TEXT, systole } from "../unit/cli/fake-node.ts";
 

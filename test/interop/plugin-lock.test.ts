@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { formatXml, parseXml } from "../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../runtime/formats/xml.ts";
 import { applyEdits } from "../../runtime/kernel/cib/edits.ts";
 import { addPluginEdits, updatePluginEdits } from "../../runtime/model/edits/plugin.ts";
 import { readPluginLock } from "../../runtime/model/records/plugin-lock.ts";

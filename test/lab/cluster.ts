@@ -11,7 +11,7 @@ import { change, runsOn } from "../../runtime/cli/demo/operator.ts";
 import { ClusterWatch, type NodeReport } from "../../runtime/cli/demo/watch.ts";
 import type { Connection } from "../../runtime/client/connection.ts";
 import { statusOfReport } from "../../runtime/client/status-of-report.ts";
-import { parseXml } from "../../runtime/compat/xml.ts";
+import { parseXml } from "../../runtime/formats/xml.ts";
 import type { ClusterStatus } from "../../runtime/model/status/schema.ts";
 import { createKeyFile } from "../../runtime/node/config/key.ts";
 import { procText } from "../../runtime/os/processes/proc.ts";

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { Alert } from "systole/sdk";
 import { change } from "../../runtime/cli/demo/operator.ts";
-import { parseXml } from "../../runtime/compat/xml.ts";
+import { parseXml } from "../../runtime/formats/xml.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, dummy, pairs, processesOf, WAIT_MS } from "../lab/cluster.ts";
 import { runCommand } from "./in-process.ts";

@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { connectApi } from "../../runtime/client/connection.ts";
 import { connect } from "../../runtime/client/mod.ts";
-import { formatXml } from "../../runtime/compat/xml.ts";
+import { formatXml } from "../../runtime/formats/xml.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, pairs } from "../lab/cluster.ts";
 import { releaseMissing, releaseProgram } from "../releases.ts";

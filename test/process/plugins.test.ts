@@ -8,7 +8,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { change } from "../../runtime/cli/demo/operator.ts";
-import { parseXml } from "../../runtime/compat/xml.ts";
+import { parseXml } from "../../runtime/formats/xml.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, type CommandResult, configuration, PROGRAM } from "../lab/cluster.ts";
 

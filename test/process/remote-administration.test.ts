@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { listRemoteNodes } from "../../runtime/client/remote/nodes.ts";
-import { formatXml } from "../../runtime/compat/xml.ts";
+import { formatXml } from "../../runtime/formats/xml.ts";
 import { hasFields } from "../events.ts";
 import { eventually } from "../eventually.ts";
 import { freePort } from "../free-port.ts";

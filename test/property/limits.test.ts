@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { parseXml } from "../../runtime/compat/xml.ts";
+import { parseXml } from "../../runtime/formats/xml.ts";
 import { applyEdits } from "../../runtime/kernel/cib/edits.ts";
 import { element } from "../../runtime/kernel/cib/element.ts";
 import { emptyCib } from "../../runtime/kernel/cib/version.ts";

@@ -9,7 +9,7 @@ const LAYERS = [
   "kernel",
   "model",
   "services",
-  "compat",
+  "formats",
   "os",
   "plugin-host",
   "protocol",

@@ -8,7 +8,7 @@ import { layer, SCHEDULER, type Source, sources } from "./sources.ts";
 /** Files that may iterate over attribute sets without resolving the effective value, each with its reason. */
 const READS_PAIRS_AS_WRITTEN: Readonly<Record<string, string>> = {
   "runtime/pacemaker-tools/resource/attributes.ts": "finds the pair to change, by its id or that of its set",
-  "runtime/compat/simulate/status-edit.ts": "edits the status as crm_simulate does",
+  "runtime/formats/simulate/status-edit.ts": "edits the status as crm_simulate does",
   "runtime/pacemaker-tools/attributes/pairs.ts": "crm_attribute addresses pairs as they are written",
   "runtime/node/diagnostics/known-secrets.ts": "a secret is one in every set",
   "runtime/plugin-host/catalogue/parameter-check.ts": "checks every value, in effect or not",

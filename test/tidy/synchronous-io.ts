@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { layer, type Source, sources } from "./sources.ts";
 
 const NODE_LAYERS = new Set([
-  "compat",
+  "formats",
   "os",
   "plugin-host",
   "protocol",

@@ -1,6 +1,6 @@
 // The CIB configuration of the demo cluster.
 
-import { escapeXml } from "../../compat/xml.ts";
+import { escapeXml } from "../../formats/xml.ts";
 
 /** The values that differ between runs. */
 export interface DemoSettings {

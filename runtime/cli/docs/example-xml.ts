@@ -1,6 +1,6 @@
 // Builds the example CIB element for a plugin's documentation, with its required parameters.
 
-import { escapeXml } from "../../compat/xml.ts";
+import { escapeXml } from "../../formats/xml.ts";
 import type { PluginDescription } from "../../plugin-host/contracts.ts";
 
 /** `apiToken` becomes `API-TOKEN`. */

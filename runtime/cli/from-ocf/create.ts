@@ -3,7 +3,7 @@
 
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type AgentMetadata, readAgentMetadata } from "../../compat/agent-metadata.ts";
+import { type AgentMetadata, readAgentMetadata } from "../../formats/agent-metadata.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { errorText, SystoleError } from "../../os/errors.ts";
 import { runCommand } from "../../os/programs/run.ts";

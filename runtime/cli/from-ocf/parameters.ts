@@ -1,6 +1,6 @@
 // Converts a parameter in OCF metadata to the source text of a TypeBox property.
 
-import type { AgentParameter } from "../../compat/agent-metadata.ts";
+import type { AgentParameter } from "../../formats/agent-metadata.ts";
 
 const BOOLEANS: Readonly<Record<string, boolean>> = {
   true: true,

@@ -5,7 +5,7 @@ import {
   type AgentParameter,
   reloadAction,
   restartParameters,
-} from "../../compat/agent-metadata.ts";
+} from "../../formats/agent-metadata.ts";
 import { README_END } from "../project/settings.ts";
 import { parameterSchema } from "./parameters.ts";
 

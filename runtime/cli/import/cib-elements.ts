@@ -1,6 +1,6 @@
 // The elements of an imported CIB.
 
-import { formatXml } from "../../compat/xml.ts";
+import { formatXml } from "../../formats/xml.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 
 /** Allocates unique ids: name, name-2, name-3 and so on. */

@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 import { basename } from "node:path";
-import { foreignFile } from "../../compat/foreign.ts";
+import { foreignFile } from "../../formats/foreign.ts";
 import { NAME } from "../../model/node-list.ts";
 import { parseWordLines, type WordLine } from "./heartbeat-file.ts";
 import { DIRECTIVES, SIGNS_OF_HA_CF } from "./heartbeat-keys.ts";

@@ -2,7 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { TextDecoder } from "node:util";
-import { readText, TextError } from "../../compat/text.ts";
+import { readText, TextError } from "../../formats/text.ts";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { errorText, invalidData, SystoleError } from "../../os/errors.ts";
 import { readInput } from "../cib-file.ts";

@@ -2,7 +2,7 @@
 
 import type { DescribedChange, ReportData, ReportTime } from "../../client/report/data.ts";
 import { statusOfReport } from "../../client/status-of-report.ts";
-import { formatXml } from "../../compat/xml.ts";
+import { formatXml } from "../../formats/xml.ts";
 import { formatInstant } from "../../model/values/iso8601.ts";
 import { atMoment } from "../../node/diagnostics/node-report.ts";
 import { buildVersion } from "../../os/version.ts";

@@ -2,9 +2,9 @@
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { assignmentText } from "../../compat/simulate/assignment-text.ts";
-import { simulate, textOf } from "../../compat/simulate/report.ts";
-import { parseXml } from "../../compat/xml.ts";
+import { assignmentText } from "../../formats/simulate/assignment-text.ts";
+import { simulate, textOf } from "../../formats/simulate/report.ts";
+import { parseXml } from "../../formats/xml.ts";
 import { given, isRecord } from "../../kernel/objects.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { readFileBounded } from "../../os/bounded-read.ts";

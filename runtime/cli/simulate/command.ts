@@ -3,7 +3,7 @@
 import { setFlagsFromString } from "node:v8";
 import { Command, Option } from "commander";
 import { checkBoolean, parseOperation } from "../../client/simulate/simulation.ts";
-import type { OperationSpec } from "../../compat/simulate/inject.ts";
+import type { OperationSpec } from "../../formats/simulate/inject.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { CommandExit } from "../failure.ts";
 import type { CliIo } from "../io.ts";

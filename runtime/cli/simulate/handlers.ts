@@ -3,8 +3,8 @@
 import { accessSync, constants, realpathSync, statSync, writeFileSync } from "node:fs";
 import { problemLines } from "../../client/simulate/inspect.ts";
 import { type SimulationOptions, simulateDocument } from "../../client/simulate/simulation.ts";
-import { isScore } from "../../compat/simulate/assignment-text.ts";
-import { type Simulation, textOf } from "../../compat/simulate/report.ts";
+import { isScore } from "../../formats/simulate/assignment-text.ts";
+import { type Simulation, textOf } from "../../formats/simulate/report.ts";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { EXIT, type ExitCode, errorText, SystoleError } from "../../os/errors.ts";
 import { readCibDocument } from "../cib-file.ts";

@@ -6,7 +6,7 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { parseDate } from "../../client/simulate/simulation.ts";
-import { assignmentText } from "../../compat/simulate/assignment-text.ts";
+import { assignmentText } from "../../formats/simulate/assignment-text.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { compareText } from "../../model/values/text.ts";
 import { EXIT, type ExitCode, errorText, refused, SystoleError } from "../../os/errors.ts";

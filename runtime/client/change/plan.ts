@@ -1,6 +1,6 @@
 // Plans a change. The scheduler runs on the changed and on the current CIB, so that what would happen anyway is not attributed to the change.
 
-import { runTransition } from "../../compat/simulate/run-transition.ts";
+import { runTransition } from "../../formats/simulate/run-transition.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";

@@ -1,6 +1,6 @@
 // Predicts whether the other nodes lose quorum when the connected node stops, and what that does to their services.
 
-import { editNodeState, withTransientAttribute } from "../../compat/simulate/status-edit.ts";
+import { editNodeState, withTransientAttribute } from "../../formats/simulate/status-edit.ts";
 import { type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
@@ -91,7 +91,7 @@ function withKeeping(cib: Element, nodes: readonly string[], isKeeping: boolean)
 async function interruptions(cib: Element, node: string): Promise<readonly string[]> {
   // The scheduler is large.
   const { disruptions } = await import("../change/plan.ts");
-  const { plannedLines } = await import("../../compat/simulate/report.ts");
+  const { plannedLines } = await import("../../formats/simulate/report.ts");
   const kept = withKeeping(cib, [node], true);
   return plannedLines(disruptions(kept, withAttributes(kept, { "have-quorum": "0" })));
 }

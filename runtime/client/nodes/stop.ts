@@ -1,7 +1,7 @@
 // Stops the connected node. Every check is best effort: a node that cannot report its state must still be stoppable.
 
 import { randomUUID } from "node:crypto";
-import { editNodeState, withTransientAttribute } from "../../compat/simulate/status-edit.ts";
+import { editNodeState, withTransientAttribute } from "../../formats/simulate/status-edit.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { emptyCib } from "../../kernel/cib/version.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";

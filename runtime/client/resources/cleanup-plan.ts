@@ -1,6 +1,6 @@
 // Predicts what follows from a cleanup: a resource that its failures have banned from a node may start there, or move back.
 
-import { editNodeState } from "../../compat/simulate/status-edit.ts";
+import { editNodeState } from "../../formats/simulate/status-edit.ts";
 import { type Element, withChildren } from "../../kernel/cib/element.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { isLocked } from "../../model/records/shutdown-lock.ts";

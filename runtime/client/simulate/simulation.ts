@@ -6,9 +6,9 @@ import {
   type OperationSpec,
   parseOperationSpec,
   unknownNodes,
-} from "../../compat/simulate/inject.ts";
-import { type Simulation, simulate } from "../../compat/simulate/report.ts";
-import { formatXml } from "../../compat/xml.ts";
+} from "../../formats/simulate/inject.ts";
+import { type Simulation, simulate } from "../../formats/simulate/report.ts";
+import { formatXml } from "../../formats/xml.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { didYouMean } from "../../model/nearest.ts";

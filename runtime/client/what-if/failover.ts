@@ -1,7 +1,7 @@
 // Plays the failover after the loss of one node with the real scheduler: plans, executes on paper, and plans again while a service is missing or a start has failed.
 
 import assert from "node:assert/strict";
-import { runTransition } from "../../compat/simulate/run-transition.ts";
+import { runTransition } from "../../formats/simulate/run-transition.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { type Element, withAttributes } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";

@@ -1,7 +1,7 @@
 // The loss of a remote or guest node. It changes no quorum: the cluster sees only a failed connection.
 
 import assert from "node:assert/strict";
-import { StatusDraft } from "../../compat/simulate/status-draft.ts";
+import { StatusDraft } from "../../formats/simulate/status-draft.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { isConnected, memberEntries, type RemoteNode, remoteNodes } from "../../model/cib/remote-nodes.ts";

@@ -2,7 +2,7 @@
 // A service that both manage is started twice as soon as they disagree about membership, which loses data.
 
 import { existsSync, readFileSync, realpathSync } from "node:fs";
-import { parseXml, XmlError } from "../../compat/xml.ts";
+import { parseXml, XmlError } from "../../formats/xml.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { eachInSteps, runToCompletion, type Steps } from "../../model/steps.ts";
 import type { Problem } from "../../model/validate.ts";

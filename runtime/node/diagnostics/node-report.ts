@@ -3,7 +3,7 @@
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { arch, cpus, freemem, hostname, loadavg, release, totalmem, uptime } from "node:os";
 import { setImmediate as turn } from "node:timers/promises";
-import { formatXml } from "../../compat/xml.ts";
+import { formatXml } from "../../formats/xml.ts";
 import { type Element, withAttributes } from "../../kernel/cib/element.ts";
 import { BLOT, withoutMarked } from "../../model/secrets.ts";
 import { isSecretName } from "../../model/values/secret-name.ts";

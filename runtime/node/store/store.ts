@@ -5,7 +5,7 @@
 // generation is valid.
 // Unreadable files are set aside. They are never deleted at once and never prevent a start (see recover.ts).
 
-import { formatXml } from "../../compat/xml.ts";
+import { formatXml } from "../../formats/xml.ts";
 import { assert } from "../../kernel/assert.ts";
 import { discardedBy } from "../../kernel/cib/discarded.ts";
 import type { Element } from "../../kernel/cib/element.ts";

@@ -1,7 +1,7 @@
 // Renders OCF 1.1 metadata for what has none of its own: plugins, system services and cluster options.
 // Source: OCF Resource Agent API 1.1, within what the schema of pcs accepts.
 
-import { escapeXml, formatXml } from "../../compat/xml.ts";
+import { escapeXml, formatXml } from "../../formats/xml.ts";
 import { element } from "../../kernel/cib/element.ts";
 
 export interface ParameterInfo {

@@ -1,7 +1,7 @@
 // Runs the queries, updates and deletions of crm_attribute, crm_master and crm_standby.
 
 import { hostname } from "node:os";
-import { formatXml } from "../../compat/xml.ts";
+import { formatXml } from "../../formats/xml.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { propertyNames } from "../../model/cib/properties.ts";
 import { readOption } from "../../model/edits/options.ts";

@@ -1,7 +1,7 @@
 // Finds the state of tickets, and formats the queries of crm_ticket.
 
-import { clockText } from "../../compat/status/results.ts";
-import { formatXml } from "../../compat/xml.ts";
+import { clockText } from "../../formats/status/results.ts";
+import { formatXml } from "../../formats/xml.ts";
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { elementAt } from "../../kernel/cib/version.ts";
 import type { CibPath } from "../../kernel/messages.ts";

@@ -1,6 +1,6 @@
 // Reads the XML that a tool is given as text, as a file or on the standard input.
 
-import { parseXmlFragment, XmlError } from "../../compat/xml.ts";
+import { parseXmlFragment, XmlError } from "../../formats/xml.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { ProcessContext } from "../context.ts";
 import { type Exit, ToolError } from "../exit-codes.ts";

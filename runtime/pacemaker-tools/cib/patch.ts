@@ -2,8 +2,8 @@
 //
 // Unlike the cluster's own (kernel/cib/patchset.ts), these may meet a document that has changed since they were made.
 
-import { patchsetToXml } from "../../compat/diff.ts";
-import { formatXml } from "../../compat/xml.ts";
+import { patchsetToXml } from "../../formats/diff.ts";
+import { formatXml } from "../../formats/xml.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { compareVersions, elementAt, formatVersion, versionOf } from "../../kernel/cib/version.ts";

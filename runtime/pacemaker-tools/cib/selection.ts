@@ -1,6 +1,6 @@
 // Finds what --scope and --xpath name, and formats the result of a query.
 
-import { formatXml } from "../../compat/xml.ts";
+import { formatXml } from "../../formats/xml.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { formatPath, stepOf } from "../../kernel/cib/version.ts";
 import { SECTIONS } from "../../model/validate/grammar.ts";

@@ -1,6 +1,6 @@
 // Membership and votes in the forms of corosync-quorumtool. An arbiter appears as a quorum device with one vote.
 
-import { clockText } from "../../compat/status/results.ts";
+import { clockText } from "../../formats/status/results.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { ToolError } from "../exit-codes.ts";
 import { addressesOf } from "./links.ts";

@@ -1,6 +1,6 @@
 // The fence history in the forms of Pacemaker's tools.
 
-import { zonedText } from "../../compat/status/results.ts";
+import { zonedText } from "../../formats/status/results.ts";
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { sameText } from "../../model/values/text.ts";

@@ -1,8 +1,8 @@
 // The commands of stonith_admin that read the fence history and the configured devices.
 
 import { readFencingBoard } from "../../client/fencing.ts";
-import { clockText, zonedText } from "../../compat/status/results.ts";
-import { escapeXml, formatXml } from "../../compat/xml.ts";
+import { clockText, zonedText } from "../../formats/status/results.ts";
+import { escapeXml, formatXml } from "../../formats/xml.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { rateReading } from "../../protocol/peer/power-status.ts";

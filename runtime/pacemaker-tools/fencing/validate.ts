@@ -1,7 +1,7 @@
 // `stonith_admin --validate`: checks the parameters of a fence device that is not configured yet. Switches nothing.
 
 import { verifyCib } from "../../client/cib/verify.ts";
-import { escapeXml } from "../../compat/xml.ts";
+import { escapeXml } from "../../formats/xml.ts";
 import { element } from "../../kernel/cib/element.ts";
 import { plugArgument } from "../../model/fence-agents.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";

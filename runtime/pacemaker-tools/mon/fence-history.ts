@@ -1,8 +1,8 @@
 // The sections of crm_mon's output that show the fence history.
 
-import { type List, listOf } from "../../compat/status/outline.ts";
-import { parentOf } from "../../compat/status/resource-xml.ts";
-import { showsNode, type View } from "../../compat/status/view.ts";
+import { type List, listOf } from "../../formats/status/outline.ts";
+import { parentOf } from "../../formats/status/resource-xml.ts";
+import { showsNode, type View } from "../../formats/status/view.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { FenceRecord } from "../../services/fencer/types.ts";
 import { describeEvent, eventElement, summarizeEvent } from "../fencing/events.ts";

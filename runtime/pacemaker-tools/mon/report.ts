@@ -1,17 +1,17 @@
 // Assembles the sections of crm_mon's output.
 
-import { attributeElements, attributeSection } from "../../compat/status/attributes.ts";
-import { findNode } from "../../compat/status/conditions.ts";
-import { banElements, banSection, ticketElements, ticketSection } from "../../compat/status/constraints.ts";
-import { failureElements, failureSection } from "../../compat/status/failures.ts";
-import { historyElements, historySection } from "../../compat/status/history.ts";
-import { nodeSection, nodesElement } from "../../compat/status/nodes.ts";
-import { outlineLines } from "../../compat/status/outline.ts";
-import { resourceSection } from "../../compat/status/resource-text.ts";
-import { resourceListElements } from "../../compat/status/resource-xml.ts";
-import { findResource, shownId } from "../../compat/status/resources.ts";
-import { managementWarning, summaryElements, summarySection } from "../../compat/status/summary.ts";
-import { listedResources, type View, viewOf } from "../../compat/status/view.ts";
+import { attributeElements, attributeSection } from "../../formats/status/attributes.ts";
+import { findNode } from "../../formats/status/conditions.ts";
+import { banElements, banSection, ticketElements, ticketSection } from "../../formats/status/constraints.ts";
+import { failureElements, failureSection } from "../../formats/status/failures.ts";
+import { historyElements, historySection } from "../../formats/status/history.ts";
+import { nodeSection, nodesElement } from "../../formats/status/nodes.ts";
+import { outlineLines } from "../../formats/status/outline.ts";
+import { resourceSection } from "../../formats/status/resource-text.ts";
+import { resourceListElements } from "../../formats/status/resource-xml.ts";
+import { findResource, shownId } from "../../formats/status/resources.ts";
+import { managementWarning, summaryElements, summarySection } from "../../formats/status/summary.ts";
+import { listedResources, type View, viewOf } from "../../formats/status/view.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { tagsOf } from "../../model/edits/tag.ts";
 import type { Cluster } from "../../services/scheduler/compile/cluster.ts";

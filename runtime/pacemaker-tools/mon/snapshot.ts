@@ -1,7 +1,7 @@
 // The state that a status shows: a CIB as it is, or the running cluster as this node sees it.
 
-import { clockText } from "../../compat/status/results.ts";
-import { type Provenance, recordedProvenance } from "../../compat/status/summary.ts";
+import { clockText } from "../../formats/status/results.ts";
+import { type Provenance, recordedProvenance } from "../../formats/status/summary.ts";
 import { childNamed, childrenNamed, type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { lastWritten, momentAt } from "../../model/cib/moment.ts";

@@ -3,8 +3,8 @@
 import { join } from "node:path";
 import { readDocument, readHistory } from "../../client/cib/history.ts";
 import { queryCib, type Session } from "../../client/session.ts";
-import { zonedText } from "../../compat/status/results.ts";
-import { formatXml } from "../../compat/xml.ts";
+import { zonedText } from "../../formats/status/results.ts";
+import { formatXml } from "../../formats/xml.ts";
 import { type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { configurationOf } from "../../kernel/cib/rebase.ts";
 import { configuredNodes, filterChildren } from "../../model/cib/sections.ts";

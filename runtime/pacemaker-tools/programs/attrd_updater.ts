@@ -1,6 +1,6 @@
 // attrd_updater: transient node attributes, with dampening. Private attributes are stored like all others.
 
-import { formatXml } from "../../compat/xml.ts";
+import { formatXml } from "../../formats/xml.ts";
 import { element } from "../../kernel/cib/element.ts";
 import { allNodes } from "../../model/edits/plan.ts";
 import { parseIntervalMs, parseIsoDuration, parseMilliseconds } from "../../model/values/duration.ts";

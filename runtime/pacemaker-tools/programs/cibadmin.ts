@@ -1,6 +1,6 @@
 // cibadmin: queries and changes the CIB as XML.
 
-import { formatXml } from "../../compat/xml.ts";
+import { formatXml } from "../../formats/xml.ts";
 import { withAttributes } from "../../kernel/cib/element.ts";
 import { emptyCib, SCHEMA, withToolFeatureSet } from "../../kernel/cib/version.ts";
 import { parseSimplePath } from "../../model/xpath/parse.ts";

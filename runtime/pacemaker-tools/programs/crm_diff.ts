@@ -1,6 +1,6 @@
 // crm_diff: compares two XML documents, or applies a patch set to one.
 
-import { formatXml } from "../../compat/xml.ts";
+import { formatXml } from "../../formats/xml.ts";
 import { type Element, withAttributes } from "../../kernel/cib/element.ts";
 import { versionOf } from "../../kernel/cib/version.ts";
 import { readXml, type XmlSource } from "../cib/input.ts";

@@ -1,7 +1,7 @@
 // crm_mon: shows the status of the cluster.
 
-import { simpleStatus } from "../../compat/status/summary.ts";
-import { formatXml } from "../../compat/xml.ts";
+import { simpleStatus } from "../../formats/status/summary.ts";
+import { formatXml } from "../../formats/xml.ts";
 import { element } from "../../kernel/cib/element.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
 import type { ToolContext } from "../context.ts";

@@ -1,6 +1,6 @@
 // crm_rule: whether the date expression of a rule is in effect, has expired, or lies in the future.
 
-import { formatXml } from "../../compat/xml.ts";
+import { formatXml } from "../../formats/xml.ts";
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
 import { parseInstant } from "../../model/values/iso8601.ts";

@@ -2,7 +2,7 @@
 
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
-import { formatXml } from "../../compat/xml.ts";
+import { formatXml } from "../../formats/xml.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import { emptyCib, formatPath, SCHEMA, withToolFeatureSet } from "../../kernel/cib/version.ts";

@@ -2,7 +2,7 @@
 // Systole gives is printed from -VVV on, and never fails the check.
 
 import { scheduleNow } from "../../client/change/plan.ts";
-import { formatXml } from "../../compat/xml.ts";
+import { formatXml } from "../../formats/xml.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { problemText, validateCib } from "../../model/validate.ts";
 import { withStoredDeviceType } from "../agents/device-names.ts";

@@ -1,6 +1,6 @@
 // crmadmin: the coordinator, the state of a node's controller, and the list of nodes.
 
-import { formatXml } from "../../compat/xml.ts";
+import { formatXml } from "../../formats/xml.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { configuredNodes } from "../../model/cib/sections.ts";

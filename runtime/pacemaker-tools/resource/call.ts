@@ -1,6 +1,6 @@
 // The options of crm_resource, and what its commands share: arguments, lookups and output.
 
-import { escapeXml, formatXml } from "../../compat/xml.ts";
+import { escapeXml, formatXml } from "../../formats/xml.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { findAnyNode, findResource, type ResourcePlace } from "../../model/edits/plan.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";

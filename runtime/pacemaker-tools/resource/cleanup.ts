@@ -3,8 +3,8 @@
 import { membersBelow, refuseOlderNodes } from "../../client/older-nodes.ts";
 import { skippedByText } from "../../client/older-texts.ts";
 import { requestOutcome, type Session, sendRequest } from "../../client/session.ts";
-import { findNode } from "../../compat/status/conditions.ts";
-import { type Resource, rootOf, shownId } from "../../compat/status/resources.ts";
+import { findNode } from "../../formats/status/conditions.ts";
+import { type Resource, rootOf, shownId } from "../../formats/status/resources.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";

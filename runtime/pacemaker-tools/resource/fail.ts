@@ -1,8 +1,8 @@
 // crm_resource --fail: records a failure that something else has noticed, so that the cluster recovers the resource.
 
 import { randomUUID } from "node:crypto";
-import { findNode, isOnline } from "../../compat/status/conditions.ts";
-import { runningOn } from "../../compat/status/resources.ts";
+import { findNode, isOnline } from "../../formats/status/conditions.ts";
+import { runningOn } from "../../formats/status/resources.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { plan } from "../../model/edits/plan.ts";
 import { externalFailureEdits } from "../../services/controller/status/external-failure.ts";

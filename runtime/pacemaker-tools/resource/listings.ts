@@ -1,15 +1,15 @@
 // crm_resource --list, --query-xml and --list-operations, in the formats of crm_mon.
 
-import { agentText, isOnline } from "../../compat/status/conditions.ts";
-import { recordedNodes } from "../../compat/status/history.ts";
-import { type Item, outlineLines } from "../../compat/status/outline.ts";
-import { primitiveText } from "../../compat/status/primitive-text.ts";
-import { resourceItems, resourceSection } from "../../compat/status/resource-text.ts";
-import { resourceElements, resourceListElements } from "../../compat/status/resource-xml.ts";
-import { findResource, type Resource, shownId, treeOf } from "../../compat/status/resources.ts";
-import { clockText, statusName } from "../../compat/status/results.ts";
-import { viewOf } from "../../compat/status/view.ts";
-import { formatXml } from "../../compat/xml.ts";
+import { agentText, isOnline } from "../../formats/status/conditions.ts";
+import { recordedNodes } from "../../formats/status/history.ts";
+import { type Item, outlineLines } from "../../formats/status/outline.ts";
+import { primitiveText } from "../../formats/status/primitive-text.ts";
+import { resourceItems, resourceSection } from "../../formats/status/resource-text.ts";
+import { resourceElements, resourceListElements } from "../../formats/status/resource-xml.ts";
+import { findResource, type Resource, shownId, treeOf } from "../../formats/status/resources.ts";
+import { clockText, statusName } from "../../formats/status/results.ts";
+import { viewOf } from "../../formats/status/view.ts";
+import { formatXml } from "../../formats/xml.ts";
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { mapChildren } from "../../model/cib/sections.ts";

@@ -1,8 +1,8 @@
 // crm_resource: which resources there are, where they run, and the settings that hold them.
 
-import { findNode, lockNodeOf, nodesOf } from "../../compat/status/conditions.ts";
-import { recordedNodes } from "../../compat/status/history.ts";
-import { isUnique, type Resource, runningOn, treeOf } from "../../compat/status/resources.ts";
+import { findNode, lockNodeOf, nodesOf } from "../../formats/status/conditions.ts";
+import { recordedNodes } from "../../formats/status/history.ts";
+import { isUnique, type Resource, runningOn, treeOf } from "../../formats/status/resources.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { addScores, INFINITY, parseScore } from "../../model/values/score.ts";

@@ -1,7 +1,7 @@
 // The observed state of a CIB, from which crm_resource answers its queries.
 
-import { highestRole, nodesOf } from "../../compat/status/conditions.ts";
-import { findResource, type Resource, treeOf, withDescendants } from "../../compat/status/resources.ts";
+import { highestRole, nodesOf } from "../../formats/status/conditions.ts";
+import { findResource, type Resource, treeOf, withDescendants } from "../../formats/status/resources.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { md5Hex } from "../../os/md5.ts";

@@ -1,7 +1,7 @@
 // Validates parameter values of OCF agents against their metadata.
 
 import * as Type from "typebox";
-import type { AgentParameter } from "../../compat/agent-metadata.ts";
+import type { AgentParameter } from "../../formats/agent-metadata.ts";
 import { parameterProblem } from "./parameters.ts";
 
 function schemaOf({ type }: AgentParameter): Type.TSchema | undefined {

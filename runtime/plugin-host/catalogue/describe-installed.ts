@@ -1,6 +1,6 @@
 // Describes installed OCF and fence agents in the same format as plugins.
 
-import type { AgentParameter } from "../../compat/agent-metadata.ts";
+import type { AgentParameter } from "../../formats/agent-metadata.ts";
 import { given } from "../../kernel/objects.ts";
 import { REMOTE_AGENT } from "../../model/agent-names.ts";
 import { PLUG_PARAMETERS } from "../../model/fence-agents.ts";

@@ -1,6 +1,6 @@
 // Checks the devices of a configuration that are `fence_*` agents: whether the agent can prove a fence, its parameters, and its plug.
 
-import type { AgentParameter } from "../../compat/agent-metadata.ts";
+import type { AgentParameter } from "../../formats/agent-metadata.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { agentRefusal, PLUG_PARAMETERS, plugArgument } from "../../model/fence-agents.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";

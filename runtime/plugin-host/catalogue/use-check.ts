@@ -1,7 +1,7 @@
 // Checks a configuration against the available agents before it is applied. A resource with a misspelt parameter would stop and start nowhere.
 
 import { renamesOf } from "../../../sdk/parameters.ts";
-import type { AgentMetadata } from "../../compat/agent-metadata.ts";
+import type { AgentMetadata } from "../../formats/agent-metadata.ts";
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { REMOTE_AGENT, serviceNameProblem } from "../../model/agent-names.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";

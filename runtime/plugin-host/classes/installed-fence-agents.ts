@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import { AgentError } from "../../../sdk/errors.ts";
-import { type AgentMetadata, readAgentMetadata } from "../../compat/agent-metadata.ts";
+import { type AgentMetadata, readAgentMetadata } from "../../formats/agent-metadata.ts";
 import { agentRefusal, SBD_REFUSAL } from "../../model/fence-agents.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
 import { withDeadline } from "../../os/deadline.ts";

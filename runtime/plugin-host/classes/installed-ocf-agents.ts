@@ -2,7 +2,7 @@
 
 import { basename, dirname, join } from "node:path";
 import { AgentError, isAgentError } from "../../../sdk/errors.ts";
-import { type AgentMetadata, readAgentMetadata } from "../../compat/agent-metadata.ts";
+import { type AgentMetadata, readAgentMetadata } from "../../formats/agent-metadata.ts";
 import { REMOTE_AGENT } from "../../model/agent-names.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { withDeadline } from "../../os/deadline.ts";

@@ -2,7 +2,7 @@
 // Source: OCF Resource Agent API 1.1, and the environment of agents under Pacemaker 2.1.5.
 
 import { isAgentError, OCF_EXIT_CODES, type PreflightResult, type RunResult } from "../../../sdk/mod.ts";
-import { type AgentMetadata, reloadAction, restartParameters } from "../../compat/agent-metadata.ts";
+import { type AgentMetadata, reloadAction, restartParameters } from "../../formats/agent-metadata.ts";
 import { given } from "../../kernel/objects.ts";
 import type { AgentCall, ParameterNotes } from "../../services/calls.ts";
 import { CRM_FEATURE_SET } from "../../services/executor/history.ts";

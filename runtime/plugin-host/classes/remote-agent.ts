@@ -1,6 +1,6 @@
 // The metadata of `ocf:pacemaker:remote`. The node implements this agent itself, so it needs no file, and ignores one of that name.
 
-import type { AgentMetadata, AgentParameter } from "../../compat/agent-metadata.ts";
+import type { AgentMetadata, AgentParameter } from "../../formats/agent-metadata.ts";
 import { DEFAULT_REMOTE_PORT } from "../../model/cib/remote-nodes.ts";
 
 const optional = { required: false, unique: false, reloadable: false, secret: false };

@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSyn
 import { tmpdir } from "node:os";
 import { basename, dirname, extname, isAbsolute, join, relative, resolve, sep } from "node:path";
 import { promisify } from "node:util";
-import { readJson } from "../../compat/json.ts";
+import { readJson } from "../../formats/json.ts";
 import { isRecord } from "../../kernel/objects.ts";
 import { errorText } from "../../os/errors.ts";
 import { PluginError } from "../plugin-error.ts";

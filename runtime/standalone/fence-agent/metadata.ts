@@ -1,7 +1,7 @@
 // Renders the XML metadata of an exported fence agent.
 // Source: fence-agents, metadata.rng.
 
-import { escapeXml } from "../../compat/xml.ts";
+import { escapeXml } from "../../formats/xml.ts";
 import type { AgentOption } from "./options.ts";
 
 export interface AgentInfo {

@@ -1,7 +1,7 @@
 // Renders the XML metadata of an exported OCF agent. The DOCTYPE extends the old DTD, so that older validators accept the attributes of version 1.1.
 // Source: OCF Resource Agent API 1.1; ra-api-1.dtd.
 
-import { escapeXml } from "../../compat/xml.ts";
+import { escapeXml } from "../../formats/xml.ts";
 import { isRequiredByName } from "../../model/records/renamed-parameters.ts";
 import type { ParameterDescription } from "../../plugin-host/contracts.ts";
 import type { Manifest } from "../../plugin-host/manifests.ts";

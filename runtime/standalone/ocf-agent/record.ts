@@ -4,8 +4,8 @@
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as wait } from "node:timers/promises";
-import { patchsetToXml } from "../../compat/diff.ts";
-import { formatXml, parseXml } from "../../compat/xml.ts";
+import { patchsetToXml } from "../../formats/diff.ts";
+import { formatXml, parseXml } from "../../formats/xml.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";

@@ -3,7 +3,7 @@
 import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../../runtime/cli/demo/operator.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
 import { CONSTRAINTS, RESOURCES } from "../../../runtime/model/cib/sections.ts";
 import type { ClusterEvent } from "../../../runtime/services/messages.ts";

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { diffElements } from "../../../runtime/kernel/cib/diff.ts";
 import { childNamed, type Element, element } from "../../../runtime/kernel/cib/element.ts";
 import { type Agents, configurationOf } from "../../../runtime/model/as-code/build.ts";

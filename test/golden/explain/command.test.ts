@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { Compile } from "typebox/schema";
 import { REASON_CODES, WAIT_CODES } from "../../../runtime/cli/explain/codes.ts";
 import { ExplainSchema } from "../../../runtime/cli/explain/schema.ts";
-import { formatXml } from "../../../runtime/compat/xml.ts";
+import { formatXml } from "../../../runtime/formats/xml.ts";
 import { applyPatchset } from "../../../runtime/kernel/cib/patchset.ts";
 import { FakeNode } from "../../unit/cli/fake-node.ts";
 import { cibFromLines } from "../scheduler/cib-text.ts";

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { findingText } from "../../../runtime/cli/import/findings.ts";
 import { importText } from "../../../runtime/cli/import/handlers.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
 import { validateCib } from "../../../runtime/model/validate.ts";
 import { SystoleError } from "../../../runtime/os/errors.ts";

@@ -19,7 +19,7 @@
 // Lines of resources: cib-resources.ts, of constraints: cib-constraints.ts.
 
 import { createHash } from "node:crypto";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
 import { digestText } from "../../../runtime/services/scheduler/digest-text.ts";
 import { readConstraint } from "./cib-constraints.ts";

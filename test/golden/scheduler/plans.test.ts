@@ -2,7 +2,7 @@
 
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { simulate, textOf } from "../../../runtime/compat/simulate/report.ts";
+import { simulate, textOf } from "../../../runtime/formats/simulate/report.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
 import { goldenTests } from "../text.ts";
 import { cibFromLines } from "./cib-text.ts";

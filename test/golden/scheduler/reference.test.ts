@@ -5,9 +5,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { dateOf, readIndex } from "../../../runtime/cli/simulate/batch.ts";
-import { isEquivalent, planDifferences } from "../../../runtime/compat/plan-equivalence.ts";
-import { simulate } from "../../../runtime/compat/simulate/report.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { isEquivalent, planDifferences } from "../../../runtime/formats/plan-equivalence.ts";
+import { simulate } from "../../../runtime/formats/simulate/report.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
 import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";
 

@@ -1,8 +1,8 @@
 // Exact validation messages for invalid configurations.
 
 import { join } from "node:path";
-import { type AgentMetadata, readAgentMetadata } from "../../../runtime/compat/agent-metadata.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { type AgentMetadata, readAgentMetadata } from "../../../runtime/formats/agent-metadata.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { problemText, validateCib } from "../../../runtime/model/validate.ts";
 import { bundledManifest } from "../../../runtime/plugin-host/catalogue/bundled.ts";
 import { checkUse } from "../../../runtime/plugin-host/catalogue/use-check.ts";

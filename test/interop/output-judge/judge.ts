@@ -5,7 +5,7 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { configSection, configuredNodes } from "../../../runtime/model/cib/sections.ts";
 import { REFERENCE_CASES } from "../../reference-cases.ts";

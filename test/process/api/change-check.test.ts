@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { Cluster, configuration, dummy } from "../../lab/cluster.ts";
 
 function createWithTypo(id: string) {

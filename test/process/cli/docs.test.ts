@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { exampleXml } from "../../../runtime/cli/docs/example-xml.ts";
 import { pagesOf } from "../../../runtime/cli/docs/handlers.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { SANDBOXED_KINDS } from "../../../runtime/model/plugin-kinds.ts";
 import { validateCib } from "../../../runtime/model/validate.ts";
 import { bundledFiles, bundledManifest } from "../../../runtime/plugin-host/catalogue/bundled.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { formatXml } from "../../../runtime/compat/xml.ts";
+import { formatXml } from "../../../runtime/formats/xml.ts";
 import type { Action, Outcome, PreviewResponse } from "../../../runtime/web/actions/contract.ts";
 import { eventually } from "../../eventually.ts";
 import { chromiumMissing, show, violations } from "./browser.ts";

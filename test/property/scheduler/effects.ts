@@ -1,7 +1,7 @@
 // Applies the effects of a plan to the status, beyond operation results: node departures, cleared histories and fail counts, cancelled monitors, and unfenced
 // nodes.
 
-import { runTransition } from "../../../runtime/compat/simulate/run-transition.ts";
+import { runTransition } from "../../../runtime/formats/simulate/run-transition.ts";
 import { type Element, element, withAttributes, withChildren } from "../../../runtime/kernel/cib/element.ts";
 import { operationKey } from "../../../runtime/model/cib/operation-key.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";

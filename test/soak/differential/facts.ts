@@ -2,7 +2,7 @@
 //
 // Only what is arbitrary is removed: the interleaving of calls that no order binds, and the numbers of anonymous clone instances.
 
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { transientPairs } from "../../../runtime/services/attributes/edits.ts";
 import type { Call, Observation } from "./recording.ts";

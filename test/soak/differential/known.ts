@@ -1,7 +1,7 @@
 // The deliberate differences (docs/pacemaker.md). Most rewrite Pacemaker's calls into exactly what Systole does instead, and so excuse nothing else.
 
 import { isDeepStrictEqual } from "node:util";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { formatCall, variablesOf } from "./facts.ts";
 import { withLostNotifications, withoutAbandonedDemotions } from "./races.ts";
 import type { Call, Observation, Recording } from "./recording.ts";

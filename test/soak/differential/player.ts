@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync 
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../runtime/formats/xml.ts";
 import { childNamed, childrenNamed, element } from "../../../runtime/kernel/cib/element.ts";
 import { eventually } from "../../eventually.ts";
 import { NODES } from "./configuration.ts";

@@ -1,6 +1,6 @@
 // Differences that are not a decision of ours: faults of Pacemaker 2.1.5, and the moment at which each manager makes a new plan.
 
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { transientPairs } from "../../../runtime/services/attributes/edits.ts";
 import { historyOf } from "../../../runtime/services/controller/status/history.ts";

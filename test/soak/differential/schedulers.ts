@@ -2,9 +2,9 @@
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { readText } from "../../../runtime/compat/text.ts";
-import { transitionElement } from "../../../runtime/compat/transition-xml.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { readText } from "../../../runtime/formats/text.ts";
+import { transitionElement } from "../../../runtime/formats/transition-xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { upgradeCib } from "../../../runtime/model/upgrade.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";

@@ -1,6 +1,6 @@
 // The classes of differences from the release's plan. Each is a test of both plans, so that no seed is excused by name.
 
-import type { PlanDifferences } from "../../../runtime/compat/plan-equivalence.ts";
+import type { PlanDifferences } from "../../../runtime/formats/plan-equivalence.ts";
 import { INFINITY } from "../../../runtime/model/values/score.ts";
 import type { Cluster, Colocation, Subject } from "../../../runtime/services/scheduler/compile/cluster.ts";
 import type { Change } from "../../../runtime/services/scheduler/verify/course.ts";

@@ -9,7 +9,7 @@ import {
   withMerged,
   withPair,
   withTicket,
-} from "../../../runtime/compat/simulate/status-edit.ts";
+} from "../../../runtime/formats/simulate/status-edit.ts";
 import {
   childNamed,
   type Element,

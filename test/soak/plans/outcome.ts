@@ -1,6 +1,6 @@
 // The effect of a plan on the services: what it changes, and what runs at its end.
 
-import { inRunningOrder, planSteps } from "../../../runtime/compat/plan-equivalence.ts";
+import { inRunningOrder, planSteps } from "../../../runtime/formats/plan-equivalence.ts";
 import { childNamed, type Element, withChildren } from "../../../runtime/kernel/cib/element.ts";
 import type { Cluster } from "../../../runtime/services/scheduler/compile/cluster.ts";
 import { type Change, Course, changesRole, isFence } from "../../../runtime/services/scheduler/verify/course.ts";

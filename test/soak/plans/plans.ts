@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { formatXml } from "../../../runtime/compat/xml.ts";
+import { formatXml } from "../../../runtime/formats/xml.ts";
 import { type Element, withAttributes } from "../../../runtime/kernel/cib/element.ts";
 import { groupBy } from "../../../runtime/kernel/objects.ts";
 import { REFERENCE_CASES } from "../../reference-cases.ts";

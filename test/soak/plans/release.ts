@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../runtime/formats/xml.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 
 export interface Moment {

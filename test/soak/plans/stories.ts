@@ -3,8 +3,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { dateOf, readIndex } from "../../../runtime/cli/simulate/batch.ts";
-import { planSteps } from "../../../runtime/compat/plan-equivalence.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { planSteps } from "../../../runtime/formats/plan-equivalence.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { parseInstant } from "../../../runtime/model/values/iso8601.ts";
 import { executionDate } from "../../../runtime/services/scheduler/define/define.ts";

@@ -1,7 +1,7 @@
 // Judges this scheduler's plan for one moment against the release's.
 
-import { isEquivalent, planDifferences } from "../../../runtime/compat/plan-equivalence.ts";
-import { transitionElement } from "../../../runtime/compat/transition-xml.ts";
+import { isEquivalent, planDifferences } from "../../../runtime/formats/plan-equivalence.ts";
+import { transitionElement } from "../../../runtime/formats/transition-xml.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
 import { isFrozenPartition } from "../../../runtime/services/scheduler/observe/queries.ts";

@@ -1,7 +1,7 @@
 // A cluster's CIB over time, and what the controller and the agents write into it when a plan is executed.
 
-import { inRunningOrder, planSteps } from "../../../runtime/compat/plan-equivalence.ts";
-import { type FakeResult, withResult } from "../../../runtime/compat/simulate/history-edit.ts";
+import { inRunningOrder, planSteps } from "../../../runtime/formats/plan-equivalence.ts";
+import { type FakeResult, withResult } from "../../../runtime/formats/simulate/history-edit.ts";
 import {
   editBelow,
   editChild,
@@ -12,7 +12,7 @@ import {
   withNodeDown,
   withNodeState,
   withTransientAttribute,
-} from "../../../runtime/compat/simulate/status-edit.ts";
+} from "../../../runtime/formats/simulate/status-edit.ts";
 import {
   childNamed,
   type Element,

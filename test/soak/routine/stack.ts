@@ -4,7 +4,7 @@
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { change } from "../../../runtime/cli/demo/operator.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { FilesystemFixture } from "../../interop/filesystem-fixture.ts";
 import { promotedOn } from "../../interop/replicated.ts";
 import { type Cluster, PROGRAM } from "../../lab/cluster.ts";

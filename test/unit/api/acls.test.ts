@@ -11,7 +11,7 @@ import { connectApi } from "../../../runtime/client/connection.ts";
 import { setProperty } from "../../../runtime/client/options.ts";
 import { deleteResources } from "../../../runtime/client/resources/delete.ts";
 import { createSession, type Session } from "../../../runtime/client/session.ts";
-import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { versionOf } from "../../../runtime/kernel/cib/version.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ChangeCheck } from "../../../runtime/api/change-check.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
 import { bundledManifest } from "../../../runtime/plugin-host/catalogue/bundled.ts";
 import { checkUse } from "../../../runtime/plugin-host/catalogue/use-check.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatMetrics } from "../../../runtime/api/metrics.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { BUCKETS_MS, MAX_AGENTS, Statistics } from "../../../runtime/node/statistics.ts";
 import type { StatusReport } from "../../../runtime/protocol/control/schema.ts";
 import type { FenceRecord } from "../../../runtime/services/fencer/types.ts";

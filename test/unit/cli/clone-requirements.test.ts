@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../runtime/formats/xml.ts";
 import { childNamed, element, sameElement } from "../../../runtime/kernel/cib/element.ts";
 import { type Agents, configurationOf } from "../../../runtime/model/as-code/build.ts";
 import { describeConfiguration } from "../../../runtime/model/as-code/describe.ts";

@@ -11,7 +11,7 @@ import type { CliIo } from "../../../runtime/cli/io.ts";
 import { runCli } from "../../../runtime/cli/program.ts";
 import { membershipOf } from "../../../runtime/client/cluster/membership.ts";
 import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element, withAttributes } from "../../../runtime/kernel/cib/element.ts";
 import { History } from "../../../runtime/kernel/cib/history.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { twoNodeNotes } from "../../../runtime/cli/commands/cluster/setup.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { pairs, sections } from "../options/configuration.ts";
 
 const nodes = [1, 2].map((id) => ({ id, name: `n${id}`, votes: 1 }));

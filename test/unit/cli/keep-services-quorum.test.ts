@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { editNodeState, withTransientAttribute } from "../../../runtime/compat/simulate/status-edit.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { editNodeState, withTransientAttribute } from "../../../runtime/formats/simulate/status-edit.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { twoNodesProblems } from "../../../runtime/model/two-nodes.ts";
 import type { StatusReport } from "../../../runtime/protocol/control/schema.ts";
 import { transientAttribute } from "../../../runtime/services/attributes/edits.ts";

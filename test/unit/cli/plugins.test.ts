@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { type LockedPlugin, readPluginLock } from "../../../runtime/model/records/plugin-lock.ts";
 import { readTrustedKey } from "../../../runtime/plugin-host/trust/signature.ts";

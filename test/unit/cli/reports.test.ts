@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { formatMetrics } from "../../../runtime/api/metrics.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { readReport, reportAttribute, reportText } from "../../../runtime/model/records/resource-report.ts";
 import { RECORD_PREFIX } from "../../../runtime/model/records/safety-state.ts";
 import { findingsOf } from "../../../runtime/model/status/check.ts";

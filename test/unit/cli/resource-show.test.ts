@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { ResourceDetails } from "../../../runtime/client/resources/details.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { CIB_TEXT, FakeNode } from "./fake-node.ts";
 
 async function begin(t: TestContext, ...lines: readonly string[]) {

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { formatMetrics } from "../../../runtime/api/metrics.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { DISK_LOW_ATTRIBUTE } from "../../../runtime/model/status/disk.ts";
 import { CIB_TEXT, FakeNode } from "./fake-node.ts";
 

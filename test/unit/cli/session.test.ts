@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { Compile } from "typebox/schema";
-import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../runtime/formats/xml.ts";
 import { ClusterStatusSchema } from "../../../runtime/model/status/schema.ts";
 import { saveExitReason } from "../../../runtime/os/exit-reason.ts";
 import { FakeNode, NOON_EPOCH_MS } from "./fake-node.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { SystoleError } from "../../../runtime/os/errors.ts";
 import type { ApiParams, ApiResult } from "../../../runtime/protocol/control/schema.ts";
 import { CIB_TEXT, FakeNode } from "./fake-node.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { formatMetrics } from "../../../runtime/api/metrics.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { holdEdits } from "../../../runtime/model/edits/cluster-stop.ts";
 import { holdOf } from "../../../runtime/model/records/cluster-stop.ts";

@@ -8,7 +8,7 @@ import { whyLines } from "../../../runtime/client/explain.ts";
 import { nextStep, prepareStep, snapshotOf, subjectOf } from "../../../runtime/client/resources/rolling-steps.ts";
 import { type Goal, reachedText, unmet } from "../../../runtime/client/wait/goal.ts";
 import { Verdict } from "../../../runtime/client/wait/verdict.ts";
-import { runTransition } from "../../../runtime/compat/simulate/run-transition.ts";
+import { runTransition } from "../../../runtime/formats/simulate/run-transition.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { implicitResource, recordedIds } from "../../../runtime/model/cib/implicit-resources.ts";

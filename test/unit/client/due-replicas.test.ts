@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { dueReplicas } from "../../../runtime/client/diagnostics/due-replicas.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { reportAttribute, reportText } from "../../../runtime/model/records/resource-report.ts";
 import { findingsOf } from "../../../runtime/model/status/check.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { settingNotes } from "../../../runtime/client/forms/resource.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { metaTarget } from "../../../runtime/model/edits/meta.ts";
 import { findResource } from "../../../runtime/model/edits/plan.ts";
 import { orThrow } from "../../../runtime/os/errors.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { plannedWork } from "../../../runtime/client/wait/idle.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { createCibRedactor } from "../../../runtime/model/secrets.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
 import { digestText } from "../../../runtime/services/scheduler/digest-text.ts";

@@ -7,7 +7,7 @@ import type { ListedPlugin } from "../../../runtime/client/plugins/catalogue.ts"
 import { inventoryOf } from "../../../runtime/client/plugins/inventory.ts";
 import { recordedRuns, timedOperation } from "../../../runtime/client/resources/durations.ts";
 import { settingsOf } from "../../../runtime/client/resources/settings.ts";
-import { escapeXml, parseXml } from "../../../runtime/compat/xml.ts";
+import { escapeXml, parseXml } from "../../../runtime/formats/xml.ts";
 import { BLOT } from "../../../runtime/model/secrets.ts";
 
 const HISTORY = parseXml(`<cib><status><node_state uname="n1"><lrm><lrm_resources><lrm_resource id="db:0">

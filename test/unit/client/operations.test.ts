@@ -19,7 +19,7 @@ import { bundlePlugin } from "../../../runtime/client/plugins/bundle.ts";
 import { addPlugin, removePlugin, updatePlugin } from "../../../runtime/client/plugins/install.ts";
 import { type Review, ReviewError } from "../../../runtime/client/plugins/review.ts";
 import { createSession } from "../../../runtime/client/session.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { holdOf } from "../../../runtime/model/records/cluster-stop.ts";
 import { readPluginLock } from "../../../runtime/model/records/plugin-lock.ts";
 import { CIB_TEXT, FakeNode } from "../cli/fake-node.ts";

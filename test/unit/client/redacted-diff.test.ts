@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { diffWithout } from "../../../runtime/client/change/redacted-diff.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 
 const resource = (name: string, value: string): string =>
   `<primitive id="db" class="ocf" provider="systole" type="db"><instance_attributes id="set"><nvpair id="pair" name="${name}" value="${value}"/></instance_attributes></primitive>`;

@@ -6,7 +6,7 @@ import { planChange, reelectionWarnings } from "../../../runtime/client/change/p
 import type { Goal } from "../../../runtime/client/wait/goal.ts";
 import { Snapshot } from "../../../runtime/client/wait/snapshot.ts";
 import { Verdict } from "../../../runtime/client/wait/verdict.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { maintenanceEdits, standbyEdits } from "../../../runtime/model/edits/cluster.ts";

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { parseXml } from "../../../runtime/compat/xml.ts";
 import { BOX_WIDTH, COLUMN_GAP, layOut } from "../../../runtime/console/views/resources/graph-layout.ts";
 import { resourceKey, settledNodesKey } from "../../../runtime/console/views/resources/reload-key.ts";
 import { filterRows, treeRows } from "../../../runtime/console/views/resources/tree.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import type { Activity, ResourceStatus } from "../../../runtime/model/status/schema.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { runs } from "../../runs.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { aboveMeasuredSize, capacityProblems, isLarge, overCapacity } from "../../../runtime/model/capacity.ts";
 
 function cib(count: number, constraints = "", remotes = 0) {

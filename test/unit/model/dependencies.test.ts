@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { dependencyGraph, MAX_RESOURCES } from "../../../runtime/model/dependencies.ts";
 
 const primitives = (ids: readonly string[]): string =>

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { cycleWarnings } from "../../../runtime/model/order-cycles.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { renderStatus } from "../../../runtime/cli/render/status.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { moveEdits } from "../../../runtime/model/edits/move.ts";
 import { startEdits, stopEdits } from "../../../runtime/model/edits/resource.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { keptStateOf } from "../../../runtime/model/records/kept-state.ts";

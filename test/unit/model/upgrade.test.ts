@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../runtime/formats/xml.ts";
 import { childNamed } from "../../../runtime/kernel/cib/element.ts";
 import { upgradeCib } from "../../../runtime/model/upgrade.ts";
 

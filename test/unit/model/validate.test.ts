@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../../runtime/kernel/limits.ts";
 import { MAX_PROBLEMS, MAX_WARNINGS, Problems } from "../../../runtime/model/validate/problem.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { initialQuorumState } from "../../../runtime/kernel/cib/formation.ts";
 import { momentAt } from "../../../runtime/model/cib/moment.ts";
 import { AddressAnnouncer, ANNOUNCE_AFTER_MS } from "../../../runtime/node/address-announcer.ts";

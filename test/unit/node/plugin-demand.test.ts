@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { PluginDemand } from "../../../runtime/node/plugin-demand.ts";
 

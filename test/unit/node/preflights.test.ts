@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { withoutPassiveAttributes } from "../../../runtime/model/passive-attributes.ts";
 import { preflightOf } from "../../../runtime/model/records/preflight.ts";
 import { isBookkeeping } from "../../../runtime/model/records/resource-report.ts";

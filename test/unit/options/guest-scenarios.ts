@@ -1,6 +1,6 @@
 // What the options of a guest's machine do to the plan for its connection.
 
-import { runTransition } from "../../../runtime/compat/simulate/run-transition.ts";
+import { runTransition } from "../../../runtime/formats/simulate/run-transition.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { standbyEdits } from "../../../runtime/model/edits/cluster.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import dummy from "../../../plugins/agents/dummy.ts";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import type { ChangeOutcome } from "../../../runtime/kernel/messages.ts";
 import type { EditResult } from "../../../runtime/model/edits/plan.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readAgentMetadata } from "../../../runtime/compat/agent-metadata.ts";
+import { readAgentMetadata } from "../../../runtime/formats/agent-metadata.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
 import { CLUSTER_PROPERTIES } from "../../../runtime/model/validate/options.ts";
 import { withStoredDeviceTypes } from "../../../runtime/pacemaker-tools/agents/device-names.ts";

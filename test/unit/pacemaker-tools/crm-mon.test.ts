@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { childNamed, childrenNamed } from "../../../runtime/kernel/cib/element.ts";
 import type { StatusReport } from "../../../runtime/protocol/control/schema.ts";
 import { CIB_TEXT, FakeNode, NOON_EPOCH_MS } from "../cli/fake-node.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { editNodeState } from "../../../runtime/compat/simulate/status-edit.ts";
+import { editNodeState } from "../../../runtime/formats/simulate/status-edit.ts";
 import { withAttributes } from "../../../runtime/kernel/cib/element.ts";
 import { FakeNode } from "../cli/fake-node.ts";
 import { callTool } from "./call-tool.ts";

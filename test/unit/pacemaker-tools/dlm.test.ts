@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { DlmFence, nodeOfCorosyncId } from "../../../runtime/pacemaker-tools/fencing/dlm.ts";
 import type { FenceRecord } from "../../../runtime/services/fencer/types.ts";
 import { callTool } from "./call-tool.ts";

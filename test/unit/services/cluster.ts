@@ -2,7 +2,7 @@
 // supplies the views.
 
 import { createHash } from "node:crypto";
-import { formatXml } from "../../../runtime/compat/xml.ts";
+import { formatXml } from "../../../runtime/formats/xml.ts";
 import { type DurableLog, snapshotOf } from "../../../runtime/kernel/cib/log.ts";
 import type { Departure, DepartureCause, NodeId, View } from "../../../runtime/kernel/membership/view.ts";
 import type { ChangeOutcome } from "../../../runtime/kernel/messages.ts";

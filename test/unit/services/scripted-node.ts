@@ -1,7 +1,7 @@
 // A node of the scripted cluster: its state, its quorum settings, and its disk with the first CIB.
 
 import { createHash } from "node:crypto";
-import { parseXml } from "../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { DurableLog } from "../../../runtime/kernel/cib/log.ts";

@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { constraintForm } from "../../../runtime/client/forms/constraint.ts";
 import { connect } from "../../../runtime/client/mod.ts";
-import { formatXml } from "../../../runtime/compat/xml.ts";
+import { formatXml } from "../../../runtime/formats/xml.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { type ChangeAction, changeOf } from "../../../runtime/web/actions/changes.ts";
 import { commandOf } from "../../../runtime/web/actions/commands.ts";

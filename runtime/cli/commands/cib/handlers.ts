@@ -4,8 +4,8 @@ import { acceptLoss, querySection, replaceConfiguration, withConfigurationOf } f
 import { readDocument } from "../../../client/cib/history.ts";
 import { verifyCib } from "../../../client/cib/verify.ts";
 import { queryCib } from "../../../client/session.ts";
-import { patchsetToXml } from "../../../compat/diff.ts";
-import { formatXml } from "../../../compat/xml.ts";
+import { patchsetToXml } from "../../../formats/diff.ts";
+import { formatXml } from "../../../formats/xml.ts";
 import { diffElements } from "../../../kernel/cib/diff.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import { durableDocument, formatVersion, versionOf } from "../../../kernel/cib/version.ts";

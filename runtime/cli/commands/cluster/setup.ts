@@ -12,7 +12,7 @@ import { initCluster, joinCluster, type MachineOptions } from "../../../client/c
 import { setUnfenced } from "../../../client/cluster/unfenced.ts";
 import { invite } from "../../../client/members.ts";
 import { queryCib } from "../../../client/session.ts";
-import { readText } from "../../../compat/text.ts";
+import { readText } from "../../../formats/text.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import { isUnfenced } from "../../../model/cib/unfenced-mode.ts";
 import {

@@ -55,7 +55,7 @@ function restartRolling(io: CliIo, flags: RestartFlags, id: string): Promise<voi
 }
 
 async function stepLines(steps: RollingPreview["steps"]): Promise<string[]> {
-  const { plannedLines } = await import("../../../compat/simulate/report.ts");
+  const { plannedLines } = await import("../../../formats/simulate/report.ts");
   return steps.flatMap(({ kind, node, target, actions }, index) => [
     kind === "restart"
       ? `${index + 1}. Restart on ${node}, and wait until it is healthy:`

@@ -2,8 +2,8 @@
 
 import { readServices, type Services } from "../../../client/what-if/services.ts";
 import { someNames } from "../../../client/what-if/wording.ts";
-import type { Simulation } from "../../../compat/simulate/report.ts";
-import { parseXml } from "../../../compat/xml.ts";
+import type { Simulation } from "../../../formats/simulate/report.ts";
+import { parseXml } from "../../../formats/xml.ts";
 import { childrenNamed, type Element, withChildren } from "../../../kernel/cib/element.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import { md5Hex } from "../../../os/md5.ts";

@@ -3,9 +3,9 @@
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { planDifferences } from "../../../compat/plan-equivalence.ts";
-import { type Simulation, simulate } from "../../../compat/simulate/report.ts";
-import { formatXml, parseXml } from "../../../compat/xml.ts";
+import { planDifferences } from "../../../formats/plan-equivalence.ts";
+import { type Simulation, simulate } from "../../../formats/simulate/report.ts";
+import { formatXml, parseXml } from "../../../formats/xml.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import { md5Hex } from "../../../os/md5.ts";

@@ -1,6 +1,6 @@
 // Judges what `cib verify` has found on this machine: what would not run or not fence blocks the migration.
 
-import { findNodeState } from "../../../compat/simulate/status-edit.ts";
+import { findNodeState } from "../../../formats/simulate/status-edit.ts";
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { ruleOf } from "../../../model/acl/rules.ts";
 import { REMOTE_AGENT } from "../../../model/agent-names.ts";

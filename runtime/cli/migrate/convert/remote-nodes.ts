@@ -1,7 +1,7 @@
 // Judges the remote and guest nodes of a cluster that is handed over. Neither cluster manager speaks to the other's daemon, so the new one could not probe
 // such a node, and would start its services a second time. Each must therefore be down, and stay down until it has the new daemon.
 
-import { findNodeState } from "../../../compat/simulate/status-edit.ts";
+import { findNodeState } from "../../../formats/simulate/status-edit.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import { groupBy } from "../../../kernel/objects.ts";
 import { type RemoteNode, remoteNodes } from "../../../model/cib/remote-nodes.ts";

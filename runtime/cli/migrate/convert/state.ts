@@ -2,7 +2,7 @@
 
 import { type CarriedState, type CarriedTicket, transientAttributes } from "../../../client/cib/carried-state.ts";
 import { someNames } from "../../../client/what-if/wording.ts";
-import { findNodeState } from "../../../compat/simulate/status-edit.ts";
+import { findNodeState } from "../../../formats/simulate/status-edit.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { configuredNodes } from "../../../model/cib/sections.ts";

@@ -8,7 +8,7 @@ import { getSecret } from "../../../client/cluster/secrets.ts";
 import { setMaintenance as maintenanceChange } from "../../../client/nodes/nodes.ts";
 import { stopNode } from "../../../client/nodes/stop.ts";
 import { pacemakerSecretFault, writePacemakerSecret } from "../../../client/pacemaker-secrets.ts";
-import { formatXml, parseXml } from "../../../compat/xml.ts";
+import { formatXml, parseXml } from "../../../formats/xml.ts";
 import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";
 import { given } from "../../../kernel/objects.ts";
 import { syncDirectory } from "../../../os/atomic-file.ts";

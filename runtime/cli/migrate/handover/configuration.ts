@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import type { CarriedState } from "../../../client/cib/carried-state.ts";
-import { formatXml } from "../../../compat/xml.ts";
+import { formatXml } from "../../../formats/xml.ts";
 import { childNamed, type Element, withChildren } from "../../../kernel/cib/element.ts";
 import { propertiesOf } from "../../../model/cib/properties.ts";
 import { configSection } from "../../../model/cib/sections.ts";

@@ -11,7 +11,7 @@ import { setMaintenance as maintenanceChange, setTransientAttribute } from "../.
 import { readPacemakerSecret } from "../../../client/pacemaker-secrets.ts";
 import { readStatus } from "../../../client/read-status.ts";
 import type { Session } from "../../../client/session.ts";
-import { parseXml } from "../../../compat/xml.ts";
+import { parseXml } from "../../../formats/xml.ts";
 import { type Element, withAttributes } from "../../../kernel/cib/element.ts";
 import { mapChildren } from "../../../model/cib/sections.ts";
 import { propertyEdits } from "../../../model/edits/cluster.ts";

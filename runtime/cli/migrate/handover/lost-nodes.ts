@@ -1,7 +1,7 @@
 // The nodes that a handover goes on without, because the operator has confirmed that they are off.
 
 import { readStatus } from "../../../client/read-status.ts";
-import { findNodeState } from "../../../compat/simulate/status-edit.ts";
+import { findNodeState } from "../../../formats/simulate/status-edit.ts";
 import { refused, SystoleError } from "../../../os/errors.ts";
 import { hasReached, type Journal } from "./journal.ts";
 import type { Manager } from "./managers.ts";

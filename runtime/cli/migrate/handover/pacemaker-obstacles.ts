@@ -3,7 +3,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { formatXml, parseXml } from "../../../compat/xml.ts";
+import { formatXml, parseXml } from "../../../formats/xml.ts";
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { runTool } from "./pacemaker.ts";
 

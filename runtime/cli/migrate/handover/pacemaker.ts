@@ -1,8 +1,8 @@
 // Reads and changes the running Pacemaker, through its own commands.
 
 import { readFileSync } from "node:fs";
-import { findNodeState } from "../../../compat/simulate/status-edit.ts";
-import { parseXml } from "../../../compat/xml.ts";
+import { findNodeState } from "../../../formats/simulate/status-edit.ts";
+import { parseXml } from "../../../formats/xml.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import { clusterNodes } from "../convert/state.ts";

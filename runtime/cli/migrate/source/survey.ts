@@ -1,7 +1,7 @@
 // Reads a running Pacemaker cluster as a whole, as far as this machine can see it. Changes nothing.
 
 import { verifyCib } from "../../../client/cib/verify.ts";
-import { parseXml, XmlError } from "../../../compat/xml.ts";
+import { parseXml, XmlError } from "../../../formats/xml.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import { invalidData, SystoleError } from "../../../os/errors.ts";
 import type { Survey } from "../types.ts";

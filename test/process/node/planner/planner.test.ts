@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import fc from "fast-check";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { undigested } from "../../../../runtime/kernel/cib/digest.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { type Element, element, withAttributes } from "../../../../runtime/kernel/cib/element.ts";

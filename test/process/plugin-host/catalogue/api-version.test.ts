@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { addPluginEdits } from "../../../../runtime/model/edits/plugin.ts";
 import { API_VERSIONS, apiProblem, isRunnableApi } from "../../../../runtime/plugin-host/catalogue/api-version.ts";

@@ -8,7 +8,7 @@ import { type PacemakerPlanner, planWithSystole } from "../../../../runtime/cli/
 import type { Choices } from "../../../../runtime/cli/migrate/types.ts";
 import { uncarriedProblems } from "../../../../runtime/client/cib/carried-state.ts";
 import { verifyCib } from "../../../../runtime/client/cib/verify.ts";
-import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../../runtime/formats/xml.ts";
 import { SystoleError } from "../../../../runtime/os/errors.ts";
 import {
   ARBITER,

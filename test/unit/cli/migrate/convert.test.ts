@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { convertBack } from "../../../../runtime/cli/migrate/convert/back.ts";
 import { ticketStateEdits } from "../../../../runtime/cli/migrate/convert/state.ts";
 import type { Choices, Conversion, Survey } from "../../../../runtime/cli/migrate/types.ts";
-import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { childrenNamed, type Element, withChildren } from "../../../../runtime/kernel/cib/element.ts";
 import { configSection } from "../../../../runtime/model/cib/sections.ts";

@@ -15,7 +15,7 @@ import { plannedActions } from "../../../../runtime/cli/migrate/handover/pacemak
 import { sightingsIn } from "../../../../runtime/cli/migrate/handover/sightings.ts";
 import { touchedServices } from "../../../../runtime/cli/migrate/handover/systole-obstacles.ts";
 import { writePacemakerSecret } from "../../../../runtime/client/pacemaker-secrets.ts";
-import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../../runtime/formats/xml.ts";
 import { FakeCluster, FakeMachine, Interruption, Stuck } from "./fake-machines.ts";
 
 const NAMES = ["n1", "n2", "n3"];

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { remoteNodeBackFindings } from "../../../../runtime/cli/migrate/convert/remote-nodes.ts";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { remoteKeyName, secretRecordEdit } from "../../../../runtime/model/records/cluster-secrets.ts";
 import { blockers, convert, differences, pairs, primitive, SWITCH, surveyOf } from "./surveys.ts";

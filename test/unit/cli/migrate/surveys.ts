@@ -4,7 +4,7 @@ import type { LocalHost } from "../../../../runtime/cli/import/local-host.ts";
 import { convertSurvey } from "../../../../runtime/cli/migrate/convert/convert.ts";
 import { secretParameters } from "../../../../runtime/cli/migrate/source/secrets.ts";
 import { type Choices, type Finding, isBlocking, type Survey } from "../../../../runtime/cli/migrate/types.ts";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { digestText } from "../../../../runtime/services/scheduler/digest-text.ts";
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { renderStatus } from "../../../../runtime/cli/render/status.ts";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
 
 const options = { width: 200, colour: false, unicode: true };

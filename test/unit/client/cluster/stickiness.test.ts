@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { mayRebalance } from "../../../../runtime/client/cluster/stickiness.ts";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 
 const STICKY = `<meta_attributes id="m"><nvpair id="p" name="resource-stickiness" value="1"/></meta_attributes>`;
 const primitive = (inside = "") => `<primitive id="a" class="systole" type="dummy">${inside}</primitive>`;

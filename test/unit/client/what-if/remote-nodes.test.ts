@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { assess } from "../../../../runtime/client/what-if/assess.ts";
 import { predict, type Snapshot } from "../../../../runtime/client/what-if/predict.ts";
 import { asLostNode } from "../../../../runtime/client/what-if/remote-nodes.ts";
-import { runTransition } from "../../../../runtime/compat/simulate/run-transition.ts";
+import { runTransition } from "../../../../runtime/formats/simulate/run-transition.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import { remoteNodes } from "../../../../runtime/model/cib/remote-nodes.ts";
 import type { Preflight } from "../../../../runtime/model/records/preflight.ts";

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../../runtime/formats/xml.ts";
 import { createDigest } from "../../../../runtime/kernel/cib/digest.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { type Element, element } from "../../../../runtime/kernel/cib/element.ts";

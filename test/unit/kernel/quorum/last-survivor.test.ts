@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { View } from "../../../../runtime/kernel/membership/view.ts";
 import type { QuorumConfig, VoterState } from "../../../../runtime/kernel/quorum/types.ts";
 import { evaluateQuorum } from "../../../../runtime/kernel/quorum/votes.ts";

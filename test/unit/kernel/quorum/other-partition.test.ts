@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { InjectedBug } from "../../../../runtime/kernel/injected-bug.ts";
 import type { BackendVotes, NodeId, View } from "../../../../runtime/kernel/membership/view.ts";
 import type { QuorumConfig } from "../../../../runtime/kernel/quorum/types.ts";

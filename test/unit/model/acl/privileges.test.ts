@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatXml, parseXml, parseXmlFragment } from "../../../../runtime/compat/xml.ts";
+import { formatXml, parseXml, parseXmlFragment } from "../../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element, element, sameElement } from "../../../../runtime/kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../../../runtime/kernel/messages.ts";

@@ -1,6 +1,6 @@
 // A small cluster for the tests of ACLs.
 
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 
 const history = (id: string): string =>

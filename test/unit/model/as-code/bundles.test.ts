@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatXml, parseXmlFragment } from "../../../../runtime/compat/xml.ts";
 import { bundle, cluster, type Part, resource } from "../../../../runtime/config/mod.ts";
+import { formatXml, parseXmlFragment } from "../../../../runtime/formats/xml.ts";
 import { diffElements } from "../../../../runtime/kernel/cib/diff.ts";
 import { type Element, element } from "../../../../runtime/kernel/cib/element.ts";
 import { type Agents, configurationOf } from "../../../../runtime/model/as-code/build.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { describeConfiguration } from "../../../../runtime/model/as-code/describe.ts";
 
 test("an exported configuration has the attributes of a node, but not the cluster's records of it", () => {

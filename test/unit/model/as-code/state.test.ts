@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../../runtime/formats/xml.ts";
 import { diffElements } from "../../../../runtime/kernel/cib/diff.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element, element } from "../../../../runtime/kernel/cib/element.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { MarkSet } from "../../../../runtime/model/availability/mark-set.ts";
 import { replay } from "../../../../runtime/model/availability/replay.ts";
 import { Witness } from "../../../../runtime/services/availability/witness.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { childNamed } from "../../../../runtime/kernel/cib/element.ts";
 import { configurationAt } from "../../../../runtime/model/cib/configuration.ts";
 import { momentAt } from "../../../../runtime/model/cib/moment.ts";

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { type Element, withAttributes } from "../../../../runtime/kernel/cib/element.ts";
 import { formatLastWritten } from "../../../../runtime/kernel/cib/version.ts";
 import { lastWritten } from "../../../../runtime/model/cib/moment.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { configurationAt } from "../../../../runtime/model/cib/configuration.ts";
 import { bindingOf, sharedAddresses, virtualIpsOf } from "../../../../runtime/model/cib/virtual-ips.ts";
 

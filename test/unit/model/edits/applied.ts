@@ -1,7 +1,7 @@
 // Applies planned edits to a CIB for the tests of commands, and asserts that a node would accept the result.
 
 import assert from "node:assert/strict";
-import { formatXml } from "../../../../runtime/compat/xml.ts";
+import { formatXml } from "../../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../../../runtime/kernel/cib/element.ts";
 import type { EditResult } from "../../../../runtime/model/edits/plan.ts";

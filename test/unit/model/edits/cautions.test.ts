@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { updateEdits } from "../../../../runtime/model/edits/update.ts";
 
 const OPERATIONS = '<op id="m" name="monitor" interval="10s"/><op id="s" name="stop" interval="0s" timeout="60s"/>';

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import fc from "fast-check";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element, element } from "../../../../runtime/kernel/cib/element.ts";
 import { FORMS } from "../../../../runtime/model/constraint-forms.ts";

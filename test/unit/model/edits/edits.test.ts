@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../../runtime/formats/xml.ts";
 import { childNamed, type Element } from "../../../../runtime/kernel/cib/element.ts";
 import {
   clusterProperties,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { childNamed, type Element } from "../../../../runtime/kernel/cib/element.ts";
 import { createEdits } from "../../../../runtime/model/edits/create.ts";
 import { defaultEdits } from "../../../../runtime/model/edits/meta.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import { undoEdits } from "../../../../runtime/model/edits/undo.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { findingsOf } from "../../../../runtime/model/status/check.ts";
 import type { ClusterStatus } from "../../../../runtime/model/status/schema.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";

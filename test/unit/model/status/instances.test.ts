@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { clusterNodes, nodeAttribute, runningInstances } from "../../../../runtime/model/status/instances.ts";
 
 const op = (id: string, operation: string, call: number, rc: number, status = 0): string =>

@@ -1,6 +1,6 @@
 // A cluster of three members with two remote nodes, a guest node and a bundle, as hand-made CIBs.
 
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 
 export function pairs(kind: string, id: string, values: Readonly<Record<string, string>>): string {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import { applyPatchset, makePatchset } from "../../../../runtime/kernel/cib/patchset.ts";
 import { IncrementalValidator } from "../../../../runtime/model/validate/incremental.ts";

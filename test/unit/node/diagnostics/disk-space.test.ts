@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { DISK_LOW_ATTRIBUTE } from "../../../../runtime/model/status/disk.ts";
 import { watchDiskSpace } from "../../../../runtime/node/diagnostics/disk-space.ts";
 

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { redactedFile } from "../../../../runtime/api/redacted.ts";
 import { withRedactedTexts } from "../../../../runtime/client/redacted.ts";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { CibChange, PastChange } from "../../../../runtime/kernel/messages.ts";
 import { KEPT_STATE } from "../../../../runtime/model/records/node-records.ts";
 import { withoutMarked } from "../../../../runtime/model/secrets.ts";

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { PowerCheck } from "../../../../runtime/node/fencing/power-check.ts";
 import { collectPowers, servePowers } from "../../../../runtime/node/rpc/power-status.ts";
 import { runClock } from "../../../../runtime/os/clock.ts";

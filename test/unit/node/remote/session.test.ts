@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { requireOwnAttributes } from "../../../../runtime/api/remote/tools.ts";
 import { visibleConfiguration } from "../../../../runtime/api/remote/visible-cib.ts";
-import { formatXml } from "../../../../runtime/compat/xml.ts";
+import { formatXml } from "../../../../runtime/formats/xml.ts";
 import { childNamed, type Element, element } from "../../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
 import { plan } from "../../../../runtime/model/edits/plan.ts";

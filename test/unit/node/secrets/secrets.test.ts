@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { versionOf, withVersion } from "../../../../runtime/kernel/cib/version.ts";
 import type { ChangeOutcome, ChangeRequest, QuorumState } from "../../../../runtime/kernel/messages.ts";

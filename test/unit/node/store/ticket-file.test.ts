@@ -5,7 +5,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
 import { copyTickets, KEPT_TICKETS } from "../../../../runtime/model/records/kept-tickets.ts";
 import { KEPT_STATE } from "../../../../runtime/model/records/node-records.ts";

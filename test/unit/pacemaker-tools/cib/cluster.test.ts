@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { dirname } from "node:path";
 import { type TestContext, test } from "node:test";
 import { recordedWho } from "../../../../runtime/client/caller.ts";
-import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../../runtime/formats/xml.ts";
 import { agentAuthor } from "../../../../runtime/kernel/cib/authors.ts";
 import { childNamed, withAttributes } from "../../../../runtime/kernel/cib/element.ts";
 import { formatLastWritten } from "../../../../runtime/kernel/cib/version.ts";

@@ -5,7 +5,7 @@ import { closeSync, openSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
-import { parseXml, parseXmlFragment } from "../../../../runtime/compat/xml.ts";
+import { parseXml, parseXmlFragment } from "../../../../runtime/formats/xml.ts";
 import { withAttributes } from "../../../../runtime/kernel/cib/element.ts";
 import { parseSimplePath } from "../../../../runtime/model/xpath/parse.ts";
 import { selectBySteps } from "../../../../runtime/model/xpath/select.ts";

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readAgentMetadata } from "../../../../runtime/compat/agent-metadata.ts";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { readAgentMetadata } from "../../../../runtime/formats/agent-metadata.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { addedRefusedAgent, staysOff } from "../../../../runtime/model/fence-agents.ts";
 import { validateCib } from "../../../../runtime/model/validate.ts";
 import { describeFenceAgent } from "../../../../runtime/plugin-host/catalogue/describe-installed.ts";

@@ -7,7 +7,7 @@ import { parameterFields } from "../../../../runtime/client/forms/fields.ts";
 import { keepWithheld, respelled } from "../../../../runtime/client/plugins/grants.ts";
 import { parameterChanges } from "../../../../runtime/client/plugins/parameter-changes.ts";
 import { renameEdits } from "../../../../runtime/client/plugins/rename.ts";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
 import { PLUGIN_KINDS } from "../../../../runtime/model/plugin-kinds.ts";
 import { nextRecordValue } from "../../../../runtime/model/records/renamed-parameters.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { MAX_RECIPIENTS } from "../../../../runtime/services/alerts/alerts.ts";
 import { LAST_ALERTS_MS, STOPPED_TOGETHER_MS } from "../../../../runtime/services/shutdown.ts";
 import type { Alert } from "../../../../sdk/mod.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { makeResolver } from "../../../../runtime/model/cib/attribute-sets.ts";
 import { DEFAULT_TIMEOUT_MS, isWanted, readSinks } from "../../../../runtime/services/alerts/sinks.ts";
 import { DEFAULT_TIMESTAMP_FORMAT } from "../../../../runtime/services/alerts/timestamp.ts";

@@ -1,7 +1,7 @@
 // Test harness for the controller: the test supplies plans and responses, and inspects the effects.
 
 import assert from "node:assert/strict";
-import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import type { Departure } from "../../../../runtime/kernel/membership/view.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import { initialQuorumState } from "../../../../runtime/kernel/cib/formation.ts";
 import type { QuorumState } from "../../../../runtime/kernel/messages.ts";

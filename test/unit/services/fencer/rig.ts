@@ -1,6 +1,6 @@
 // A fencer on n1 of three nodes in virtual time, with devices that answer by themselves. n3 is lost.
 
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { DeviceCall, DeviceOutcome, OffTiming } from "../../../../runtime/services/calls.ts";
 import { Fencer, type FencerEffect, type FencerInput } from "../../../../runtime/services/fencer/fencer.ts";
 import type { FenceOrder, FencerMessage } from "../../../../runtime/services/fencer/types.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { DeviceOutcome } from "../../../../runtime/services/calls.ts";
 import { SURVIVOR_MS } from "../../../../runtime/services/fencer/fenced-nodes.ts";
 import { Fencer, type FencerEffect, type FencerInput } from "../../../../runtime/services/fencer/fencer.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { NodeId } from "../../../../runtime/kernel/membership/view.ts";
 import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
 import { CONSTRAINTS, CRM_CONFIG, RESOURCES } from "../../../../runtime/model/cib/sections.ts";

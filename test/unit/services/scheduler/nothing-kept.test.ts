@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { type Element, withAttributes, withChildren } from "../../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { define, primitivesWithin } from "../../../../runtime/services/scheduler/define/define.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { SUCCESSORS } from "../../../../runtime/model/history/entries.ts";
 import { Cluster } from "../cluster.ts";
 import { Machine } from "./machine.ts";

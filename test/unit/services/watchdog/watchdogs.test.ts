@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { QuorumState } from "../../../../runtime/kernel/messages.ts";
 import type { QuorumConfig } from "../../../../runtime/kernel/quorum/types.ts";
 import type { WatchdogOrder } from "../../../../runtime/kernel/watchdog/types.ts";

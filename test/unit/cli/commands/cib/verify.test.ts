@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { environmentProblems } from "../../../../../runtime/client/cib/verify.ts";
-import { parseXml } from "../../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../../runtime/formats/xml.ts";
 
 function problemsOf(sections: string, ...files: string[]) {
   return environmentProblems(parseXml(`<cib><configuration>${sections}</configuration></cib>`), (path) =>

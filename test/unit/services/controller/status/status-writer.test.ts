@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../../../runtime/kernel/messages.ts";

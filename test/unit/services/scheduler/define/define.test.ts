@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../../runtime/formats/xml.ts";
 import { element } from "../../../../../runtime/kernel/cib/element.ts";
 import { REDACTED } from "../../../../../runtime/model/embedded-passwords.ts";
 import { md5Hex } from "../../../../../runtime/os/md5.ts";

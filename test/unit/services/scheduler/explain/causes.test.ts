@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatXml, parseXml } from "../../../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../../../runtime/formats/xml.ts";
 import { md5Hex } from "../../../../../runtime/os/md5.ts";
 import { schedule } from "../../../../../runtime/services/scheduler/schedule.ts";
 import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { planChange } from "../../../../../runtime/client/change/plan.ts";
-import { parseXml } from "../../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../../runtime/formats/xml.ts";
 import type { Element } from "../../../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../../../runtime/os/md5.ts";
 import { disturbances } from "../../../../../runtime/services/scheduler/explain/disturbances.ts";

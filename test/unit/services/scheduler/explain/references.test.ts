@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
 import { readIndex } from "../../../../../runtime/cli/simulate/batch.ts";
-import { parseXml } from "../../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../../runtime/formats/xml.ts";
 import type { Element } from "../../../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../../../runtime/os/md5.ts";
 import { executionDate } from "../../../../../runtime/services/scheduler/define/define.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
-import { parseXml } from "../../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../../runtime/formats/xml.ts";
 import { md5Hex } from "../../../../../runtime/os/md5.ts";
 import { schedule } from "../../../../../runtime/services/scheduler/schedule.ts";
 import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../../runtime/formats/xml.ts";
 import { md5Hex } from "../../../../../runtime/os/md5.ts";
 import { define } from "../../../../../runtime/services/scheduler/define/define.ts";
 import { failCountsOn } from "../../../../../runtime/services/scheduler/observe/fail-counts.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
 import { readIndex } from "../../../../../../runtime/cli/simulate/batch.ts";
-import { parseXml } from "../../../../../../runtime/compat/xml.ts";
+import { parseXml } from "../../../../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../../../../runtime/kernel/cib/element.ts";
 import { applyPatchset, makePatchset } from "../../../../../../runtime/kernel/cib/patchset.ts";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { dotText } from "../../../../runtime/compat/simulate/dot.ts";
-import { parseOperationSpec } from "../../../../runtime/compat/simulate/inject.ts";
-import { runTransition } from "../../../../runtime/compat/simulate/run-transition.ts";
-import { findNodeState, transientAttribute } from "../../../../runtime/compat/simulate/status-edit.ts";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { dotText } from "../../../../runtime/formats/simulate/dot.ts";
+import { parseOperationSpec } from "../../../../runtime/formats/simulate/inject.ts";
+import { runTransition } from "../../../../runtime/formats/simulate/run-transition.ts";
+import { findNodeState, transientAttribute } from "../../../../runtime/formats/simulate/status-edit.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import type { GraphAction, TransitionGraph } from "../../../../runtime/services/transition.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readAgentMetadata, reloadAction, restartParameters } from "../../../runtime/compat/agent-metadata.ts";
+import { readAgentMetadata, reloadAction, restartParameters } from "../../../runtime/formats/agent-metadata.ts";
 
 const agent = (version: string, parameters: string, actions: string): string =>
   `<?xml version="1.0"?>

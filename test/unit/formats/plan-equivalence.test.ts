@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isEquivalent, planDifferences } from "../../../runtime/compat/plan-equivalence.ts";
+import { isEquivalent, planDifferences } from "../../../runtime/formats/plan-equivalence.ts";
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
 
 /** Each action is [RESOURCE to start or "pseudo", ...the positions of its inputs]. */

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { schemaNotices } from "../../../../runtime/compat/simulate/schema-notices.ts";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { schemaNotices } from "../../../../runtime/formats/simulate/schema-notices.ts";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
 
 function notices(schema: string, constraints: string): string[] {
   const text = `<cib validate-with="${schema}">\n<configuration>\n<constraints>\n${constraints}</constraints>\n</configuration>\n</cib>`;

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { foreignFile } from "../../../runtime/compat/foreign.ts";
-import { parseJson, readJson } from "../../../runtime/compat/json.ts";
-import { readText, TextError } from "../../../runtime/compat/text.ts";
+import { foreignFile } from "../../../runtime/formats/foreign.ts";
+import { parseJson, readJson } from "../../../runtime/formats/json.ts";
+import { readText, TextError } from "../../../runtime/formats/text.ts";
 
 const MOST = 4 * 1024 * 1024;
 const XML = '<cib note="größer"/>';

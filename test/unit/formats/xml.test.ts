@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatXml, parseXml, XmlError } from "../../../runtime/compat/xml.ts";
+import { formatXml, parseXml, XmlError } from "../../../runtime/formats/xml.ts";
 
 function refusal(text: string, limits = {}): XmlError {
   try {
