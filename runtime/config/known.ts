@@ -345,7 +345,7 @@ export interface Devices {
   };
   /** Switches servers through their BMC, over IPMI 2.0 (lanplus) */
   readonly ipmi: {
-    /** IP addresses or host names of the BMCs; pcmk_host_map says which node has which */
+    /** IP addresses or host names of the BMCs; pcmk_host_map maps the nodes to them */
     readonly addresses: string;
     /** UDP port of the BMCs. Default: 623 */
     readonly port?: Numeric;
@@ -373,13 +373,13 @@ export interface Devices {
     readonly priority?: Numeric;
     readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
   };
-  /** Switches outlets of power switches in the rack (APC, Eaton, Raritan and others), by SNMP */
+  /** Switches the outlets of rack PDUs (APC, Eaton, Raritan and others), by SNMP */
   readonly pdu: {
     /** IP address or host name of the power switch */
     readonly address: string;
     /** UDP port for SNMP. Default: 161 */
     readonly port?: Numeric;
-    /** User of SNMP version 3, the only one that is protected */
+    /** User for SNMP version 3, the only version with authentication and encryption */
     readonly username?: string;
     /** Password of that user, for authentication */
     readonly password?: string;
@@ -389,7 +389,7 @@ export interface Devices {
     readonly authProtocol?: "md5" | "sha1" | "sha224" | "sha256" | "sha384" | "sha512";
     /** Encryption protocol of that user. Default: aes */
     readonly privacyProtocol?: "des" | "aes";
-    /** Without a user: the community that may write, of version 1 or 2c */
+    /** Without a user: the write community of version 1 or 2c */
     readonly community?: string;
     /** Version of SNMP for a community. Default: 1 */
     readonly version?: "1" | "2c";
@@ -437,7 +437,7 @@ export interface Devices {
   };
   /** Switches servers through their BMC, by Redfish over HTTPS */
   readonly redfish: {
-    /** IP addresses or host names of the BMCs; pcmk_host_map says which node has which */
+    /** IP addresses or host names of the BMCs; pcmk_host_map maps the nodes to them */
     readonly addresses: string;
     /** HTTPS port of the BMCs. Default: 443 */
     readonly port?: Numeric;
@@ -459,7 +459,7 @@ export interface Devices {
   };
   /** Switches Shelly plugs and relays, over HTTP */
   readonly shelly: {
-    /** IP addresses or host names of the plugs; pcmk_host_map says which node has which */
+    /** IP addresses or host names of the plugs; pcmk_host_map maps the nodes to them */
     readonly addresses: string;
     /** HTTP port of the plugs. Default: 80 */
     readonly port?: Numeric;
@@ -475,7 +475,7 @@ export interface Devices {
   };
   /** Switches plugs with the firmware Tasmota, over HTTP */
   readonly tasmota: {
-    /** IP addresses or host names of the plugs; pcmk_host_map says which node has which */
+    /** IP addresses or host names of the plugs; pcmk_host_map maps the nodes to them */
     readonly addresses: string;
     /** HTTP port of the plugs. Default: 80 */
     readonly port?: Numeric;
