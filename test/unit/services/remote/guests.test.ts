@@ -111,6 +111,23 @@ for (const { node, on, host, service, resources, constraints } of KINDS) {
       assert.deepEqual(planOf(cibWith(lostOwner, EXPECTED, ban)).sort(), ["fence n2", `start ${node}`]);
     });
 
+    test("its host does not wait for another connection after one has failed to start", () => {
+      const ban = prefer(node === "g1" ? "vm" : "box", on, "-INFINITY").replace('id="', 'id="ban-');
+      const failedAndStopped = member(2, [`${node}!`]).replace(
+        /<lrm_rsc_op .*\/>/,
+        [
+          ["last_failure_0", "start", 1, 1],
+          ["last_0", "stop", 2, 0],
+        ]
+          .map(
+            ([id, name, call, rc]) =>
+              `<lrm_rsc_op id="${node}_${id}" operation="${name}" call-id="${call}" rc-code="${rc}" op-status="0" interval="0" transition-key="${call}:1:0:x"/>`,
+          )
+          .join(""),
+      );
+      assert.ok(planOf(cibWith(failedAndStopped, EXPECTED, ban)).includes(`stop ${host.at(-1)}`));
+    });
+
     test("a CIB of Pacemaker keeps Pacemaker's plan", () => {
       assert.ok(planOf(cibWith(lostOwner, 'in_ccm="true" node_fenced="0"')).includes(`fence ${node}`));
     });
