@@ -196,6 +196,19 @@ test("a connection's stop waits for a probe behind it that only an earlier plan 
   assert.deepEqual([cluster.owner, cluster.doubles, cluster.where("web")], [undefined, [], ["n1"]]);
 });
 
+test("the connection of a node that is leaving waits for the probes of its start records", () => {
+  // Planning is slow, so that one plan has both the probes and the stop.
+  const cluster = withoutProbes();
+  cluster.planMs = 500;
+  cluster.view([1, 2, 3]);
+  cluster.run(SETTLE_MS, () => cluster.whenEvent({ code: "remote-connected" }) !== undefined);
+  cluster.tellDaemon({ type: "shutdown", keepsServices: false });
+  cluster.agentMs.set("monitor web", 1_000);
+  cluster.run(3 * SETTLE_MS);
+
+  assertMovedOnce(cluster);
+});
+
 test("a node that was lost in maintenance is fenced afterwards, even if its connection is to move", () => {
   const cluster = running();
   const mode = [...CRM_CONFIG, { name: "cluster_property_set", id: "o" }, { name: "nvpair", id: "mode" }];
