@@ -70,7 +70,7 @@ async function confirmImpact(io: CliIo, { actions, interruptions }: Impact): Pro
   const { plannedLines } = await import("../formats/simulate/report.ts");
   const lines = ["This interrupts services:", ...plannedLines(actions), ...interruptions.map(formatInterruption)];
   io.err(`${lines.join("\n")}\n`);
-  return askYes(io, "Go on?");
+  return askYes(io, "Continue?");
 }
 
 export function applyChange(io: CliIo, flags: ChangeOptions, change: Change): Promise<Applied> {

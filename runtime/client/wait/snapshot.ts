@@ -71,7 +71,10 @@ export class Snapshot {
     );
     // The addresses of a bundle have no activities.
     const addresses = stops.filter(({ resource }) => implicitResource(this.cib, resource)?.kind === "address");
-    return [...own, ...addresses.map(({ node }): Activity => ({ node, role: "Stopped", failed: true, blocked: false }))];
+    return [
+      ...own,
+      ...addresses.map(({ node }): Activity => ({ node, role: "Stopped", failed: true, blocked: false })),
+    ];
   }
 
   /** The transition keys of the successful starts and promotions that are the last operation of an instance. */
