@@ -42,7 +42,7 @@ test("an invalid option, number or choice is refused, because the default action
   const wrong = {
     "--acton=status": "There is no option --acton",
     "-O status": "There is no option -O",
-    status: '"status" is no option',
+    status: '"status" is not an option',
     "--pass=x": "--password or --password-script",
     "--lanplus=1": "takes no value",
     "-a": "needs a value",
