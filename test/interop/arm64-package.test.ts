@@ -66,6 +66,7 @@ const NODE = {
   plugins: ["./processor.ts"],
   detectionTimeoutMs: 30_000,
   mainSilenceMs: 120_000,
+  persistTimeoutMs: 60_000,
   realTimePriority: false,
 };
 
