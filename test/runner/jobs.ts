@@ -75,6 +75,7 @@ const LONG = [
   "interop/filesystem-ocf.test.ts",
   "interop/differential.test.ts",
   "interop/redis.test.ts",
+  "interop/manual-failover.test.ts",
   "interop/libraries.test.ts",
   "interop/second-fault.test.ts",
   "interop/real-service/agents.test.ts",
