@@ -42,7 +42,7 @@ test("the result does not depend on the location or the time", async () => {
 console.log(ports.shop);\nexport default cluster({ resources: Object.keys(ports).map(web) });`,
     );
     const { document, notes } = await readConfigurationFile(file);
-    assert.deepEqual(notes, [`${file} says: 80`]);
+    assert.deepEqual(notes, [`${file} logged: 80`]);
     return JSON.stringify(document);
   };
   const text = await read("here");

@@ -38,8 +38,8 @@ test("an unexpected exit code is an error that quotes stderr", async () => {
     code: "generic",
     message: "sh failed with exit code 4: reason",
   });
-  await assert.rejects(sh("exit 1"), { message: "sh failed with exit code 1 and said nothing" });
-  await assert.rejects(sh("kill -9 $$"), { message: "sh failed with signal SIGKILL and said nothing" });
+  await assert.rejects(sh("exit 1"), { message: "sh failed with exit code 1 and no output" });
+  await assert.rejects(sh("kill -9 $$"), { message: "sh failed with signal SIGKILL and no output" });
   assert.equal((await sh("exit 4", { allowFailure: true })).code, 4);
 });
 
