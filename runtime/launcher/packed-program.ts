@@ -1,5 +1,7 @@
 // Runs a program from its pack, NAME.pack, which holds its chunks as CommonJS functions. Node's loader of ES modules takes several times as long, and
 // accepts no code cache from a read-only installation. See docs/internals/optimisations.md.
+//
+// A command never writes a cache, and reads it only from the program's directory, so the cache adds no trust.
 
 import type { Script } from "node:vm";
 import { openPack, type Pack } from "./pack.ts";

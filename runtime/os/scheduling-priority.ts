@@ -1,6 +1,8 @@
 // Protects a node from a shortage of CPU time and memory, and keeps that protection from the processes that it starts.
 //
-// Every thread has SCHED_RESET_ON_FORK, so the kernel starts each new process and thread at ordinary priority. See docs/internals/optimisations.md.
+// Every thread has SCHED_RESET_ON_FORK, so the kernel starts each new process and thread at ordinary priority.
+// No child may inherit the priority even for a moment: with real-time group scheduling, it could not enter a new control
+// group, so `podman run` would fail. Nor does it need to: a late node gets fenced, but a late plugin only takes longer.
 
 import { writeFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";

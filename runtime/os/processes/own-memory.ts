@@ -1,4 +1,6 @@
 // Keeps a node's process small while it has little to do. docs/internals/optimisations.md has the figures.
+//
+// Half of the process is pages of the Node.js executable. Unmapping them would free nothing, since they are page cache.
 
 import { setFlagsFromString } from "node:v8";
 import { releaseFreeMemory } from "../native.ts";

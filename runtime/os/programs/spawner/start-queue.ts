@@ -1,5 +1,14 @@
 // Queues the starts of resources' services and programs, and decides who spawns them. A spawn blocks its thread, so a node with many hands them to a helper
-// process, the spawner. A small node spawns them itself, and saves that memory. See docs/internals/optimisations.md.
+// process, the spawner. A small node spawns them itself, and saves that memory.
+//
+// Fence agents, alert programs and sandboxes bypass the queue, so that they never wait behind resources.
+//
+// A thread would not do: a mark is a limit of the whole process, `fork` blocks all threads, and a hung thread cannot be
+// killed. `posix_spawn` cannot set a limit.
+//
+// The node does without a spawner if native calls are missing, if that may not read the node's descriptors, or if an
+// upgrade has changed its protocol or Node.js. If a spawner is killed between starting a program and reporting it, that
+// program runs to its end.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { errorText } from "../../errors.ts";
