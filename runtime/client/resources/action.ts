@@ -70,10 +70,13 @@ function onlyInstance(cib: Element, id: string): string {
   const isCloned = resourcePlaces(cib)
     .get(id)
     ?.parents.some(({ name }) => name !== "group");
-  const active = isCloned ? [] : (findStatus(resources, id)?.activities ?? []).filter(({ role }) => role !== "Stopped");
+  const { activities = [], unprobedOn } = findStatus(resources, id) ?? {};
+  const active = isCloned ? [] : activities.filter(({ role }) => role !== "Stopped");
   const [only, ...others] = nodes.length === 1 ? nodes.map(({ name }) => name) : active.map(({ node }) => node);
   if (only !== undefined && others.length === 0) return only;
-  const why = isCloned || only !== undefined ? "has several instances" : "does not run";
+
+  const absence = unprobedOn === undefined ? "does not run" : `is not probed on ${unprobedOn} yet`;
+  const why = isCloned || only !== undefined ? "has several instances" : absence;
   throw new SystoleError("usage", `"${id}" ${why}. Name the node.`, { data: { option: "node" } });
 }
 

@@ -10,12 +10,14 @@ import { type EditResult, findAnyNode, findResource, withCautions } from "../../
 import { manageEdits, startEdits, stopEdits } from "../../model/edits/resource.ts";
 import { restartEdits } from "../../model/edits/restart.ts";
 import { editEach, selectResources } from "../../model/edits/selection.ts";
+import { named } from "../../model/status/problems/problem.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { orThrow, refused } from "../../os/errors.ts";
 import { resolveSelector, type Selector, toSelection } from "../arguments.ts";
 import { Change } from "../change/change.ts";
 import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
 import { queryCib, type Session, sendRequest } from "../session.ts";
+import { awaitProbes } from "../wait/probes.ts";
 import type { RollingRestart } from "./rolling-restart.ts";
 import { isActive } from "./state.ts";
 
@@ -95,7 +97,7 @@ export function setManaged(session: Session, selector: Selector, managed: boolea
   return new Change(session, { edit: (cib) => editEach(cib, selection, (now, id) => manageEdits(now, id, managed)) });
 }
 
-/** Clears failures and probes again; by default of all resources. `node` limits that to one node. Returns a summary. */
+/** Clears failures, probes again and waits up to 10 s for the results; by default of all resources. `node` limits that to one node. Returns a summary. */
 export async function cleanupResources(
   session: Session,
   selector: Selector = {},
@@ -106,9 +108,13 @@ export async function cleanupResources(
   const node = nodeName === undefined ? undefined : orThrow(findAnyNode(cib, nodeName)).name;
   const resources = Object.keys(criteria).length === 0 ? [undefined] : resolveSelector(cib, criteria);
   for (const id of resources) if (id !== undefined) requireKnown(cib, id);
+
   const texts: string[] = [];
   for (const resource of resources)
     texts.push(await sendRequest(session, { request: "cleanup", ...given({ node, resource }) }, signal));
+
+  const due = await awaitProbes(session, cib, signal);
+  if (due.length > 0) texts.push(`Not probed yet: ${named(due)}. "systole status" will show the result.`);
   return texts.join("\n");
 }
 

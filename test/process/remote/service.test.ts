@@ -99,11 +99,13 @@ const HARMLESS: Readonly<Record<string, Step>> = {
     await rig.ownedBy("n2");
   },
 
-  async "a new key, which breaks the link, and a restart of the daemon"({ remotes, r1, n1 }) {
+  async "a new key, which breaks the link, and a restart of the daemon"({ cluster, remotes, r1, n1 }) {
     await remotes.join(r1, n1);
     remotes.machine(r1).signal("SIGUSR2");
     assert.equal(await remotes.machine(r1).ended(), 0);
+    const since = cluster.watch.events.length;
     await remotes.start(r1);
+    await cluster.event("r1 is connected again", since, { code: "remote-connected", node: "r1" });
   },
 
   async "a stop of the daemon in maintenance"(rig) {

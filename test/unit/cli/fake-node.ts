@@ -195,6 +195,7 @@ export class FakeNode {
   readonly outcomes: ChangeOutcome[] = [];
   /** Called before a change is validated. */
   beforeChange: () => void = () => {};
+  onRequest: () => void = () => {};
   editStatus: (report: StatusReport) => StatusReport = (report) => report;
   editOverview: (status: ApiResult<"overview">) => ApiResult<"overview"> = (status) => status;
   /** What `cib-check` reports about the quorum settings. */
@@ -290,6 +291,7 @@ export class FakeNode {
       "cib-change": ({ change }) => this.#change(change),
       request: ({ request }) => {
         this.requests.push(request);
+        this.onRequest();
         if (request.request === "fence" && request.node === "n1") {
           return { outcome: "refused", code: "no-device", reason: "No fence device is configured for n1. Add one." };
         }

@@ -78,7 +78,7 @@ function logsVerb(io: CliIo): Command {
 function recoveryVerbs(io: CliIo): Command[] {
   return [
     withSelectionFlags(
-      nodeVerb("cleanup", "clear failures, and probe the resources again; by default all of them", [
+      nodeVerb("cleanup", "clear failures, probe again and wait up to 10 s for that; by default all resources", [
         "systole resource cleanup web",
         "systole resource cleanup --node node2",
       ]),
