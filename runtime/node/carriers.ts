@@ -1,4 +1,8 @@
-// Publishes the trouble of the links that virtual IPs with `follow-carrier` need, whether or not they run here. See docs/internals/checks.md.
+// Publishes the trouble of the links that virtual IPs with `follow-carrier` need, whether or not they run here.
+//
+// An agent could not do this: it runs only where its resource does. Network cards that notice one outage further apart
+// than the delay below can cause one needless move. `follow-carrier` is a meta attribute, so that it restarts nothing,
+// and no older agent refuses it.
 
 import { backoff } from "../kernel/backoff.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";

@@ -1,4 +1,8 @@
-// Runs the preflight of the resources that could be placed on this node and do not run here, and publishes the results. See docs/internals/checks.md.
+// Runs the preflight of the resources that could be placed on this node and do not run here, and publishes the results.
+//
+// A check is no operation, so it cannot queue ahead of one or count as a failure. If it overlaps with one, its result
+// is discarded: it may have seen the service's own port in use. An agent with a hung check gets no other, because
+// several would get its process restarted.
 
 import { childNamed, type Element, element } from "../kernel/cib/element.ts";
 import type { Timers } from "../kernel/driver.ts";

@@ -1,4 +1,4 @@
-// Decides whether a preflight result holds although some of the resource's dependencies do not run on the node. See docs/internals/checks.md.
+// Decides whether a preflight result holds although some of the resource's dependencies do not run on the node.
 
 import type { NotReady, PreflightResult } from "../../../sdk/mod.ts";
 import { agentOf } from "../cib/resources.ts";

@@ -1,6 +1,9 @@
-// The results of a node's preflight checks ("could this resource start here?"), as one transient node attribute. See docs/internals/checks.md.
+// The results of a node's preflight checks ("could this resource start here?"), as one transient node attribute.
 //
 // A result is filed under a fingerprint of the resource's id, agent and parameters. So it ends with the definition that was checked, without any write.
+//
+// The attribute causes no transition or alert. An earlier release would cause both, so it is absent while one is a
+// member. After a change of a secret alone, the old result stands until the next check ends.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { groupBy, isRecord } from "../../kernel/objects.ts";

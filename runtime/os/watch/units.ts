@@ -1,5 +1,7 @@
 // The systemd units that are not stopped. systemd keeps a link `invocation:UNIT` for each, for its journal (observed with systemd 252). Watching these needs
 // no D-Bus client and no process.
+//
+// The links are no documented interface. Without them, units are polled.
 
 import { readdirSync, watch } from "node:fs";
 import { type Cancel, source } from "./source.ts";

@@ -1,6 +1,6 @@
 // Turns events of the machine into early monitors. An event decides nothing: only the monitor says whether a service has failed.
 //
-// The events of a resource back off while they keep coming, so a crash loop or a flapping link degrades to polling. See docs/internals/checks.md.
+// The events of a resource back off while they keep coming, so a crash loop or a flapping link degrades to polling.
 
 import { posix } from "node:path";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";

@@ -1,5 +1,8 @@
 // Gives each promotion a timeline of its own. PostgreSQL takes the first number without a history file, and a lost primary may have used one that never arrived
 // here. So the record keeps where each timeline forked, which is all that its history file says.
+//
+// A restore from the archive stops at the first missing history file. Before such files are written, the server is
+// restarted with a fixed timeline: one that followed them could name the wrong parent.
 
 import { AgentError } from "systole/sdk";
 import { readPeers } from "../replication/peers.ts";

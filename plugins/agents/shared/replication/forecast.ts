@@ -1,4 +1,7 @@
 // Holds the election for a crash of the running primary on paper, with the rules of the real one.
+//
+// The core only reads the result, so there is one copy of the rules. The primary reports it, because only it measures
+// the replicas, and because its report ends with its role.
 
 import type { FailoverReport } from "systole/sdk";
 import { mayFollow, type Peer } from "./peers.ts";

@@ -1,4 +1,7 @@
 // Publishes and reads the replication state of each instance, in a transient node attribute.
+//
+// For instances of feature level 4, the term is also published as the generation in `data-of-RESOURCE`. While the
+// primary is one of them, the newer replicas keep the record for it.
 
 import { type Backoff, type Context, matchesSchema, parseJson, pollUntil, type Static, Type } from "systole/sdk";
 import { ArchiveBacklog, Position } from "./record.ts";

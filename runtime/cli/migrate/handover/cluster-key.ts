@@ -1,4 +1,6 @@
 // The cluster key of a migration. Each node derives it from Corosync's key, so it never travels.
+//
+// Whoever has Corosync's key controls the cluster already.
 
 import { hkdfSync } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";

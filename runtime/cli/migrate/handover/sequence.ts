@@ -1,5 +1,17 @@
 // The steps of a handover on one node, in either direction. No node begins a step before all have done the previous one.
-// docs/internals/migration.md has the reasons for their order.
+//
+// Each node announces its position in a node attribute of both managers. The new one starts, without services, before
+// the old one is touched. So one of the two always connects the nodes, and a firewall or a wrong key shows while the
+// cluster is still intact. A step may be repeated, so an interruption needs no special case.
+//
+// The reasons for the order:
+// - `noted`: every node must know whether the operator has entered maintenance, before the first node enters it.
+// - `frozen`: each node takes its own snapshot, because a node that leaves loses its attributes.
+// - `stopped`: the unit is disabled first, so that a reboot does not undo the step.
+// - `armed`: for a return, Pacemaker restarts with sbd, once Systole has released the watchdog.
+// - `carried`: after that restart and before the probes, so that agents find their attributes.
+// - `released`: Corosync stops only when no Pacemaker is left that could react to the loss of quorum.
+// - `loaded`: the configuration is itself the last barrier, so a node can exit without leaving another waiting.
 
 import assert from "node:assert/strict";
 import { hasReached, type Journal, type Snapshot, STEPS, type Step } from "./journal.ts";

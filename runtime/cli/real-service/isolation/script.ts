@@ -1,7 +1,7 @@
 // The shell script that builds the isolation and starts a program in it. It is the first process of the PID namespace, because Node.js would not reap orphans.
 //
 // It has two stages. The first builds the mounts. The second enters a user namespace below, for which Linux locks them. Even root has no rights over the
-// machine there: it cannot undo a mount, create a device, load a module or set the clock. See docs/internals/checks.md.
+// machine there: it cannot undo a mount, create a device, load a module or set the clock.
 //
 // Source: user_namespaces(7), mount_namespaces(7), pivot_root(2), and the kernel's Documentation/filesystems/overlayfs.rst.
 

@@ -1,4 +1,9 @@
 // Checks the isolation from inside, by what the kernel reports. It does not rely on the script that has built it.
+//
+// The isolation prevents accidents only: as root, code that sets out to could still mount the machine's control groups.
+// For root, /proc/sys is covered read-only, which costs nested containers their PID namespace; shifted ids would need
+// idmapped mounts, which overlays lack. For a user, bubblewrap refuses the ambient capabilities, so Deno alone confines
+// the plugin.
 
 import { accessSync, constants, statSync } from "node:fs";
 import Type, { type Static } from "typebox";

@@ -2,6 +2,10 @@
 //
 // A placement with them is compared with the one without. Where fewer instances would run or be promoted, or a primary that clients can reach would be
 // demoted, the aversion gives way by one step, until nothing is lost. So it cannot take the last node, whatever the constraints are.
+//
+// A score would not do: a finite one loses against stickiness, and an infinite one takes the last node. The second step
+// spares the instance's own node, or a rebooting switch would let it fall back to a preferred one. Promotion scores are
+// too old to show whether replication has lost the same cable, so the agent decides that when it is demoted.
 
 import { groupBy } from "../../../kernel/objects.ts";
 import { carrierAttribute, readCarrier } from "../../../model/records/carrier.ts";
