@@ -9,7 +9,7 @@ import { epochMs, nowMs } from "../os/clock.ts";
 import { concurrencyLimit } from "../os/concurrency.ts";
 import { errorText, SystoleError } from "../os/errors.ts";
 import type { ApiResult } from "../protocol/control/schema.ts";
-import type { Placement } from "../services/scheduler/result.ts";
+import type { Placement } from "../services/scheduler/mod.ts";
 
 /** A client queries the resources of a group one by one. After this idle time the thread exits to free its memory. */
 const IDLE_MS = 10_000;

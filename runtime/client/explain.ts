@@ -11,10 +11,15 @@ import type { ClusterStatus, ResourceStatus } from "../model/status/schema.ts";
 import { SystoleError } from "../os/errors.ts";
 import { md5Hex } from "../os/md5.ts";
 import { localZone } from "../os/time-zone.ts";
-import { type FailureCheck, type ReportLine, reportLines } from "../services/scheduler/explain/format-report.ts";
-import type { Planned } from "../services/scheduler/explain/remedies/smallest-change.ts";
-import { type ExplainReport, explainReport, type ReportRequest } from "../services/scheduler/explain/report.ts";
-import { schedule } from "../services/scheduler/schedule.ts";
+import { explainReport, reportLines } from "../services/scheduler/explain.ts";
+import {
+  type ExplainReport,
+  type FailureCheck,
+  type Planned,
+  type ReportLine,
+  type ReportRequest,
+  schedule,
+} from "../services/scheduler/mod.ts";
 import { requireWholeCib } from "./cib/whole.ts";
 import type { Connection } from "./connection.ts";
 import { queryReport } from "./session.ts";

@@ -44,4 +44,5 @@ export function shortName({ class: kind, provider, type = "" }: AgentAttributes)
 }
 
 /** The built-in agent of the connection to a remote node. */
-export const REMOTE_AGENT = "ocf:pacemaker:remote";
+export const CONNECTION_AGENT = { class: "ocf", provider: "pacemaker", type: "remote" } as const;
+export const REMOTE_AGENT = `${CONNECTION_AGENT.class}:${CONNECTION_AGENT.provider}:${CONNECTION_AGENT.type}` as const;

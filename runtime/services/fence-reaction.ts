@@ -11,7 +11,7 @@ import { areStorageDevices } from "./fencer/storage-fencing.ts";
 import type { NodeEffect } from "./messages.ts";
 import type { Operation } from "./operation.ts";
 import type { Router } from "./router.ts";
-import type { ScheduleOptions } from "./scheduler/result.ts";
+import type { ScheduleOptions } from "./scheduler/mod.ts";
 import type { NodeExit } from "./shutdown.ts";
 
 export const FORCED_STOP_MS = 10_000;

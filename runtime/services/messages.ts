@@ -13,7 +13,7 @@ import type { Diagnosis, ExecutorOrder, Operation, OperationResult, Recheck } fr
 import type { LinkEffect, LinkInput } from "./remote/contract.ts";
 import type { LeaseMessage, RemoteOrder, RemoteReport, Session } from "./remote/messages.ts";
 import type { RosterHostEffect, RosterHostInput, RosterMessage, RosterRequest } from "./roster/contract.ts";
-import type { Schedule } from "./scheduler/result.ts";
+import type { Schedule } from "./scheduler/mod.ts";
 import type { SaveTickets } from "./tickets/snapshot.ts";
 
 export type ServiceMessage =

@@ -12,7 +12,7 @@ import { formatLeaving } from "./controller/messages.ts";
 import { activeResources } from "./controller/status/history.ts";
 import { busyNodes, INCARNATION, isLeaving } from "./controller/status/node-states.ts";
 import type { Router } from "./router.ts";
-import type { ScheduleOptions } from "./scheduler/result.ts";
+import type { ScheduleOptions } from "./scheduler/mod.ts";
 
 /** How long a leaving node waits for its queued alerts. */
 export const LAST_ALERTS_MS = 2_000;

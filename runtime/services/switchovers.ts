@@ -3,7 +3,7 @@
 import type { Element } from "../kernel/cib/element.ts";
 import { baseId } from "../model/cib/resources.ts";
 import { findResource } from "../model/edits/plan.ts";
-import type { Placement, Schedule } from "./scheduler/result.ts";
+import type { Placement, Schedule } from "./scheduler/mod.ts";
 
 /** A healthy promoted instance of a primitive. */
 export interface Promoted {

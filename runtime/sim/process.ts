@@ -16,7 +16,7 @@ import type { AgentCall, AlertCall, PluginCall, PluginCalls } from "../services/
 import type { Message, NodeEffect, NodeInput, PlanRequest } from "../services/messages.ts";
 import { NodeDriver } from "../services/node-driver.ts";
 import type { LinkEffect } from "../services/remote/contract.ts";
-import { schedule } from "../services/scheduler/schedule.ts";
+import { schedule } from "../services/scheduler/mod.ts";
 import { baseName, type SimEnvironment, type SimMachine, type SimNode } from "./environment.ts";
 import { md5Hex } from "./hashes.ts";
 import type { ProcessFacts } from "./observations.ts";

@@ -3,7 +3,7 @@
 import type { KernelInitial } from "../kernel/kernel.ts";
 import type { Incarnation } from "../kernel/membership/view.ts";
 import { createNode, type NodeMachine } from "../services/node.ts";
-import { schedule } from "../services/scheduler/schedule.ts";
+import { schedule } from "../services/scheduler/mod.ts";
 import { createValidator, quorumUnder, type VoteSettings, wantedVoters } from "../services/validation.ts";
 import { md5Hex, quickHex } from "../sim/hashes.ts";
 import type { SimulatedHost } from "./host.ts";

@@ -3,7 +3,7 @@
 import type { Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/objects.ts";
 import type { AgentRequest, RequestOutcome } from "../services/messages.ts";
-import { schedule } from "../services/scheduler/schedule.ts";
+import { schedule } from "../services/scheduler/mod.ts";
 import { type Promoted, replicaStopsOf, switchoversOf } from "../services/switchovers.ts";
 import { md5Hex } from "../sim/hashes.ts";
 import type { ClusterHarness } from "./harness.ts";

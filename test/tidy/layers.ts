@@ -1,4 +1,4 @@
-// The direction of imports: between layers, into the plugin host, and between the stages of the scheduler.
+// The direction of imports: between layers, through entry points, and between the stages of the scheduler.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -79,10 +79,21 @@ test("other layers import the plugin host only through its entry points", () => 
   assert.deepEqual(wrong, []);
 });
 
+/** mod.ts says why it is not the only one. */
+const SCHEDULER_ENTRIES = ["mod.ts", "read.ts", "explain.ts"].map((name) => SCHEDULER + name);
+
+test("the scheduler is imported only through its entry points", () => {
+  const wrong = sources
+    .filter(({ path }) => !path.startsWith(SCHEDULER))
+    .flatMap((source) => source.imports.map(({ specifier }) => [source.path, target(source, specifier) ?? ""] as const))
+    .filter(([, to]) => to.startsWith(SCHEDULER) && !SCHEDULER_ENTRIES.includes(to));
+  assert.deepEqual(wrong, []);
+});
+
 /** The scheduler's directories and files, lowest first; those on one line do not import one another. */
 const STAGES = [
-  ["result.ts", "digest-text.ts"],
-  ["define"],
+  ["result.ts"],
+  ["define", "by-primitive.ts"],
   ["observe"],
   ["compile"],
   ["place", "verify", "read.ts"],
@@ -93,6 +104,7 @@ const STAGES = [
   ["explain"],
   ["decide.ts"],
   ["schedule.ts"],
+  ["mod.ts", "explain.ts"],
 ];
 
 test("a stage of the scheduler imports only lower stages", () => {

@@ -8,19 +8,23 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { makePatchset } from "../../kernel/cib/patchset.ts";
 import type { Patchset } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
+import { executionDate } from "../../model/cib/moment.ts";
 import { findAnyNode } from "../../model/edits/plan.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { parseInstant } from "../../model/values/iso8601.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
-import { executionDate } from "../../services/scheduler/define/define.ts";
-import type { ReportLine } from "../../services/scheduler/explain/format-report.ts";
-import type { NodeView } from "../../services/scheduler/explain/node-view.ts";
-import type { Effect } from "../../services/scheduler/explain/remedies/effects.ts";
-import type { ChangeReport, NodeReport } from "../../services/scheduler/explain/remedies/searches.ts";
-import type { SmallestChange } from "../../services/scheduler/explain/remedies/smallest-change.ts";
-import type { ExplainReport, InstanceReport } from "../../services/scheduler/explain/report.ts";
-import type { ActionExplanation } from "../../services/scheduler/result.ts";
+import type {
+  ActionExplanation,
+  ChangeReport,
+  Effect,
+  ExplainReport,
+  InstanceReport,
+  NodeReport,
+  NodeView,
+  ReportLine,
+  SmallestChange,
+} from "../../services/scheduler/mod.ts";
 import { readCibFile, refuseInvalid } from "../cib-file.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { wrap } from "../render/text.ts";

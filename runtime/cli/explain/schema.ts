@@ -3,8 +3,8 @@
 import Type, { type Static } from "typebox";
 import { editSchema, patchsetSchema } from "../../protocol/peer/kernel.ts";
 import type { Proven, Same } from "../../protocol/peer/type-equality.ts";
-import { EFFECTS } from "../../services/scheduler/explain/remedies/effects.ts";
-import type { Reason } from "../../services/scheduler/result.ts";
+import { EFFECTS } from "../../services/scheduler/explain.ts";
+import type { Reason } from "../../services/scheduler/mod.ts";
 import type { ExplainData } from "./explain.ts";
 
 const closed = { additionalProperties: false } as const;

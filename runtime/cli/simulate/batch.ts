@@ -11,7 +11,7 @@ import { readFileBounded } from "../../os/bounded-read.ts";
 import { EXIT, type ExitCode, errorText, invalidData, refused, SystoleError } from "../../os/errors.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
-import type { AssignmentLine } from "../../services/scheduler/result.ts";
+import type { AssignmentLine } from "../../services/scheduler/mod.ts";
 import { MAX_CIB_FILE_BYTES } from "../cib-file.ts";
 import type { CliIo } from "../io.ts";
 

@@ -8,13 +8,12 @@ import { join } from "node:path";
 import { parseDate } from "../../client/simulate/simulation.ts";
 import { assignmentText } from "../../formats/simulate/assignment-text.ts";
 import type { Element } from "../../kernel/cib/element.ts";
+import { executionDate } from "../../model/cib/moment.ts";
 import { compareText } from "../../model/values/text.ts";
 import { EXIT, type ExitCode, errorText, refused, SystoleError } from "../../os/errors.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
-import { executionDate } from "../../services/scheduler/define/define.ts";
-import type { Schedule } from "../../services/scheduler/result.ts";
-import { schedule } from "../../services/scheduler/schedule.ts";
+import { type Schedule, schedule } from "../../services/scheduler/mod.ts";
 import { readCibFile } from "../cib-file.ts";
 import type { CliIo } from "../io.ts";
 

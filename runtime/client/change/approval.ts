@@ -6,7 +6,7 @@ import { given } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { type EditResult, resourcePlaces } from "../../model/edits/plan.ts";
 import { orThrow, refused, SystoleError } from "../../os/errors.ts";
-import type { PlannedAction } from "../../services/scheduler/result.ts";
+import type { PlannedAction } from "../../services/scheduler/mod.ts";
 import { readUndisturbedBase } from "../cib/history.ts";
 import type { Connection } from "../connection.ts";
 import type { VersionedCib } from "../session.ts";

@@ -5,12 +5,12 @@ import { configurationAt } from "../../model/cib/configuration.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
 import { agentOf, baseId, primitivesOf, readParameters, readResource } from "../../model/cib/resources.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
+import { digestText } from "../../model/history/digest-text.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
-import { digestText } from "../../services/scheduler/digest-text.ts";
 import { leftRunning } from "../left-running.ts";
 
 const OCF_SUCCESS = "0";

@@ -1,7 +1,7 @@
 // The downtime in the preview of a change. It comes from the estimator of what-if (what-if/interruptions.ts).
 
 import { baseId } from "../../model/cib/resources.ts";
-import type { PlannedAction } from "../../services/scheduler/result.ts";
+import type { PlannedAction } from "../../services/scheduler/mod.ts";
 import type { Connection } from "../connection.ts";
 import type { CibPair, Interruption } from "./types.ts";
 

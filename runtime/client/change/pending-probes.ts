@@ -5,7 +5,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { Related } from "../../services/controller/planning/related.ts";
 import { isProbe } from "../../services/controller/transition/operations.ts";
-import type { PlannedAction, Schedule } from "../../services/scheduler/result.ts";
+import type { PlannedAction, Schedule } from "../../services/scheduler/mod.ts";
 
 /** Plain starts are left out, because they mislead nobody. */
 export function guessedActions(cib: Element, { graph, summary }: Schedule): PlannedAction[] {

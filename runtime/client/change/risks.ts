@@ -5,7 +5,7 @@ import { isPartialView } from "../../model/acl/partial.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { localZone } from "../../os/time-zone.ts";
-import type { Reason } from "../../services/scheduler/result.ts";
+import type { Reason } from "../../services/scheduler/mod.ts";
 import { type Goal, type MoveGoal, namedBy } from "../wait/goal.ts";
 import { Snapshot } from "../wait/snapshot.ts";
 import { lostFencing } from "./fencing-loss.ts";

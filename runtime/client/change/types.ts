@@ -4,7 +4,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { CibChange, CibVersion } from "../../kernel/messages.ts";
 import type { EditPlan } from "../../model/edits/plan.ts";
 import type { SystoleError } from "../../os/errors.ts";
-import type { PlannedAction } from "../../services/scheduler/result.ts";
+import type { PlannedAction } from "../../services/scheduler/mod.ts";
 
 /** The CIB without a change and with it, both before the cluster has acted on it. */
 export interface CibPair {

@@ -10,7 +10,7 @@ import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
-import { byPrimitive } from "../../services/scheduler/explain/remedies/goal.ts";
+import { byPrimitive } from "../../services/scheduler/mod.ts";
 import { Change } from "../change/change.ts";
 import { scheduleNow } from "../change/plan.ts";
 import type { WaitOptions } from "../change/types.ts";

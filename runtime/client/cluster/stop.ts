@@ -7,7 +7,7 @@ import { given } from "../../kernel/objects.ts";
 import { exitNodesEdits, holdEdits } from "../../model/edits/cluster-stop.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
-import { byPrimitive } from "../../services/scheduler/explain/remedies/goal.ts";
+import { byPrimitive } from "../../services/scheduler/mod.ts";
 import { Change } from "../change/change.ts";
 import { scheduleNow } from "../change/plan.ts";
 import type { ApplyOptions } from "../change/types.ts";

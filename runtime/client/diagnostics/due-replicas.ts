@@ -7,7 +7,7 @@ import { type Finding, silentSlots } from "../../model/status/check.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
-import { schedule } from "../../services/scheduler/schedule.ts";
+import { schedule } from "../../services/scheduler/mod.ts";
 
 export function dueReplicas(cib: Element, status: ClusterStatus): Finding[] {
   const nowEpochSeconds = Math.floor(status.epochMs / 1_000);

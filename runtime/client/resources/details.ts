@@ -16,9 +16,8 @@ import { tagsOf } from "../../model/edits/tag.ts";
 import { redactPasswordsInValue } from "../../model/embedded-passwords.ts";
 import type { ClusterStatus, FailedOperation, Failure, ResourceStatus } from "../../model/status/schema.ts";
 import { readResourcePattern } from "../../model/values/pattern.ts";
-import { primitivesWithin } from "../../services/scheduler/define/define.ts";
-import type { Definitions } from "../../services/scheduler/define/definitions.ts";
-import { operationOf } from "../../services/scheduler/define/operations.ts";
+import type { Definitions } from "../../services/scheduler/mod.ts";
+import { operationOf, primitivesWithin } from "../../services/scheduler/read.ts";
 
 type Values = Readonly<Record<string, string>>;
 

@@ -6,7 +6,7 @@ import { findResource } from "../../model/edits/plan.ts";
 import { restartEdits, restartRequests } from "../../model/edits/restart.ts";
 import { endHandoverEdits } from "../../model/records/handover.ts";
 import { errorText, orThrow, refused, SystoleError } from "../../os/errors.ts";
-import type { PlannedAction } from "../../services/scheduler/result.ts";
+import type { PlannedAction } from "../../services/scheduler/mod.ts";
 import { Change } from "../change/change.ts";
 import { estimateDowntime } from "../change/downtime.ts";
 import { planChange, settledCib } from "../change/plan.ts";

@@ -2,6 +2,7 @@
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
+import { engineOf, promotedReplicas } from "../../model/cib/replicas.ts";
 import { moveConstraints } from "../../model/edits/move.ts";
 import { type EditPlan, findResource, plan, putConstraint } from "../../model/edits/plan.ts";
 import { restartEdits } from "../../model/edits/restart.ts";
@@ -10,7 +11,6 @@ import type { Activity } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { orThrow, refused } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
-import { isPromotable } from "../../services/scheduler/explain/remedies/goal.ts";
 import { isRunning, Snapshot } from "../wait/snapshot.ts";
 import { hasWork } from "../wait/verdict.ts";
 
@@ -50,7 +50,8 @@ export function subjectOf(now: Snapshot, name: string): Subject {
   const id = element.attributes["id"] ?? name;
   const top = parents[0] ?? element;
   const plain = `"systole resource restart ${id}" restarts it with an interruption.`;
-  if (top.name === "bundle" && isPromotable(now.cib, id)) {
+  const engine = engineOf(top);
+  if (engine !== undefined && promotedReplicas(engine) > 0) {
     const text = `Not restarted: a rolling restart cannot switch a bundle over. Restart one node at a time: systole resource restart ${top.attributes["id"]} --node NODE`;
     throw refused("no-clone", text);
   }

@@ -11,7 +11,7 @@ import { md5Hex } from "../../os/md5.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { redact } from "../../plugin-host/cib-support.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
-import { define } from "../../services/scheduler/define/define.ts";
+import { define } from "../../services/scheduler/read.ts";
 import { secretNames } from "../config/secret-names.ts";
 import type { Connection } from "../connection.ts";
 import { withRedactedTexts } from "../redacted.ts";

@@ -7,7 +7,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { upgradeCib } from "../../model/upgrade.ts";
 import { type Problem as Fault, problemText, validateCib } from "../../model/validate.ts";
 import { invalidData } from "../../os/errors.ts";
-import type { Problem } from "../../services/scheduler/result.ts";
+import type { Problem } from "../../services/scheduler/mod.ts";
 
 /** Faults of single values. The element is used with the default value. */
 const TOLERATED_VALUES = new Set([

@@ -5,7 +5,7 @@ import { isPartialView } from "../../model/acl/partial.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
-import { schedule } from "../../services/scheduler/schedule.ts";
+import { schedule } from "../../services/scheduler/mod.ts";
 import type { Connection } from "../connection.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";

@@ -2,7 +2,7 @@
 
 import type { ConfiguredResource } from "../../model/cib/resources.ts";
 import { isPromotable } from "../../model/status/resources.ts";
-import type { InstanceExplanation, Reason } from "../../services/scheduler/result.ts";
+import type { InstanceExplanation, Reason } from "../../services/scheduler/mod.ts";
 import type { Failure } from "./failures.ts";
 import { notRunning, notStopped, type Problem } from "./goal.ts";
 import type { Snapshot } from "./snapshot.ts";

@@ -19,9 +19,13 @@ import { historiesOf } from "../../model/history/entries.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
-import { byPrimitive, type PrimitivePlan } from "../../services/scheduler/explain/remedies/goal.ts";
-import type { InstanceExplanation, Schedule } from "../../services/scheduler/result.ts";
-import { schedule } from "../../services/scheduler/schedule.ts";
+import {
+  byPrimitive,
+  type InstanceExplanation,
+  type PrimitivePlan,
+  type Schedule,
+  schedule,
+} from "../../services/scheduler/mod.ts";
 
 /** Whether it is known to run there, and has not failed. On an unclean node the role is only the last that was known. */
 export const isRunning = ({ role, failed, unclean }: Activity): boolean => role !== "Stopped" && !failed && !unclean;

@@ -15,9 +15,12 @@ import { nodeStateUpdate } from "../../services/controller/status/node-states.ts
 import { OPERATIONS_PER_NODE } from "../../services/controller/transition/pending-operations.ts";
 import { deviceDelayMs, type FenceDevice } from "../../services/fencer/devices.ts";
 import { raceDelayMs, settledDelays } from "../../services/fencer/fence-race.ts";
-import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
-import type { InstanceExplanation, ScheduleOptions } from "../../services/scheduler/result.ts";
-import { schedule } from "../../services/scheduler/schedule.ts";
+import {
+  type Cluster,
+  type InstanceExplanation,
+  type ScheduleOptions,
+  schedule,
+} from "../../services/scheduler/mod.ts";
 import type { GraphAction, TransitionGraph } from "../../services/transition.ts";
 import { isFence, type ServiceChange, serviceChanges } from "./changes.ts";
 import type { Durations, FenceDelay } from "./durations.ts";

@@ -2,8 +2,7 @@
 
 import { type Element, withChildren } from "../../kernel/cib/element.ts";
 import { isLocked } from "../../model/records/shutdown-lock.ts";
-import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
-import type { Instance } from "../../services/scheduler/observe/state.ts";
+import type { Cluster, Instance } from "../../services/scheduler/mod.ts";
 
 const ABOVE_HISTORIES: ReadonlySet<string> = new Set(["cib", "status", "node_state", "lrm", "lrm_resources"]);
 

@@ -9,8 +9,8 @@ import { BLOT } from "../../model/secrets.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
 import type { Steps } from "../../model/steps.ts";
 import { localZone } from "../../os/time-zone.ts";
+import { scheduleCluster } from "../../services/scheduler/mod.ts";
 import { readCluster } from "../../services/scheduler/read.ts";
-import { scheduleCluster } from "../../services/scheduler/schedule.ts";
 import {
   isStalledBy,
   type Replicated,

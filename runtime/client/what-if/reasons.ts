@@ -1,7 +1,6 @@
 // Selects from the scheduler's explanation why a service does not come back.
 
-import { mergedReasons } from "../../services/scheduler/explain/merge-reasons.ts";
-import type { InstanceExplanation, Reason } from "../../services/scheduler/result.ts";
+import { type InstanceExplanation, mergedReasons, type Reason } from "../../services/scheduler/mod.ts";
 import type { Finding } from "./types.ts";
 import { someNames } from "./wording.ts";
 

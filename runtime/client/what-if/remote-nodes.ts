@@ -4,12 +4,11 @@ import assert from "node:assert/strict";
 import { StatusDraft } from "../../formats/simulate/status-draft.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
+import { CONNECTION_AGENT } from "../../model/agent-names.ts";
 import { isConnected, memberEntries, type RemoteNode, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { putConstraint } from "../../model/edits/plan.ts";
-import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
-import { CONNECTION_AGENT } from "../../services/scheduler/define/primitive.ts";
+import type { Cluster, ScheduleOptions } from "../../services/scheduler/mod.ts";
 
-import type { ScheduleOptions } from "../../services/scheduler/result.ts";
 import type { Duration } from "./durations.ts";
 import type { LostNode } from "./survivors.ts";
 

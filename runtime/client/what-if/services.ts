@@ -1,8 +1,7 @@
 // Reads where each service runs from the scheduler's state. A service is a primitive, with all its instances if it is an anonymous clone.
 
 import { baseId } from "../../model/cib/resources.ts";
-import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
-import type { Instance } from "../../services/scheduler/observe/state.ts";
+import type { Cluster, Instance } from "../../services/scheduler/mod.ts";
 
 export interface Service {
   readonly id: string;

@@ -2,7 +2,7 @@
 
 import { formatScore } from "../../model/values/score.ts";
 import { compareText } from "../../model/values/text.ts";
-import type { AssignmentLine, CapacityLine, ScoreLine } from "../../services/scheduler/result.ts";
+import type { AssignmentLine, CapacityLine, ScoreLine } from "../../services/scheduler/mod.ts";
 
 export function isScore(line: AssignmentLine): line is ScoreLine {
   return "score" in line;

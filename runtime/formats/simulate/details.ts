@@ -2,7 +2,7 @@
 
 import { given } from "../../kernel/objects.ts";
 import { leadingInteger } from "../../model/values/score.ts";
-import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
+import type { Cluster } from "../../services/scheduler/mod.ts";
 import { attributesOf, attributeText, type ShownAttribute } from "../status/attributes.ts";
 import { shownFailures } from "../status/failures.ts";
 import { failCountsOf, recordedNodes } from "../status/history.ts";

@@ -1,6 +1,6 @@
 // Draws a transition for Graphviz. An arrow leads from an action to one that waits for it.
 
-import type { Steps } from "../../services/scheduler/steps/step.ts";
+import type { BlockedStep } from "../../services/scheduler/mod.ts";
 import type { GraphAction, TransitionGraph } from "../../services/transition.ts";
 
 const STYLES = {
@@ -10,15 +10,14 @@ const STYLES = {
   blocked: 'shape=box color="red" style=dashed',
 } as const;
 
-/** With `steps`, those that are needed but cannot run are drawn too. */
-export function dotText({ synapses }: TransitionGraph, steps?: Steps): string {
+/** The `blocked` steps are drawn beside the graph. */
+export function dotText({ synapses }: TransitionGraph, blocked: readonly BlockedStep[] = []): string {
   const vertex = (name: string, label: string, style: keyof typeof STYLES): string =>
     `  ${name} [label=${JSON.stringify(label)} ${STYLES[style]}]`;
-  const blocked = steps === undefined ? [] : blockedLabels(steps);
   const lines = [
     "digraph transition {",
     ...synapses.map(({ action }) => vertex(`a${action.id}`, labelOf(action), action.kind)),
-    ...blocked.map((label, index) => vertex(`b${index + 1}`, `${label}\n(blocked)`, "blocked")),
+    ...blocked.map(({ key, node }, index) => vertex(`b${index + 1}`, `${key}\n${node}\n(blocked)`, "blocked")),
     ...synapses.flatMap(({ action, inputs }) => inputs.map((input) => `  a${input} -> a${action.id}`)),
     "}",
   ];
@@ -30,13 +29,4 @@ function labelOf({ operation, operationKey, node, attributes }: GraphAction): st
   if (operation === "stonith") return `fence (${attributes["CRM_meta_stonith_action"]})\n${node}`;
   const what = operation === "cancel" ? `cancel ${operationKey}` : operationKey;
   return node === undefined ? what : `${what}\n${node}`;
-}
-
-function blockedLabels({ paths, nodeSteps }: Steps): string[] {
-  return [...nodeSteps, ...paths.flatMap(({ steps }) => steps)]
-    .filter(({ blocked }) => blocked !== undefined)
-    .map(
-      (step) =>
-        `${step.kind === "role" ? `${step.instance.id}_${step.operation}_0` : step.operation}\n${step.node.name}`,
-    );
 }

@@ -2,10 +2,10 @@
 
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { formatTransitionKey, formatTransitionMagic, notifyKey, operationKey } from "../../model/cib/operation-key.ts";
+import { digestText, filterForDigest } from "../../model/history/digest-text.ts";
 import { isReload } from "../../model/history/failed-reload.ts";
 import { recordedReload } from "../../model/history/reload.ts";
 import { leadingInteger } from "../../model/values/score.ts";
-import { digestText, filterForDigest } from "../../services/scheduler/digest-text.ts";
 import { ORIGIN, withMerged } from "./status-edit.ts";
 
 const FEATURE_SET = "3.20.5";

@@ -2,8 +2,7 @@
 
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import { type OperationKey, parseOperationKey } from "../../model/cib/operation-key.ts";
-import type { Agent, Definition } from "../../services/scheduler/define/definitions.ts";
-import type { Instance, Observation } from "../../services/scheduler/observe/state.ts";
+import type { Agent, Definition, Instance, Observation } from "../../services/scheduler/mod.ts";
 import { type DraftOptions, StatusDraft } from "./status-draft.ts";
 import {
   asSuccessor,

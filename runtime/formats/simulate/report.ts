@@ -2,14 +2,16 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { executionDate } from "../../model/cib/moment.ts";
 import { formatInstant, parseInstant, type ZoneOffset } from "../../model/values/iso8601.ts";
-import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
-import { executionDate } from "../../services/scheduler/define/define.ts";
-import { place } from "../../services/scheduler/place/place.ts";
+import {
+  blockedSteps,
+  type Cluster,
+  type PlannedAction,
+  type Schedule,
+  scheduleCluster,
+} from "../../services/scheduler/mod.ts";
 import { readCluster } from "../../services/scheduler/read.ts";
-import type { PlannedAction, Schedule } from "../../services/scheduler/result.ts";
-import { scheduleCluster } from "../../services/scheduler/schedule.ts";
-import { deriveSteps } from "../../services/scheduler/steps/steps.ts";
 import { countInstances } from "../status/resources.ts";
 import { transitionElement } from "../transition-xml.ts";
 import { formatXml } from "../xml.ts";
@@ -264,7 +266,7 @@ export function simulate(cib: Element, options: SimulateOptions): Simulation {
     graphXml: () => (schedule === undefined ? "" : formatXml(transitionElement(schedule.graph, 1), { indent: "  " })),
     dot: (allActions) => {
       if (schedule === undefined) return "";
-      return dotText(schedule.graph, allActions ? deriveSteps(cluster, place(cluster)) : undefined);
+      return dotText(schedule.graph, allActions ? blockedSteps(cluster) : []);
     },
     ...given({ run, detailsAfter }),
   };

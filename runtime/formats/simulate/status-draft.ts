@@ -4,7 +4,7 @@
 
 import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { addScores, formatScore, INFINITY, parseScore } from "../../model/values/score.ts";
-import type { Agent } from "../../services/scheduler/define/definitions.ts";
+import type { Agent } from "../../services/scheduler/mod.ts";
 import { type FakeResult, type Recorder, withResult } from "./history-edit.ts";
 import {
   editBelow,

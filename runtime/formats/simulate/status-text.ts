@@ -1,6 +1,6 @@
 // Formats the status of nodes and resources as crm_simulate does.
 
-import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
+import type { Cluster } from "../../services/scheduler/mod.ts";
 import { nodeSection } from "../status/nodes.ts";
 import { outlineLines } from "../status/outline.ts";
 import { resourceSection } from "../status/resource-text.ts";

@@ -1,8 +1,8 @@
 // Formats a clone as text: copies in an ordinary state are reduced to lists of nodes.
 
 import { compareNames } from "../../model/values/text.ts";
-import { unlistedGuests } from "../../services/scheduler/observe/inventory.ts";
-import type { Node } from "../../services/scheduler/observe/state.ts";
+import type { Node } from "../../services/scheduler/mod.ts";
+import { unlistedGuests } from "../../services/scheduler/read.ts";
 import {
   hasFailed,
   hasIgnoredFailure,

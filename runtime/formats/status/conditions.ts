@@ -1,10 +1,9 @@
 // The conditions of resources and nodes, in the terms of Pacemaker's status.
 
+import { isInMembership } from "../../model/cib/sections.ts";
 import { sameText } from "../../model/values/text.ts";
-import type { Primitive, Role } from "../../services/scheduler/define/definitions.ts";
-import { isInMembership } from "../../services/scheduler/observe/membership.ts";
-import { hasStandbyAttribute, roleOf } from "../../services/scheduler/observe/queries.ts";
-import type { Fact, Instance, Node, Observation } from "../../services/scheduler/observe/state.ts";
+import type { Fact, Instance, Node, Observation, Primitive, Role } from "../../services/scheduler/mod.ts";
+import { hasStandbyAttribute, roleOf } from "../../services/scheduler/read.ts";
 import { isLimited, isStranded, type Resource, runningOn } from "./resources.ts";
 
 export function findNode({ nodes }: Observation, name: string | undefined): Node | undefined {

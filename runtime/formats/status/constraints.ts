@@ -2,8 +2,7 @@
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { compareText, sameText } from "../../model/values/text.ts";
-import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
-import type { Ticket } from "../../services/scheduler/observe/state.ts";
+import type { Cluster, Ticket } from "../../services/scheduler/mod.ts";
 import { nodeLabel } from "./nodes.ts";
 import { type List, listOf } from "./outline.ts";
 import { parentOf } from "./resource-xml.ts";

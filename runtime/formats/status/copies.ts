@@ -2,7 +2,7 @@
 
 import { baseId } from "../../model/cib/resources.ts";
 import { historiesOf } from "../../model/history/entries.ts";
-import type { Instance, Observation, Row, Service } from "../../services/scheduler/observe/state.ts";
+import type { Instance, Observation, Row, Service } from "../../services/scheduler/mod.ts";
 
 export function listedRows(cluster: Observation, service: Service): readonly Row[] {
   const { definition, pool } = service;

@@ -4,7 +4,7 @@ import { type Element, element } from "../../kernel/cib/element.ts";
 import { parseOperationKey } from "../../model/cib/operation-key.ts";
 import { type Entry, entriesOf, historiesOf, isProbe, STATUS } from "../../model/history/entries.ts";
 import { isDegraded, verdictOf } from "../../model/history/verdict.ts";
-import type { Node, Observation } from "../../services/scheduler/observe/state.ts";
+import type { Node, Observation } from "../../services/scheduler/mod.ts";
 import { isOnline } from "./conditions.ts";
 import { recordedNodes } from "./history.ts";
 import { type List, listOf } from "./outline.ts";

@@ -4,8 +4,8 @@ import { childNamed, childrenNamed, type Element, element } from "../../kernel/c
 import { baseId } from "../../model/cib/resources.ts";
 import { type Entry, entriesOf, historiesOf, isProbe } from "../../model/history/entries.ts";
 import { RESULT } from "../../model/history/verdict.ts";
-import { failCountsOn, NO_FAILURES } from "../../services/scheduler/observe/fail-counts.ts";
-import type { Node, Observation } from "../../services/scheduler/observe/state.ts";
+import type { Node, Observation } from "../../services/scheduler/mod.ts";
+import { failCountsOn, NO_FAILURES } from "../../services/scheduler/read.ts";
 import { isOnline } from "./conditions.ts";
 import { nodeLabel } from "./nodes.ts";
 import { type Item, type List, listOf } from "./outline.ts";

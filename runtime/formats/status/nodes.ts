@@ -2,7 +2,7 @@
 
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { parseScore } from "../../model/values/score.ts";
-import type { Node, Observation } from "../../services/scheduler/observe/state.ts";
+import type { Node, Observation } from "../../services/scheduler/mod.ts";
 import { isInStandby, isOnline, nodesOf } from "./conditions.ts";
 import { type Item, type List, remarks } from "./outline.ts";
 import { runningItems } from "./resource-text.ts";

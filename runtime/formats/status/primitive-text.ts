@@ -1,7 +1,7 @@
 // Formats the line of a primitive, and the remarks that groups and clones share with it.
 
-import { copiesOf, roleOf } from "../../services/scheduler/observe/queries.ts";
-import type { Instance, Node } from "../../services/scheduler/observe/state.ts";
+import type { Instance, Node } from "../../services/scheduler/mod.ts";
+import { copiesOf, roleOf } from "../../services/scheduler/read.ts";
 import { exitText } from "../simulate/result-text.ts";
 import {
   agentText,

@@ -1,7 +1,7 @@
 // Formats the resource tree as text, as crm_mon, crm_resource and crm_simulate do.
 
 import { compareNames, compareText } from "../../model/values/text.ts";
-import type { Node } from "../../services/scheduler/observe/state.ts";
+import type { Node } from "../../services/scheduler/mod.ts";
 import { cloneItems } from "./clone-text.ts";
 import { agentText, isActive, nodesOf } from "./conditions.ts";
 import { type Item, type List, listOf, remarks } from "./outline.ts";

@@ -3,9 +3,8 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { historiesOf } from "../../model/history/entries.ts";
-import type { Definition } from "../../services/scheduler/define/definitions.ts";
-import { factOn, isFenceable } from "../../services/scheduler/observe/queries.ts";
-import type { Fact, Instance, Node, Observation, Row, Service } from "../../services/scheduler/observe/state.ts";
+import type { Definition, Fact, Instance, Node, Observation, Row, Service } from "../../services/scheduler/mod.ts";
+import { factOn, isFenceable } from "../../services/scheduler/read.ts";
 import { listedRows } from "./copies.ts";
 
 /** A service, one copy of a cloned group, or an instance. */

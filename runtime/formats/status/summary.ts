@@ -4,7 +4,7 @@ import { type Element, element } from "../../kernel/cib/element.ts";
 import type { NoQuorumPolicy } from "../../model/cib/properties.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
 import { isTrue } from "../../model/values/text.ts";
-import type { Node, Observation } from "../../services/scheduler/observe/state.ts";
+import type { Node, Observation } from "../../services/scheduler/mod.ts";
 import { isOnline } from "./conditions.ts";
 import { featureSetOf, nodeLabel } from "./nodes.ts";
 import { type List, listOf, remarks } from "./outline.ts";

@@ -1,8 +1,6 @@
 // The display options of a status, and the filters by node and by resource.
 
-import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
-import type { Values } from "../../services/scheduler/define/definitions.ts";
-import type { Instance, Node, Row } from "../../services/scheduler/observe/state.ts";
+import type { Cluster, Instance, Node, Row, Values } from "../../services/scheduler/mod.ts";
 import { isActive, isRemoved, isUncertain, nodesOf } from "./conditions.ts";
 import { isBlocked, type Resource, rootOf, shownId, treeOf } from "./resources.ts";
 

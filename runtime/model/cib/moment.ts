@@ -3,6 +3,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { parseInstant, type ZoneOffset } from "../values/iso8601.ts";
 import type { RuleInput } from "../values/rule.ts";
+import { leadingInteger } from "../values/score.ts";
 
 /** An instant, and the default time zone for dates without one. */
 export type Moment = Pick<RuleInput, "nowEpochSeconds" | "zoneMinutes">;
@@ -19,4 +20,10 @@ export function lastWritten(cib: Element): Moment {
   const [, month = "", day = "", time, year] = LAST_WRITTEN.exec(cib.attributes["cib-last-written"] ?? "") ?? [];
   const date = [year, `${MONTHS.indexOf(month) + 1}`.padStart(2, "0"), day.padStart(2, "0")].join("-");
   return { nowEpochSeconds: time === undefined ? 0 : (parseInstant(`${date}T${time}Z`) ?? 0), zoneMinutes: 0 };
+}
+
+/** The time at which a saved CIB was planned. */
+export function executionDate(cib: Element): number | undefined {
+  const epochSeconds = leadingInteger(cib.attributes["execution-date"] ?? "") ?? 0;
+  return epochSeconds > 0 ? epochSeconds : undefined;
 }

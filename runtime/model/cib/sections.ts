@@ -2,6 +2,7 @@
 
 import { childNamed, childrenNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
+import { isTrue } from "../values/text.ts";
 
 export const CRM_CONFIG: CibPath = [{ name: "configuration" }, { name: "crm_config" }];
 export const NODES: CibPath = [{ name: "configuration" }, { name: "nodes" }];
@@ -33,4 +34,9 @@ export function mapChildren(parent: Element, change: (child: Element, index: num
 
 export function filterChildren(parent: Element, keep: (child: Element) => boolean): Element {
   return withChildren(parent, parent.children.filter(keep));
+}
+
+/** For `in_ccm` of a node_state: a boolean, or the time at which the node joined. */
+export function isInMembership(recorded: string | undefined): boolean {
+  return isTrue(recorded) || Number(recorded) > 0;
 }

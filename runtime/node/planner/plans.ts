@@ -6,9 +6,13 @@ import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { releaseVersion } from "../../os/version.ts";
 import type { Scheduler } from "../../services/controller/effects.ts";
-import { type Disturbance, disturbances } from "../../services/scheduler/explain/disturbances.ts";
-import type { Placement, ScheduleOptions } from "../../services/scheduler/result.ts";
-import { schedule } from "../../services/scheduler/schedule.ts";
+import {
+  type Disturbance,
+  disturbances,
+  type Placement,
+  type ScheduleOptions,
+  schedule,
+} from "../../services/scheduler/mod.ts";
 
 /** Equal in both threads, unless another build was installed between their starts: built files are named by their content. */
 export const BUILD = `${releaseVersion()} ${new URL(import.meta.url).pathname}`;

@@ -1,8 +1,7 @@
 // Messages between the main thread and the planner thread.
 
 import type { Plan } from "../../services/messages.ts";
-import type { Disturbance } from "../../services/scheduler/explain/disturbances.ts";
-import type { Placement } from "../../services/scheduler/result.ts";
+import type { Disturbance, Placement } from "../../services/scheduler/mod.ts";
 import type { Synapse } from "../../services/transition.ts";
 
 export type ToPlanner =

@@ -12,7 +12,7 @@ import { INFINITY } from "../../model/values/score.ts";
 import { epochMs } from "../../os/clock.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone, momentNow } from "../../os/time-zone.ts";
-import type { Cluster, Location } from "../../services/scheduler/compile/cluster.ts";
+import type { Cluster, Location } from "../../services/scheduler/mod.ts";
 import { readCluster } from "../../services/scheduler/read.ts";
 
 /** The attributes that describe a node, and that no node can set. */

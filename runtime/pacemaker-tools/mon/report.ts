@@ -14,7 +14,7 @@ import { managementWarning, summaryElements, summarySection } from "../../format
 import { listedResources, type View, viewOf } from "../../formats/status/view.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { tagsOf } from "../../model/edits/tag.ts";
-import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
+import type { Cluster } from "../../services/scheduler/mod.ts";
 import { fenceElements, fenceSections } from "./fence-history.ts";
 import { isXml, type MonOptions, type Section, type Selection } from "./options.ts";
 import type { Snapshot } from "./snapshot.ts";

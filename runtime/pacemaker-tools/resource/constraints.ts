@@ -3,7 +3,7 @@
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { formatScore } from "../../model/values/score.ts";
 import { compareText } from "../../model/values/text.ts";
-import type { Cluster, Colocation } from "../../services/scheduler/compile/cluster.ts";
+import type { Cluster, Colocation } from "../../services/scheduler/mod.ts";
 import type { Handler, ResourceCall } from "./call.ts";
 import { clusterOf, requireResource } from "./state.ts";
 

@@ -6,7 +6,7 @@ import { runningOn } from "../../formats/status/resources.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { plan } from "../../model/edits/plan.ts";
 import { externalFailureEdits } from "../../services/controller/status/external-failure.ts";
-import { factOn } from "../../services/scheduler/observe/queries.ts";
+import { factOn } from "../../services/scheduler/read.ts";
 import { failure, type Handler } from "./call.ts";
 import { clusterOf, requireResource } from "./state.ts";
 

@@ -16,7 +16,7 @@ import { mapChildren } from "../../model/cib/sections.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { type Entry, entriesOf, historiesOf, STATUS } from "../../model/history/entries.ts";
 import { RESULT } from "../../model/history/verdict.ts";
-import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
+import type { Cluster } from "../../services/scheduler/mod.ts";
 import { readSnapshot } from "../mon/snapshot.ts";
 import { cdata, type Handler, parentElement } from "./call.ts";
 import { clusterOf, requireResource } from "./state.ts";

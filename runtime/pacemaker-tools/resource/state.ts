@@ -6,8 +6,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
-import type { Cluster } from "../../services/scheduler/compile/cluster.ts";
-import type { Node } from "../../services/scheduler/observe/state.ts";
+import type { Cluster, Node } from "../../services/scheduler/mod.ts";
 import { readCluster } from "../../services/scheduler/read.ts";
 import { resourceNotFound } from "./call.ts";
 

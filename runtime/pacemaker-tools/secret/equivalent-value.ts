@@ -13,9 +13,7 @@ import { findResource, stepTo } from "../../model/edits/plan.ts";
 import { orThrow, refused } from "../../os/errors.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
-import { changeOf, currentDigests } from "../../services/scheduler/define/changes.ts";
-import { define } from "../../services/scheduler/define/define.ts";
-import { observe } from "../../services/scheduler/observe/observe.ts";
+import { changeOf, currentDigests, define, observe } from "../../services/scheduler/read.ts";
 import { ToolError } from "../exit-codes.ts";
 
 /** @throws ToolError if the cluster would still act on the change, as for a fence device that has unfenced the nodes */

@@ -21,7 +21,7 @@ import type {
 import type { UntimedEvent } from "../node-events.ts";
 import type { ExecutorOrder, NodeKey, OperationResult } from "../operation.ts";
 import { remoteState, remoteStates } from "../remote/node-state.ts";
-import type { Schedule, ScheduleOptions } from "../scheduler/result.ts";
+import type { Schedule, ScheduleOptions } from "../scheduler/mod.ts";
 import type { ConfiguredNode } from "./status/node-states.ts";
 import type { StatusWriter } from "./status/status-writer.ts";
 

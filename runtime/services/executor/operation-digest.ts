@@ -1,7 +1,7 @@
 // The parameter digest (op-digest) by which the scheduler detects configuration changes.
 
+import { digestText, filterForDigest } from "../../model/history/digest-text.ts";
 import type { Operation } from "../operation.ts";
-import { digestText, filterForDigest } from "../scheduler/digest-text.ts";
 
 /** Cached, because each operation's digest is needed several times. */
 export function cachingDigest(md5Hex: (text: string) => string): (operation: Operation) => string {

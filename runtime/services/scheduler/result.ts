@@ -190,3 +190,10 @@ export interface Schedule {
   /** Present if `explain` was set. */
   readonly explanation?: ClusterExplanation;
 }
+
+/** A step that is needed but cannot run, and so is not in the graph. */
+export interface BlockedStep {
+  /** The operation key, or the name of an operation on the node itself. */
+  readonly key: string;
+  readonly node: string;
+}

@@ -1,4 +1,4 @@
-// The scheduler's entry point: computes resource placement and the transition graph from a CIB and a time.
+// Computes resource placement and the transition graph from a CIB and a time.
 //
 // It is a pure function: no clock, no I/O, no state between calls. The same document at the same second gives the same plan on every node, so a new coordinator
 // continues where the last one left off.
@@ -17,11 +17,13 @@ import { completionsOf } from "./graph/completions.ts";
 import { graphOf } from "./graph/graph.ts";
 import { order } from "./order/order.ts";
 import type { Task } from "./order/plan.ts";
+import { place } from "./place/place.ts";
 import { isPromoted } from "./place/rows.ts";
 import { capacityLines, scoreLines } from "./place/tables.ts";
 import { readCluster } from "./read.ts";
-import type { ClusterExplanation, Placement, Schedule, ScheduleOptions } from "./result.ts";
+import type { BlockedStep, ClusterExplanation, Placement, Schedule, ScheduleOptions } from "./result.ts";
 import { blockedPromotions } from "./steps/accidents.ts";
+import { deriveSteps } from "./steps/steps.ts";
 import { summaryOf } from "./steps/summary.ts";
 import { unfencingProblems } from "./steps/unfencing.ts";
 import { verify } from "./verify/verify.ts";
@@ -65,6 +67,16 @@ export function scheduleCluster(observed: Cluster): Schedule {
     quorate: cluster.quorate,
     ...given({ explanation }),
   };
+}
+
+export function blockedSteps(cluster: Cluster): BlockedStep[] {
+  const { paths, nodeSteps } = deriveSteps(cluster, place(cluster));
+  return [...nodeSteps, ...paths.flatMap(({ steps }) => steps)]
+    .filter(({ blocked }) => blocked !== undefined)
+    .map((step) => ({
+      key: step.kind === "role" ? `${step.instance.id}_${step.operation}_0` : step.operation,
+      node: step.node.name,
+    }));
 }
 
 function placementsOf(decisions: Decisions, explanation: ClusterExplanation | undefined): Placement[] {

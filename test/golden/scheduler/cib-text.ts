@@ -21,7 +21,7 @@
 import { createHash } from "node:crypto";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
-import { digestText } from "../../../runtime/services/scheduler/digest-text.ts";
+import { digestText } from "../../../runtime/model/history/digest-text.ts";
 import { readConstraint } from "./cib-constraints.ts";
 import { readResource } from "./cib-resources.ts";
 import { idFrom, optionBlock, sections, splitPairs, takeRule, tokenize } from "./cib-words.ts";

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { dueReplicas } from "../../../runtime/client/diagnostics/due-replicas.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
+import { digestText } from "../../../runtime/model/history/digest-text.ts";
 import { reportAttribute, reportText } from "../../../runtime/model/records/resource-report.ts";
 import { findingsOf } from "../../../runtime/model/status/check.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
-import { digestText } from "../../../runtime/services/scheduler/digest-text.ts";
 
 const AGENT = 'class="ocf" provider="systole" type="stateful"';
 const digest = (intervalMs: number): string =>

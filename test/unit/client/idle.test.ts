@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { plannedWork } from "../../../runtime/client/wait/idle.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
+import { digestText } from "../../../runtime/model/history/digest-text.ts";
 import { createCibRedactor } from "../../../runtime/model/secrets.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
-import { digestText } from "../../../runtime/services/scheduler/digest-text.ts";
 
 const AGENT = 'class="ocf" provider="lab" type="db"';
 const NOW_MS = 1_700_000_000_000;

@@ -8,7 +8,7 @@ import { childrenNamed, type Element, withChildren } from "../../../kernel/cib/e
 import { SystoleError } from "../../../os/errors.ts";
 import { md5Hex } from "../../../os/md5.ts";
 import { localZone } from "../../../os/time-zone.ts";
-import type { Cluster } from "../../../services/scheduler/compile/cluster.ts";
+import type { Cluster } from "../../../services/scheduler/mod.ts";
 import { readCluster } from "../../../services/scheduler/read.ts";
 import { withoutPasswords } from "../convert/convert.ts";
 import { Draft } from "../convert/draft.ts";

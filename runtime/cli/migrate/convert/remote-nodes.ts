@@ -5,11 +5,11 @@ import { findNodeState } from "../../../formats/simulate/status-edit.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import { groupBy } from "../../../kernel/objects.ts";
 import { type RemoteNode, remoteNodes } from "../../../model/cib/remote-nodes.ts";
+import { isInMembership } from "../../../model/cib/sections.ts";
 import { remoteKeyRecords } from "../../../model/records/cluster-secrets.ts";
 import { topOf } from "../../../model/status/resources.ts";
 import { sameText } from "../../../model/values/text.ts";
 import { activeResources } from "../../../services/controller/status/history.ts";
-import { isInMembership } from "../../../services/scheduler/observe/membership.ts";
 import { configuredPrimitives } from "../source/primitives.ts";
 import { blocking, difference, type Finding } from "../types.ts";
 

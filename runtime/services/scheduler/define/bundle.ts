@@ -1,6 +1,7 @@
 // Bundles: the address, container and connection that each replica implies.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import { CONNECTION_AGENT } from "../../../model/agent-names.ts";
 import {
   engineOf,
   promotedReplicas,
@@ -17,7 +18,7 @@ import { type Blueprint, containerParameters, DEFAULT_CONTROL_PORT, resizedOptio
 import type { Bundle, Environment, Pool, Primitive, Replica } from "./definitions.ts";
 import { CONNECTION_MONITOR } from "./guests.ts";
 import { HOST_ADDRESS } from "./parameters.ts";
-import { CONNECTION_AGENT, type Position, primitiveOf, type Sketch, sketchedPrimitive } from "./primitive.ts";
+import { type Position, primitiveOf, type Sketch, sketchedPrimitive } from "./primitive.ts";
 import { errorIn } from "./problems.ts";
 import { clonePoolOf, settingsOf } from "./settings.ts";
 

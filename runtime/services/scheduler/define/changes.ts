@@ -3,9 +3,9 @@
 import { type Element, withAttributes } from "../../../kernel/cib/element.ts";
 import { configuredNodes } from "../../../model/cib/sections.ts";
 import { REDACTED } from "../../../model/embedded-passwords.ts";
+import { digestText, filterForDigest, metaName } from "../../../model/history/digest-text.ts";
 import { parameterRecord, spellingsOf, synonymsOf } from "../../../model/records/renamed-parameters.ts";
 import { isOwnStatus } from "../../../model/status/nodes.ts";
-import { digestText, filterForDigest, metaName } from "../digest-text.ts";
 import type { Definitions, NodeValues, Primitive, Values } from "./definitions.ts";
 import { findOperation, operationOf } from "./operations.ts";
 import { parametersOf, usesHostAddress, withOperationParameters } from "./parameters.ts";

@@ -6,7 +6,6 @@ import { flatMap } from "../../../kernel/objects.ts";
 import { type Configuration, configurationAt, hasDateRules, variableParts } from "../../../model/cib/configuration.ts";
 import { readProperties } from "../../../model/cib/properties.ts";
 import { type ConfiguredResource, isResource, primitivesOf, readResource } from "../../../model/cib/resources.ts";
-import { leadingInteger } from "../../../model/values/score.ts";
 import { isTrue, parseBoolean, sameText } from "../../../model/values/text.ts";
 import type { Problem, ScheduleOptions } from "../result.ts";
 import { bundleOf } from "./bundle.ts";
@@ -33,12 +32,6 @@ interface Reading {
   readonly environment: Environment;
   readonly templateIds: readonly (string | undefined)[];
   readonly problems: Problem[];
-}
-
-/** The time at which a saved CIB was planned. */
-export function executionDate(cib: Element): number | undefined {
-  const epochSeconds = leadingInteger(cib.attributes["execution-date"] ?? "") ?? 0;
-  return epochSeconds > 0 ? epochSeconds : undefined;
 }
 
 /** What the configuration alone decides. */

@@ -1,9 +1,10 @@
 // Guest nodes: the connection that a machine's `remote-node` implies.
 
+import { CONNECTION_AGENT } from "../../../model/agent-names.ts";
 import { valuesOf } from "../../../model/cib/attribute-sets.ts";
 import { awaitsKey } from "../../../model/records/remote-access.ts";
 import type { Environment, Primitive } from "./definitions.ts";
-import { CONNECTION_AGENT, sketchedPrimitive } from "./primitive.ts";
+import { sketchedPrimitive } from "./primitive.ts";
 
 export const CONNECTION_MONITOR = { name: "monitor", interval: "30s", timeout: "30s" };
 

@@ -2,6 +2,7 @@
 
 import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";
 import { NONE } from "../../../kernel/objects.ts";
+import { CONNECTION_AGENT } from "../../../model/agent-names.ts";
 import { readSets } from "../../../model/cib/attribute-sets.ts";
 import {
   type ConfiguredResource,
@@ -16,7 +17,6 @@ import type { Agent, Environment, Operation, Primitive } from "./definitions.ts"
 import { readOperations } from "./operations.ts";
 import { settingsOf, type Traits } from "./settings.ts";
 
-export const CONNECTION_AGENT: Agent = { class: "ocf", provider: "pacemaker", type: "remote" };
 const NO_VALUES: ReadonlyMap<string, never> = new Map<string, never>();
 
 /** What a primitive's place in the configuration adds to its own element. */

@@ -1,5 +1,6 @@
 // The actions on instances, with the parameters and meta attributes that their agents receive.
 
+import { metaName } from "../../../model/history/digest-text.ts";
 import { isNative } from "../../executor/ocf.ts";
 import type { GraphAction, GraphPrimitive } from "../../transition.ts";
 import { containerOf } from "../chores/probes.ts";
@@ -7,7 +8,6 @@ import type { Cluster } from "../compile/cluster.ts";
 import type { Operation, Values } from "../define/definitions.ts";
 import { operationOf } from "../define/operations.ts";
 import { parametersOf, usesHostAddress, variesByNode, withOperationParameters } from "../define/parameters.ts";
-import { metaName } from "../digest-text.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 import type { Edge } from "../order/plan.ts";
 import type { Placement } from "../place/placement.ts";

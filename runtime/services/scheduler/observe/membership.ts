@@ -1,6 +1,7 @@
 // Whether a cluster member is up, and whether it must be fenced, from its node_state.
 // Source of the format: Pacemaker Explained, "Node Status".
 
+import { isInMembership } from "../../../model/cib/sections.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import type { Distrust, Node } from "./state.ts";
 import { distrust, type NodeDraft, recheckAt, type Survey } from "./survey.ts";
@@ -72,11 +73,6 @@ export function observeMembership(survey: Survey, node: NodeDraft): void {
     node.presence = signs.inMembership ? "online" : "offline";
     distrust(survey, node, { kind: standing.fence });
   }
-}
-
-/** For the value of `in_ccm`. */
-export function isInMembership(recorded: string | undefined): boolean {
-  return isTrue(recorded) || Number(recorded) > 0;
 }
 
 function signsOf(survey: Survey, node: Node, state: Readonly<Record<string, string>>): Signs {

@@ -5,8 +5,8 @@ import { convertSurvey } from "../../../../runtime/cli/migrate/convert/convert.t
 import { secretParameters } from "../../../../runtime/cli/migrate/source/secrets.ts";
 import { type Choices, type Finding, isBlocking, type Survey } from "../../../../runtime/cli/migrate/types.ts";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
+import { digestText } from "../../../../runtime/model/history/digest-text.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
-import { digestText } from "../../../../runtime/services/scheduler/digest-text.ts";
 
 type Pairs = Readonly<Record<string, string>>;
 

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { childNamed, withAttributes, withChildren } from "../../../../runtime/kernel/cib/element.ts";
 import { RESTART_REQUESTED } from "../../../../runtime/model/edits/restart.ts";
+import { digestText, filterForDigest } from "../../../../runtime/model/history/digest-text.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { isFailure, recordResult, withNotes } from "../../../../runtime/services/executor/history.ts";
 import type { Operation, OperationResult } from "../../../../runtime/services/operation.ts";
-import { digestText, filterForDigest } from "../../../../runtime/services/scheduler/digest-text.ts";
 
 const digest = ({ parameters, meta }: Operation): string => {
   const named = Object.entries(meta).map(([name, value]) => [`CRM_meta_${name}`, value] as const);

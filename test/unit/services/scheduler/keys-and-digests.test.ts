@@ -10,7 +10,7 @@ import {
   parseTransitionKey,
   parseTransitionMagic,
 } from "../../../../runtime/model/cib/operation-key.ts";
-import { digestText, filterForDigest } from "../../../../runtime/services/scheduler/digest-text.ts";
+import { digestText, filterForDigest } from "../../../../runtime/model/history/digest-text.ts";
 
 const COORDINATOR = "12345678-1234-1234-1234-123456789012";
 

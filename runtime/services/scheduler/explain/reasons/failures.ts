@@ -3,13 +3,13 @@
 import { given } from "../../../../kernel/objects.ts";
 import { ocfResultText } from "../../../../model/cib/ocf-codes.ts";
 import { RESTART_REQUESTED } from "../../../../model/edits/restart.ts";
+import { digestText, filterForDigest } from "../../../../model/history/digest-text.ts";
 import { oneLine } from "../../../../model/one-line.ts";
 import { formatRoughDuration, millisecondsToSeconds } from "../../../../model/values/duration.ts";
 import { formatScore, INFINITY } from "../../../../model/values/score.ts";
 import type { Cluster } from "../../compile/cluster.ts";
 import { changeOf } from "../../define/changes.ts";
 import { parametersOf } from "../../define/parameters.ts";
-import { digestText, filterForDigest } from "../../digest-text.ts";
 import type { Fact, Failure, Instance, Node } from "../../observe/state.ts";
 import type { Reason } from "../../result.ts";
 import { cause } from "./cause.ts";

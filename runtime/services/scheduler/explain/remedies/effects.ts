@@ -1,8 +1,9 @@
 // Computes the side effects of a change, as the difference between the plans with and without it.
 
 import { given } from "../../../../kernel/objects.ts";
+import { byPrimitive, type PrimitivePlan } from "../../by-primitive.ts";
 import type { Schedule } from "../../result.ts";
-import { actsOn, byPrimitive, type Goal, type PrimitivePlan } from "./goal.ts";
+import { actsOn, type Goal } from "./goal.ts";
 
 /** "fences" applies to a node, the others to a resource. "waits": it would have started, but now has no node. */
 export const EFFECTS = ["fences", "stops", "waits", "demotes", "restarts", "moves", "promotes", "starts"] as const;

@@ -4,37 +4,11 @@ import { childrenNamed, type Element } from "../../../../kernel/cib/element.ts";
 import { baseId, primitiveIds } from "../../../../model/cib/resources.ts";
 import { findResource } from "../../../../model/edits/plan.ts";
 import { isTrue } from "../../../../model/values/text.ts";
-import type { GraphAction } from "../../../transition.ts";
-import type { Placement, Schedule } from "../../result.ts";
+import { byPrimitive, type PrimitivePlan } from "../../by-primitive.ts";
+import type { Schedule } from "../../result.ts";
 
 /** The resource runs on a node, is promoted there, or is absent from it. */
 export type Goal = "runs" | "promoted" | "absent";
-
-/** The placements and actions of all instances of one primitive. */
-export interface PrimitivePlan {
-  readonly placements: readonly Placement[];
-  readonly actions: readonly GraphAction[];
-}
-
-const KNOWN_PLANS = new WeakMap<Schedule, ReadonlyMap<string, PrimitivePlan>>();
-
-export function byPrimitive(plan: Schedule): ReadonlyMap<string, PrimitivePlan> {
-  const known = KNOWN_PLANS.get(plan);
-  if (known !== undefined) return known;
-  const list = new Map<string, { placements: Placement[]; actions: GraphAction[] }>();
-  const entry = (id: string) => {
-    const own = list.get(id) ?? { placements: [], actions: [] };
-    list.set(id, own);
-    return own;
-  };
-  for (const placement of plan.placements) entry(baseId(placement.resource)).placements.push(placement);
-  for (const { action } of plan.graph.synapses) {
-    const id = action.primitive?.longId ?? action.primitive?.id;
-    if (id !== undefined) entry(baseId(id)).actions.push(action);
-  }
-  KNOWN_PLANS.set(plan, list);
-  return list;
-}
 
 export function actsOn(plan: PrimitivePlan | undefined, node: string, ...operations: readonly string[]): boolean {
   return plan?.actions.some((action) => action.node === node && operations.includes(action.operation)) === true;

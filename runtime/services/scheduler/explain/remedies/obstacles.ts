@@ -19,8 +19,8 @@ import { carrierAttribute } from "../../../../model/records/carrier.ts";
 import { startsNeedQuorum } from "../../../../model/standstill.ts";
 import { NO_FENCE_DEVICE } from "../../../../model/status/format.ts";
 import { isTrue } from "../../../../model/values/text.ts";
+import { byPrimitive } from "../../by-primitive.ts";
 import type { Reason, Schedule } from "../../result.ts";
-import { byPrimitive } from "./goal.ts";
 import type { ChangePart } from "./proposal.ts";
 
 /** The codes of the reasons whose texts are whole sentences. */

@@ -5,13 +5,13 @@ import { test } from "node:test";
 import { parseXml } from "../../../../../runtime/formats/xml.ts";
 import { element } from "../../../../../runtime/kernel/cib/element.ts";
 import { REDACTED } from "../../../../../runtime/model/embedded-passwords.ts";
+import { digestText } from "../../../../../runtime/model/history/digest-text.ts";
 import { md5Hex } from "../../../../../runtime/os/md5.ts";
 import { changeOf, unfencingDigests } from "../../../../../runtime/services/scheduler/define/changes.ts";
 import { define, primitivesWithin } from "../../../../../runtime/services/scheduler/define/define.ts";
 import type { Definitions } from "../../../../../runtime/services/scheduler/define/definitions.ts";
 import { operationOf } from "../../../../../runtime/services/scheduler/define/operations.ts";
 import { parametersOf } from "../../../../../runtime/services/scheduler/define/parameters.ts";
-import { digestText } from "../../../../../runtime/services/scheduler/digest-text.ts";
 import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
 
 const NODE = { name: "n1", attributes: new Map<string, string>() };

@@ -9,8 +9,8 @@ import fc from "fast-check";
 import { readIndex } from "../../../../../runtime/cli/simulate/batch.ts";
 import { parseXml } from "../../../../../runtime/formats/xml.ts";
 import type { Element } from "../../../../../runtime/kernel/cib/element.ts";
+import { executionDate } from "../../../../../runtime/model/cib/moment.ts";
 import { md5Hex } from "../../../../../runtime/os/md5.ts";
-import { executionDate } from "../../../../../runtime/services/scheduler/define/define.ts";
 import { referencedIds } from "../../../../../runtime/services/scheduler/explain/remedies/neighbours.ts";
 import type {
   ActionExplanation,

@@ -11,8 +11,8 @@ import { applyEdits } from "../../../../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../../../../runtime/kernel/cib/element.ts";
 import { applyPatchset, makePatchset } from "../../../../../../runtime/kernel/cib/patchset.ts";
 import type { CibEdit } from "../../../../../../runtime/kernel/messages.ts";
+import { executionDate } from "../../../../../../runtime/model/cib/moment.ts";
 import { md5Hex } from "../../../../../../runtime/os/md5.ts";
-import { executionDate } from "../../../../../../runtime/services/scheduler/define/define.ts";
 import { type Goal, isReached } from "../../../../../../runtime/services/scheduler/explain/remedies/goal.ts";
 import {
   type PlanOptions,
