@@ -332,6 +332,7 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
   const formation = new ViewFormation(host, realTimers);
   const readiness = new ReadinessService({ ...deps, report: async () => statusOf(deps, await deps.network.report()) });
   const handlers = nodeApi({ ...deps, readiness, placements, invitations, remoteInvitations, formation });
+
   const api = await openApiServer({
     path: config.socket,
     hello,
@@ -344,10 +345,12 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
     onCall: ({ role: _, ...call }) => audit?.write({ time: new Date().toISOString(), node: config.self.name, ...call }),
     warn: (text) => log.write("warn", text, { code: "access" }),
   });
+
   const stopWatching = watchForBooth(host, api, (text) => log.write("warn", text, { code: "access" }));
   const report = () => handlers.status({}, OWNER);
   const metrics = serveMetrics(config, { report, statistics: host.statistics, recorder: deps.recorder, log });
   const stopListening = host.events.listen({ event: () => undefined, changed: metrics.changed });
+
   return async () => {
     stopWatching();
     invitations.close();
@@ -402,16 +405,19 @@ async function assemble(
 ): Promise<Pick<RunningNode, "shutdown" | "ended" | "reopenFiles">> {
   const { self, nodes, mainSilenceMs, stateDirectory } = config;
   const { log, secrets } = parts;
+
   const store = await openNodeStore(config, log, closers);
   const planner = openPlanner(log, closers);
   const machine = createMachine(config, start, store.initial, planner);
   secrets.track(machine);
   const files = await loadSecretFiles(config, log, secrets);
   closers.push(warnOfForeignManagers(machine, log));
+
   const network = await openNetwork(config, parts, () =>
     networkStart(config, keys.read(), start.incarnation, FEATURE_LEVEL, machine.chain, machine.cib),
   );
   closers.push(() => network.close());
+
   const audit = openConfiguredAudit(config, log, closers);
   const losses = new NodeLosses();
   const cluster = clusterView(machine, losses);
@@ -433,6 +439,7 @@ async function assemble(
   closers.push(() => plugins.close());
   plugins.trust.lockChanged(machine.cib);
   const redactor = new Redactor(plugins, secrets);
+
   const { ended, onEnd } = exitPromise();
   const history = new EventHistory(stateDirectory);
   closers.push(() => history.close());
@@ -460,12 +467,14 @@ async function assemble(
     nodeReport: (cib, plans) => collectNodeReport({ config, plugins, redactor, cib, plans, version: buildVersion() }),
     settings: new NodeSettings({ config, keys, network }),
   });
+
   const clusterSecrets = startSecretService({ self, config, host, machine, plugins, files });
   closers.push(clusterSecrets.close);
   const preflights = runPreflights({ self, host, plugins, machine, secrets }, closers);
   const allPreflights = (): Preflights[] => [preflights, ...remotes.preflights()];
   const recorder = await openRecorder({ config, host, log, secrets, history });
   closers.push(() => recorder.close());
+
   const { startedEpochMs, incarnation } = start;
   const here = { pid: process.pid, startedEpochMs, version: buildVersion() };
   const identity = { id: self.id, name: self.name, incarnation, featureLevel: FEATURE_LEVEL, ...here };
@@ -475,12 +484,14 @@ async function assemble(
   const remotes = startRemoteService({ ...served, machine, secrets: clusterSecrets, cluster, redact, report });
   closers.push(remotes.close, await openServers({ ...served, ...clusterSecrets }, hello));
   closers.push(watchPeers(host, network, losses));
+
   host.start();
   closers.push(
     watchDiskSpace({ self: self.id, host, freeMiB: () => freeMiB(stateDirectory) }),
     followVirtualIps(config, host, log),
   );
   closers.push(scheduleOutputExpiry({ host, plugins, timers: realTimers }), endIfOutdated(start, host, network));
+
   log.write("info", formatStarted(config, start), { code: "started", ...here });
   const reopenFiles = openService({ config, host, network, audit }, parts, closers);
   return { ended, shutdown: () => host.shutdown(), reopenFiles };

@@ -58,6 +58,7 @@ async function forward(
     const reason = `${node} runs an older release of Systole, which cannot veto a stop.`;
     return { outcome: "refused", code: "node-too-old", reason };
   }
+
   // Never retried: an action need not be idempotent.
   const result = await host.rpc.call(
     member.id,

@@ -25,9 +25,11 @@ export async function testAlert({ host, plugins, config }: AlertTestDeps, id: st
   const { cib } = host;
   const alert = findAlert(cib, id);
   if ("refused" in alert) throw new SystoleError("not-found", alert.refused);
+
   const sinkIds = new Set([id, ...childrenNamed(alert, "recipient").map(({ attributes }) => attributes["id"])]);
   const now = { nowEpochSeconds: Math.floor(epochMs() / 1000), zoneMinutes: localZone };
   const sinks = readSinks(alertsSection(cib), { ...now, resolve: (element) => element });
+
   return await Promise.all(
     sinks
       .filter((sink) => sinkIds.has(sink.id))

@@ -62,6 +62,7 @@ export async function runClusterTool(
   const resource = params.resource === undefined ? undefined : fromHex(params.resource);
   // Earlier releases offered this method to agents only.
   const isAgent = resource !== undefined || !quick;
+
   const tool = await loadTool(name);
   await turnOf(isAgent);
   const call = tool(name, args);
@@ -69,6 +70,7 @@ export async function runClusterTool(
     if (quick) throw new SystoleError("needs-process", `This call of ${name} needs a process of its own.`);
     return processes(() => runInProcess([name, ...args], resource, deps.config.socket));
   }
+
   const agent = isAgent ? agentAuthor(resource ?? name, deps.config.self.name) : undefined;
   let [out, err] = ["", ""];
   const context: ToolContext = {
@@ -86,6 +88,7 @@ export async function runClusterTool(
       throw new BugError(`This call of ${name} must be placed in a process`);
     },
   };
+
   const code = await call.run(context);
   return { code, out: toHex(out), err: toHex(err) };
 }

@@ -20,6 +20,7 @@ export function fencingBoard(
   const namesOf = (hasResponded: boolean): string[] =>
     views.filter(({ readings }) => (readings !== undefined) === hasResponded).map(({ from }) => nameOf(from));
   const all = views.flatMap(({ from, readings = [] }) => readings.map((reading) => ({ from: nameOf(from), reading })));
+
   return {
     nodes: fenceTargets(
       cib,

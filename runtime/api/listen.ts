@@ -102,6 +102,7 @@ function listen(
         fail(error);
       }
     });
+
     let before: number | undefined;
     let isOwnDirectory = false;
     try {

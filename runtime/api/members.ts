@@ -166,6 +166,7 @@ export async function addMember(
     const text = `The nodes have ${ownLinks.length} addresses each, and ${node.name} would have ${links.length}, so nothing was changed. Give one --address for each link.`;
     throw refused(text);
   }
+
   const present = clusterNodes(deps);
   const known = nodeNamed(deps, node.name);
   if (known === undefined) {
@@ -180,6 +181,7 @@ export async function addMember(
     // The votes must suit the quorum settings in each file, or that node could not start again.
     await checkList(deps, mergeLists([{ ...known, votes: node.votes }], present));
   }
+
   await commit(deps, who, { command: "add", node: { ...node, links }, ...given({ invitation }) });
   await waitUntil(() => nodeNamed(deps, node.name) !== undefined);
   const added = nodeNamed(deps, node.name);

@@ -63,6 +63,7 @@ export function openMetricsServer({ at, report, statistics, recorder, log }: Met
       };
     return last.text;
   };
+
   const awaitingResponse = new WeakSet<Socket>();
   const server = createServer({ requestTimeout: TIMEOUT_MS, headersTimeout: TIMEOUT_MS }, (request, response) => {
     const [path] = (request.url ?? "").split("?");
@@ -70,6 +71,7 @@ export function openMetricsServer({ at, report, statistics, recorder, log }: Met
       respond(response, 404, `The metrics are at ${PATH}.\n`);
       return;
     }
+
     awaitingResponse.add(request.socket);
     read().then(
       (text) => (text === undefined ? respond(response, 403, WITHHELD) : respond(response, 200, text)),
@@ -81,6 +83,7 @@ export function openMetricsServer({ at, report, statistics, recorder, log }: Met
       },
     );
   });
+
   const sockets = new Set<Socket>();
   server.on("connection", (socket) => {
     // Evict the oldest connection, so that idle ones cannot lock Prometheus out. One that awaits its response goes last.
@@ -90,15 +93,18 @@ export function openMetricsServer({ at, report, statistics, recorder, log }: Met
       sockets.delete(oldest);
       oldest.destroy();
     }
+
     sockets.add(socket);
     socket.once("close", () => sockets.delete(socket));
     socket.setTimeout(IDLE_MS, () => socket.destroy());
   });
+
   server.on("error", (error) => {
     const text = `The metrics cannot be read at ${at.address} port ${at.port} (${errorText(error)}). The node keeps running. Correct "metrics" in its configuration, and restart it.`;
     log.write("warn", text, { code: "metrics" });
   });
   server.listen({ host: at.address, port: at.port });
+
   return {
     close() {
       server.close();

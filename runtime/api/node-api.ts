@@ -90,11 +90,13 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
     if (host.stopping)
       throw new SystoleError("stopping", "This node is stopping and accepts no new requests. Use another node.");
   };
+
   const check = new ChangeCheck({ host, findProblems: (configuration) => findProblems(deps, configuration) });
   const agentChanges = new AgentChanges(host);
   const read = readHandlers(deps);
   const operator = operatorHandlers(host, deps.config.self.name, check, refuseWhenStopping);
   const pluginList = { "plugin-list": async () => ({ plugins: await plugins.list() }) };
+
   return {
     ...read,
     ...operator,
@@ -182,6 +184,7 @@ function readHandlers(deps: NodeApiDeps) {
     const report = { ...statusOf(deps, network), readiness: deps.readiness.current };
     return await redacted({ ...report, cib: await visibleCib(report.cib, caller) }, caller);
   };
+
   return {
     status: async (params, caller) => {
       const pending = params.pending ? await collectPending(host) : undefined;
@@ -376,6 +379,7 @@ export function statusOf(
   const precedenceProblem = config.warnWithoutPriority ? grantedPriority()?.problem : undefined;
   const rules = effectiveQuorum(quorumUnder(host.cib, config.quorum), standing?.view);
   const { quorumVotes, twoNode, waitForAll, tieBreaker } = rules;
+
   return {
     cluster: config.cluster,
     node: identity,

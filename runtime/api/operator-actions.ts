@@ -17,6 +17,7 @@ export function operatorHandlers(host: NodeHost, node: string, check: ChangeChec
       admit();
       const refusal = (force ?? isLegacy) ? undefined : await check.refusal(change);
       if (refusal !== undefined) return refusal;
+
       // The check may have taken seconds.
       admit();
       const who = recordedWho(change.who, user);

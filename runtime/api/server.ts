@@ -367,6 +367,7 @@ class Client implements EventListener, SlotHolder {
       const text = `${API_LIMITS.requestsInFlight} requests of this client are pending. Wait for a response first.`;
       return this.#fail(id, new SystoleError("too-many-requests", text));
     }
+
     this.#inFlight += 1;
     this.#level.observe(method, featureLevel);
     let outcome: string;
@@ -379,6 +380,7 @@ class Client implements EventListener, SlotHolder {
       outcome = failure.code;
       this.#fail(id, failure);
     }
+
     this.#inFlight -= 1;
     this.#closeIfDone();
     this.#options.onCall?.({

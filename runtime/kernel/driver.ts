@@ -157,6 +157,7 @@ export class Driver<Input, Effect> {
         this.#continueSoon();
         return;
       }
+
       const deadlineMs = machine.deadlineMs();
       const nowMs = timers.nowMs();
       const due = deadlineMs !== undefined && deadlineMs <= nowMs;
@@ -167,6 +168,7 @@ export class Driver<Input, Effect> {
         });
         return;
       }
+
       if (due && (this.#earlier ?? 0) === 0) {
         // A deadline set in this turn waits for the next, so that outgoing messages are sent first.
         if (taken > 0 && deadlineMs >= beganMs) {
@@ -178,12 +180,14 @@ export class Driver<Input, Effect> {
         this.#step(TICK, nowMs);
         continue;
       }
+
       this.#ticksInARow = 0;
       const input = this.#queue[this.#next];
       if (input === undefined) {
         this.#arm(deadlineMs);
         return;
       }
+
       this.#next += 1;
       this.#compactQueue();
       if (this.#earlier !== undefined) this.#earlier -= 1;

@@ -235,11 +235,13 @@ class NodeKernel implements Kernel {
       this.dropped += 1;
       return;
     }
+
     if (this.#replication !== undefined) this.#carried.sequence = this.#replication.committedSequence;
     this.#view = view;
     this.#coordinator = this.#coordinatorOf(view);
     this.#replication = undefined;
     if (!isBugInjected(this.#config, "waiting-writes-kept")) this.#log.dropWaiting();
+
     this.#formation = new Formation({
       self: this.#config.self,
       view,
@@ -257,6 +259,7 @@ class NodeKernel implements Kernel {
       adopted: (primaryNumber) => this.#adopted(view, primaryNumber),
       established: (result) => this.#established(view, result),
     });
+
     this.#emit({ type: "standing", standing: initialQuorumState(view, this.#coordinator) });
     for (const effect of this.#pendingChanges.viewChanged()) this.#emit(effect);
     this.#formation.start();

@@ -34,9 +34,11 @@ export async function healthOf(ctx: Ctx, mounts: readonly Mount[], mount: Mount)
   )
     return { failed: `${name} is hidden by the mount of ${visible.source} on ${visible.directory}.` };
   if (mount.options.includes("shutdown")) return { failed: `${name} has shut down. ${SEE_KERNEL_LOG}` };
+
   const isForWriting = !ctx.params.options.split(",").includes("ro") && !READ_ONLY_TYPES.includes(mount.type);
   if (isForWriting && mount.options.some((option) => option === "ro" || option === "emergency_ro"))
     return { failed: `${name} is read-only. ${SEE_KERNEL_LOG}` };
+
   if (hasServer(mount)) {
     const { isSilent, stderr } = await probeServer(ctx, mount);
     // Not a failure: all nodes use the same server, and a hard mount resumes without loss when it returns.
@@ -45,6 +47,7 @@ export async function healthOf(ctx: Ctx, mounts: readonly Mount[], mount: Mount)
     const error = BROKEN.exec(stderr)?.[0];
     return error === undefined ? "running" : { failed: `${name} cannot be used: ${error}. Check its server.` };
   }
+
   if (!isOnDisk(mount)) return "running";
   // After a shutdown XFS still shows `rw` and answers `statfs`, but not `stat`.
   const { stderr } = await ctx.run("stat", ["-L", "-c", "%i", mount.directory], TOLERANT);

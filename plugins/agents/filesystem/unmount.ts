@@ -45,10 +45,12 @@ class Eviction {
           : `These processes use it and do not terminate: ${await describeProcesses(ctx, pids)}.`;
       throw new AgentError("generic", `${directory} cannot be unmounted (${why}). ${who}`);
     }
+
     const overdue = pids.filter(
       (pid) => nowMs < this.#graceEndsAtMs || (this.#signalledAtMs.get(pid) ?? nowMs) - nowMs >= this.#graceMs,
     );
     const fresh = pids.filter((pid) => !this.#signalledAtMs.has(pid) && !overdue.includes(pid));
+
     if (fresh.length > 0) {
       ctx.log.info(`Sent SIGTERM, because they use ${directory}: ${await describeProcesses(ctx, fresh)}`);
       for (const pid of fresh) this.#signalledAtMs.set(pid, nowMs);
@@ -58,6 +60,7 @@ class Eviction {
       ctx.log.warn(`Killed, because they use ${directory}: ${await describeProcesses(ctx, overdue)}`);
       await ctx.run("kill", ["-KILL", ...overdue], TOLERANT);
     }
+
     await ctx.sleep(RETRY_MS);
   }
 }
@@ -86,6 +89,7 @@ async function unmountAll(ctx: Ctx, eviction: Eviction, select: (mount: Mount) =
       .flatMap((one) => subtree(mounts, one));
     const [first] = selected;
     if (first === undefined) return;
+
     // `umount` takes a path, and would hit whatever hides the mount.
     const mount = selected.find((one) => mountOf(mounts, one.directory) === one);
     if (mount === undefined) {
@@ -93,6 +97,7 @@ async function unmountAll(ctx: Ctx, eviction: Eviction, select: (mount: Mount) =
       const why = `${first.directory} is hidden by the mount of ${cover?.source} on ${cover?.directory}`;
       throw new AgentError("generic", `${ctx.params.directory} cannot be unmounted: ${why}. Unmount that first.`);
     }
+
     await isolateParent(ctx, mounts, selected, mount);
     // Force aborts the requests in flight, so it is used only if the server does not respond.
     if (hasServer(mount) && !silent.has(mount.device) && (await probeServer(ctx, mount)).isSilent)
@@ -100,6 +105,7 @@ async function unmountAll(ctx: Ctx, eviction: Eviction, select: (mount: Mount) =
     const force = silent.has(mount.device) ? ["--force", "--internal-only"] : [];
     const { code, stderr } = await ctx.run("umount", ["--no-canonicalize", ...force, mount.directory], TOLERANT);
     if (code === 0) continue;
+
     const isWhole = mounts.every((one) => one.device !== mount.device || selected.includes(one));
     await eviction.evict(await usersOf(ctx, { mount, isWhole }), stderr.trim());
   }

@@ -79,11 +79,13 @@ async function linkUsers(ctx: Ctx, mount: Mount, directory: string): Promise<rea
     ")",
     "-print",
   ];
+
   const links = new Map<string, string[]>();
   for (const [link, pid = ""] of (await ctx.run("find", search, TOLERANT)).stdout.matchAll(/^\/proc\/(\d+)\/.*$/gm)) {
     const own = links.get(pid) ?? [];
     if (own.length <= MAXIMUM_CHECKED_LINKS) links.set(pid, [...own, link]);
   }
+
   const checked = [...links.values()].flatMap((own) => own.slice(0, MAXIMUM_CHECKED_LINKS));
   const devices = await overPaths(ctx, "stat", ["-L", "--cached=always", "-c", "%d %n"], checked);
   const elsewhere = new Set<string>();
@@ -93,6 +95,7 @@ async function linkUsers(ctx: Ctx, mount: Mount, directory: string): Promise<rea
     const isUnclear = mount.type === "overlay" || (/^(btrfs|bcachefs)$/.test(mount.type) && device.startsWith("0:"));
     if (device !== mount.device && !isUnclear) elsewhere.add(link);
   }
+
   return [...links].filter(([, own]) => own.some((link) => !elsewhere.has(link))).map(([pid]) => pid);
 }
 
@@ -141,6 +144,7 @@ export async function usersOf(ctx: Ctx, busy: Busy): Promise<readonly string[]> 
   const views = (await viewsOf(ctx, mount, others.keys())).filter(
     (one) => isWhole || one.directory === mount.directory,
   );
+
   const pids: string[] = [];
   for (const directory of new Set([mount.directory, ...views.map((view) => view.directory)])) {
     const sees = (pid: string): boolean =>
@@ -149,8 +153,10 @@ export async function usersOf(ctx: Ctx, busy: Busy): Promise<readonly string[]> 
         : directory === mount.directory;
     pids.push(...(await linkUsers(ctx, mount, directory)).filter(sees));
   }
+
   if (signallable(pids).length === 0) pids.push(...(await socketUsers(ctx, busy, await listSockets(ctx))));
   if (signallable(pids).length > 0) return signallable(pids);
+
   // `ss` lists the sockets of one network namespace.
   const members = new Map([...(await inOtherNamespaces(ctx, "net"))].map(([pid, namespace]) => [namespace, pid]));
   for (const member of members.values()) {

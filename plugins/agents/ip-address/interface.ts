@@ -43,6 +43,7 @@ export async function readInterface(run: Run, device: string): Promise<Interface
     if (/does not exist/.test(stderr)) return undefined;
     throw new AgentError("generic", `ip cannot show interface ${device}: ${stderr.trim()}`);
   }
+
   const shown: unknown = JSON.parse(stdout);
   const found = list(shown).find((one) => member(one, "ifname") === device) ?? list(shown)[0];
   const flags = list(member(found, "flags"));

@@ -88,16 +88,19 @@ async function claimRoutes(
   if (owner !== undefined)
     return `${owner} was the source first, and stays it until it stops. Set source=true for only one address of an interface.`;
   if (claim !== "check" || routes.some((route) => comesFrom(route, local))) holders.set(`${device} ${version}`, local);
+
   const before = await savedRoutes(state);
   const known = new Set(before.map(keyOf));
   const isWanted = (route: Route): boolean => claim === "start" || !isOfKernel(route) || known.has(keyOf(route));
   const wanted = routes.filter((route) => !comesFrom(route, local) && isWanted(route));
   if (claim === "check") return wanted[0] && `the route to ${wanted[0][0]} has another source.`;
+
   // A deleted route is forgotten, so that no stop restores it.
   const taken = new Set(routes.filter((route) => comesFrom(route, local)).map(keyOf));
   const kept = before.filter((route) => versionOf(route) !== version || taken.has(keyOf(route)));
   if (wanted.length > 0 || kept.length < before.length)
     await state.set(STATE_KEY, JSON.stringify([...kept, ...wanted]));
+
   let problem: string | undefined;
   for (const route of wanted) {
     const failure = remainingMs() < RESERVE_MS ? "no time was left" : await writeRoute(run, device, route, local);

@@ -39,6 +39,7 @@ export async function openMedia(
       "arguments",
       `ha.cf uses ${devices.length} network interfaces (${devices.join(", ")}), but each node has ${self.addresses.length} in "links" of Systole's configuration. Write one address for each interface there, in the same order.`,
     );
+
   const sockets: UdpSocket[] = [];
   const close = async (): Promise<void> => void (await Promise.all(sockets.map((socket) => socket.close())));
   const own = new Set(self.addresses.map(bare));
@@ -55,6 +56,7 @@ export async function openMedia(
     await close();
     throw error;
   }
+
   return {
     links: devices.length,
     toAll(bytes) {

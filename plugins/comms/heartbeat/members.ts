@@ -253,6 +253,7 @@ export class Members {
         );
       return false;
     }
+
     if (generation > peer.generation) {
       if (type !== "status") return false;
       if (peer.generation > 0) this.#log("info", `Heartbeat node ${peer.name} has started again.`);
@@ -260,6 +261,7 @@ export class Members {
       peer.sequence.reset();
       return true;
     }
+
     if (peer.status !== "dead") return true;
     if (type !== "status" || seq <= peer.statusSeq) return false;
     this.#log(

@@ -102,11 +102,13 @@ async function logIn(peer: UdpClient, account: Account): Promise<Login> {
   const name = new TextEncoder().encode(username);
   if (name.length > MAX_NAME_BYTES)
     throw new AgentError("arguments", `The user name has ${name.length} bytes, and IPMI allows ${MAX_NAME_BYTES}.`);
+
   const { suite, own, theirs } = await open(peer, account);
   const userKey = keyOf("password", password);
   const role = BY_NAME | PRIVILEGES[privilege];
   const identity = Uint8Array.from([role, name.length, ...name]);
   const [ownId, theirId] = [number32(own), number32(theirs)];
+
   const ownNonce = new Uint8Array(randomBytes(16));
   const rakp1 = Uint8Array.from([0, 0, 0, 0, ...theirId, ...ownNonce, role, 0, 0, name.length, ...name]);
   const response = await peer.request({
@@ -117,6 +119,7 @@ async function logIn(peer: UdpClient, account: Account): Promise<Login> {
   if (response === undefined) throw timeoutError(account, "it did not answer the login");
   const status = response[1] ?? 0xff;
   if (status !== 0) throw loginFault(account, status);
+
   const [theirNonce, theirGuid] = [response.subarray(8, 24), response.subarray(24, 40)];
   const code = hmacOf(suite, userKey, ownId, theirId, ownNonce, theirNonce, theirGuid, identity);
   if (theirGuid.length < 16 || !constantTimeEqual(code, response.subarray(40, 40 + code.length))) {
@@ -124,6 +127,7 @@ async function logIn(peer: UdpClient, account: Account): Promise<Login> {
     peer.send(plainDatagram(Payload.Rakp3, Uint8Array.from([0, WRONG_CODE, 0, 0, ...theirId])));
     throw loginFault(account, WRONG_CODE);
   }
+
   const sessionKey = hmacOf(suite, bmcKey ? bmcKeyOf(bmcKey) : userKey, ownNonce, theirNonce, identity);
   const proof = hmacOf(suite, userKey, theirNonce, ownId, identity);
   let tries = 0;
@@ -136,6 +140,7 @@ async function logIn(peer: UdpClient, account: Account): Promise<Login> {
     tries: FEW_TRIES,
     timeoutMs,
   });
+
   // If only the response was lost, the retransmission hit an open session, and is refused or ignored.
   const isConfirmed = last !== undefined && (tries === 1 || last[1] === 0);
   if (isConfirmed) {
@@ -143,6 +148,7 @@ async function logIn(peer: UdpClient, account: Account): Promise<Login> {
     const seen = hmacOf(suite, sessionKey, ownNonce, theirId, theirGuid).subarray(0, suite.codeBytes);
     if (!constantTimeEqual(seen, last.subarray(8, 8 + seen.length))) throw loginFault(account, WRONG_CODE);
   }
+
   const constant = (byte: number): Uint8Array => hmacOf(suite, sessionKey, new Uint8Array(KEY_BYTES).fill(byte));
   const keys = { suite, integrityKey: constant(1), cipherKey: constant(2).subarray(0, 16) };
   return { keys, own, theirs, isConfirmed };
@@ -171,6 +177,7 @@ async function open(
   const own = randomBytes(4).readUInt32LE() || 1;
   const refusals: number[] = [];
   let tag = 0;
+
   for (;;) {
     const tried = new Map<number, Suite>();
     const response = await peer.request({
@@ -188,10 +195,12 @@ async function open(
       timeoutMs,
     });
     if (response === undefined) throw refusals.length === 0 ? timeoutError(account) : openFault(account, refusals);
+
     const { payload, suite } = response;
     const status = payload[1] ?? 0xff;
     if (status === 0 && payload.length >= 12)
       return { suite, own, theirs: new DataView(payload.buffer, payload.byteOffset).getUint32(8, true) };
+
     suites = suites.filter((one) => one !== suite);
     refusals.push(status);
     if (suites.length === 0) throw openFault(account, refusals);

@@ -113,6 +113,7 @@ export function usmChannel(peer: UdpClient, crypto: HostCrypto, access: Access, 
     if (message === undefined) throw timeoutError(access);
     return message;
   };
+
   const discover = async (): Promise<Engine> => {
     const number = newRequestId();
     const anonymous = { number, user: "", engine: { id: new Uint8Array(), boots: 0, time: 0 }, keys: undefined };
@@ -120,11 +121,13 @@ export function usmChannel(peer: UdpClient, crypto: HostCrypto, access: Access, 
     if (engine.id.length === 0) throw timeoutError(access);
     return engine;
   };
+
   const clear = async ({ data, salt, engine }: Message, keys: Keys | undefined): Promise<SnmpResponse | undefined> => {
     if (data.tag === Tag.Sequence) return readScoped(data);
     const bytes = keys && (await decrypt(crypto, keys, engine, { salt, bytes: data.content }));
     return readScoped((bytes && readFirst(bytes)) ?? EMPTY);
   };
+
   let engine: Engine | undefined;
   let keys: Keys | undefined;
   return {
@@ -133,12 +136,14 @@ export function usmChannel(peer: UdpClient, crypto: HostCrypto, access: Access, 
         engine = await discover();
         keys = keysOf(user, engine);
       }
+
       for (let attempt = 1; attempt <= TRIES; attempt += 1) {
         const number = newRequestId();
         const request = scoped(engine, requestBytes(query, number));
         const encrypted = keys?.privacy && (await encrypt(crypto, keys, engine, request));
         const data = encrypted === undefined ? request : textItem(encrypted.bytes);
         const message = await exchange({ number, user: user.name, engine, keys }, data, encrypted?.salt);
+
         const response = await clear(message, keys);
         if (response?.kind === Kind.Answer && response.number === number) return response;
         if (response?.kind !== Kind.Report) continue;

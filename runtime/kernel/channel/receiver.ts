@@ -56,6 +56,7 @@ export class Receiver {
       this.#acknowledgeAtMs = nowMs;
       return true;
     }
+
     this.#append(fragment);
     let next = this.#outOfOrder.get(this.#upTo + 1);
     const filledGap = next !== undefined;
@@ -64,6 +65,7 @@ export class Receiver {
       this.#append(next);
       next = this.#outOfOrder.get(this.#upTo + 1);
     }
+
     this.#unacknowledged += 1;
     const atOnce = filledGap || this.#unacknowledged >= ACKNOWLEDGE_EVERY;
     if (atOnce) this.#acknowledgeAtMs = nowMs;

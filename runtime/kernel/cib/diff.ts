@@ -83,6 +83,7 @@ function diffChildren(
   range.old.forEach((child, i) => {
     places.set(keyOf(child), i);
   });
+
   const kept: { readonly child: Element; readonly from: number; readonly to: number }[] = [];
   const later: CibChange[] = [];
   range.fresh.forEach((child, to) => {
@@ -94,10 +95,12 @@ function diffChildren(
     places.delete(keyOf(child));
     kept.push({ child, from, to });
   });
+
   for (const from of places.values()) {
     const gone = range.old[from];
     if (gone) changes.push({ operation: "delete", path: [...path, stepOf(gone)], position: range.start + from });
   }
+
   const inOrder = longestIncreasingSubsequence(kept.map((pair) => pair.from));
   kept.forEach((pair, i) => {
     const old = range.old[pair.from];
@@ -113,6 +116,7 @@ function diffChildren(
       later.push({ operation: "move", path: childPath, position });
     }
   });
+
   for (const change of later.sort((a, b) => positionOf(a) - positionOf(b))) changes.push(change);
 }
 

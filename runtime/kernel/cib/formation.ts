@@ -143,18 +143,21 @@ export class Formation {
     const { view, self, outlet, quorum, log } = this.#deps;
     if (this.#listsCompared) return false;
     this.#listsCompared = true;
+
     const { nodes } = quorum(log.document);
     const lists = view.members.map(({ id, seniority, primaryNumber }) => {
       const list = id === self ? nodes.filter(({ place }) => place !== undefined) : (this.#lists.get(id) ?? []);
       return { member: id, runs: seniority > 0 && primaryNumber > 0, nodes: list };
     });
     const conflicts = findConflicts(lists);
+
     const own = conflicts.find(({ member }) => member === self);
     if (own !== undefined) {
       const nameOf = (id: NodeId) => this.#lists.get(id)?.find((node) => node.id === id)?.name ?? `id ${id}`;
       outlet.refuse("config-contradicts", formatOwnConflict(own, nameOf));
       return true;
     }
+
     for (const conflict of conflicts) {
       outlet.emit({
         type: "note",
@@ -221,11 +224,13 @@ export class Formation {
       return;
     }
     this.#heldOffer = undefined;
+
     if (this.#accepted !== undefined) {
       // A second offer in this view changes only the number.
       this.#accept({ ...this.#accepted, offer });
       return;
     }
+
     const extended = extendLog(log, offer.log);
     const status = offer.status ?? statusOf(carried.shown);
     const unchecked = isBugInjected(this.#deps, "old-data-unchecked");
@@ -236,11 +241,13 @@ export class Formation {
       this.#accept({ offer, verdict, log: shared, work: extended.work, status });
       return;
     }
+
     if (offer.log?.difference === "whole") {
       const text = `The document from node ${this.#deps.coordinator} does not match its digest. Restart this node; if the error recurs, check that all nodes run the same release.`;
       outlet.selfTerminate("diverged", text);
       return;
     }
+
     const cause = typeof extended === "string" ? extended : "The digests differ.";
     outlet.emit({ type: "note", code: "log-mismatch", text: formatMismatch(this.#deps.self, cause) });
     this.#refetching = true;

@@ -178,6 +178,7 @@ export function documentAfter(
     if (!patched.ok) return { refused: `Change ${change.number} cannot be reverted. ${patched.reason}` };
     found = patched.cib;
   }
+
   const oldest = history[0]?.number;
   if (oldest === undefined || number < oldest - 1) {
     return {

@@ -87,6 +87,7 @@ export function extendLog(
     const whole: LogState = { document, position: { ...position, intact: true }, entries: [], recent, history };
     return { log: whole, work: [{ record: { record: "whole", snapshot: difference.snapshot }, after: document }] };
   }
+
   let document = log.document;
   let index = log.position.index;
   const recent = new Map(log.recent);
@@ -102,6 +103,7 @@ export function extendLog(
     recordCompleted(recent, entry.requestId, entry.patchset.target, RECENT_REQUESTS);
     work.push({ record: { record: "entry", entry }, after: document });
   }
+
   const last = difference.entries[difference.entries.length - 1];
   const primaryNumber = last?.primaryNumber ?? log.position.primaryNumber;
   const position = { ...log.position, primaryNumber, index };

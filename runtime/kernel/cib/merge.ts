@@ -46,6 +46,7 @@ function mergeChildren(
 ): Children {
   const { conflicts, mayDrop } = state;
   if (from === to || sameElements(from, to) || sameElements(now, to)) return now;
+
   const [fromByKey, toByKey, nowByKey] = [byKey(from), byKey(to), byKey(now)];
   if (fromByKey === undefined || toByKey === undefined || nowByKey === undefined) {
     // Siblings without distinct keys are merged as a unit.
@@ -53,6 +54,7 @@ function mergeChildren(
     conflicts.push(`the children of ${formatPath(path)}`);
     return now;
   }
+
   const kept: Element[] = [];
   for (const child of now) {
     const key = keyOf(child);
@@ -65,12 +67,14 @@ function mergeChildren(
       if (!sameElement(child, was) && mayDrop?.(child) !== true) conflicts.push(formatPath(here));
     } else kept.push(merge(was, wanted, child, here, state));
   }
+
   for (const [key, child] of fromByKey) {
     const wanted = toByKey.get(key);
     if (wanted !== undefined && !nowByKey.has(key) && !sameElement(child, wanted)) {
       conflicts.push(`${formatPath([...path, stepOf(child)])} is gone`);
     }
   }
+
   const ordered = reordered(kept, { from, to, now }, path, conflicts);
   const created = to.filter((child) => !fromByKey.has(keyOf(child)) && !nowByKey.has(keyOf(child)));
   const merged = created.reduce((children, child) => inserted(children, child, to), ordered);

@@ -99,6 +99,7 @@ export class Offering {
     const candidate = this.#candidate;
     const fetching = this.#fetching;
     if (candidate === undefined || fetching === undefined || this.#offered !== undefined) return;
+
     if (message.log !== undefined && fetching.log) {
       const extended = extendLog(this.#deps.log, message.log);
       if (typeof extended === "string") {
@@ -116,10 +117,12 @@ export class Offering {
     } else if (fetching.log && from === holderOfBestLog(this.#deps.self, this.#states)) {
       fetching.log = false;
     }
+
     if (message.status !== undefined) {
       candidate.status = message.status;
       fetching.status = false;
     }
+
     this.#offerWhenComplete();
   }
 

@@ -182,6 +182,7 @@ function applyBelow({ children }: Element, node: PatchNode, path: LinkedPath | u
       for (let one = at; one >= 0; one = indexOfChild(children, step.name, step.id, one + 1)) gone.add(one);
       continue;
     }
+
     const next = applyNode(child, below, childPath);
     if (typeof next === "string") return next;
     if (below.moveTo === undefined) replaced.push([at, next]);
@@ -191,6 +192,7 @@ function applyBelow({ children }: Element, node: PatchNode, path: LinkedPath | u
     }
   }
   for (const { position, element } of node.creates) placed.push({ position, child: element });
+
   const changed = replaced.length === 0 ? children : spliceChildren(children, replaced);
   return place(gone.size === 0 ? changed : changed.filter((_, at) => !gone.has(at)), placed, path);
 }
@@ -201,6 +203,7 @@ function place(
   path: LinkedPath | undefined,
 ): readonly Element[] | string {
   if (placed.length === 0) return staying;
+
   placed.sort((a, b) => a.position - b.position);
   let last = -1;
   for (const [count, { position, child }] of placed.entries()) {
@@ -211,12 +214,14 @@ function place(
       return `${formatLinkedPath(path)} already has ${child.name} ${id}.`;
     last = position;
   }
+
   if (placed[0]?.position === staying.length)
     return spliceChildren(
       staying,
       [],
       placed.map(({ child }) => child),
     );
+
   const result: Element[] = [];
   for (const [count, { position, child }] of placed.entries()) {
     for (const stays of staying.slice(result.length - count, position - count)) result.push(stays);

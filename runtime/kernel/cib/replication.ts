@@ -168,17 +168,20 @@ export class Replication {
 
   change(from: NodeId, request: ChangeRequest, epochMs: number): void {
     if (this.#deduplicate(from, request)) return;
+
     const previous = this.#head;
     const result = this.#evaluate(previous, request, from);
     if ("code" in result) {
       this.#respond(from, request.id, { outcome: "refused", code: result.code, reason: result.text });
       return;
     }
+
     const { edited, changes, durable } = result;
     if (edited === previous) {
       this.#respondAt(this.#sequence, from, request.id, versionOf(previous));
       return;
     }
+
     const version = versionOf(edited);
     const next = durable
       ? this.#stamped(edited, from, request, epochMs)

@@ -82,6 +82,7 @@ export function mergedStatus(
   for (const [, state] of byNode(states)) {
     const own = state.nodeState;
     if (own === undefined || state.brief === true) continue;
+
     const at = children.findIndex((child) => child.attributes["id"] === own.attributes["id"]);
     const recorded = children[at];
     if (recorded === undefined) {
@@ -89,6 +90,7 @@ export function mergedStatus(
       if (!sharesLastView(coordinator, states, state)) children.push(own);
       continue;
     }
+
     const isKnown = sharesLastView(coordinator, states, state) || isBugInjected(deps, "missing-incarnation-check");
     const fresh = isKnown ? deps.mergeNodeState(recorded, own) : own;
     if (deps.digestOf(recorded) !== deps.digestOf(fresh)) children[at] = fresh;

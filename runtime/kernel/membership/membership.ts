@@ -243,12 +243,14 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       this.dropped += 1;
       return;
     }
+
     // A probe carries no reachable set, so it does not count as a sign of life.
     if (datagram.type === "hail") {
       const shouldReply = this.#state === "running" && this.#resume === undefined;
       if (shouldReply && this.#lastHeartbeat !== undefined) this.#sendOnAllLinks(from, this.#lastHeartbeat);
       return;
     }
+
     // A delayed heartbeat does not prove that the peer is still alive.
     if (
       datagram.type === "heartbeat" &&
@@ -258,16 +260,19 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       this.dropped += 1;
       return;
     }
+
     const freshness = recordDatagram(peer, datagram.incarnation, link, nowMs);
     if (freshness === "stale") {
       this.dropped += 1;
       return;
     }
     if (freshness === "new-life") this.#onNewIncarnation(peer);
+
     if (this.#state === "leaving") {
       if (datagram.type === "heartbeat") applyHeartbeat(peer, datagram, nowMs);
       return;
     }
+
     this.#negotiation.receivedFrom(from);
     if (datagram.type === "heartbeat") {
       this.#onHeartbeat(peer, datagram, nowMs);
@@ -288,12 +293,14 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     const counted = this.#reachesSelf(peer);
     const change = applyHeartbeat(peer, beat, nowMs);
     if (change === undefined) return;
+
     const incarnations = this.#watch.heard(peer, nowMs);
     if (incarnations !== undefined) this.#out.push({ type: "watched", ...incarnations });
     if (!this.#detector.admits(peer.id)) {
       markFailed(peer);
       return;
     }
+
     // The peer changed its view or reaches this node again, so it may decide differently now.
     if (change.viewChanged || (!counted && this.#reachesSelf(peer))) {
       this.#negotiation.exclusions.readmit(peer);
@@ -308,6 +315,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       this.#negotiation.peerChanged(peer);
       this.#batchJoins(nowMs);
     }
+
     this.#negotiation.resendInstall(peer, nowMs);
   }
 

@@ -127,6 +127,7 @@ export class Negotiation {
       this.#heldStale = true;
       this.#proposalStale = true;
     }
+
     if (this.#growStale) {
       this.#growStale = false;
       if (this.#shrink.kind === "none" && this.#agreement.awaited === undefined) {
@@ -135,15 +136,18 @@ export class Negotiation {
         this.#proposalStale = true;
       }
     }
+
     const installedBefore = this.#table.view.id;
     if (this.#heldStale) {
       this.#heldStale = false;
       if (this.#agreement.held.length > 0) this.#respondToHeldProposals(nowMs);
     }
+
     if (this.#proposalStale) {
       this.#proposalStale = false;
       this.#proposeOrWait(nowMs);
     }
+
     return this.#table.view.id !== installedBefore;
   }
 

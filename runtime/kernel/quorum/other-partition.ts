@@ -16,17 +16,20 @@ export function otherPartitionOf(
   const hasTieBreaker = tieBreaker === self || quorumState?.view.members.some(({ id }) => id === tieBreaker) === true;
   const isEitherHalf = quorum.arbiter !== undefined || quorum.twoNode;
   const isHalf = isPrimary && quorumState.votes * 2 === all;
+
   if (isPrimary && (quorumState.votes * 2 < all || (isHalf && !isEitherHalf && !hasTieBreaker))) {
     // A recovered minority (recovery.ts) stops as soon as any member is missing.
     const others = quorumState.view.members.filter(({ id }) => id !== self);
     return { votes: others.map(({ id }) => ({ id, votes: 1 })), all: 1, half: "any" };
   }
+
   const others = quorum.nodes.filter((node) => node.id !== self && node.votes > 0);
   const votes = others.map(({ id, votes: count }) => ({ id, votes: count }));
   if (quorum.deviceVotes !== undefined) {
     // The quorum device may prefer the others, which then need that many fewer votes.
     return { votes, all: Math.max(1, all - (quorum.expectedVotes - all)), half: "any" };
   }
+
   // The other half cannot get the arbiter's vote without a member of this one; with two_node, the other node is already off.
   if (isEitherHalf) return { votes, all, half: isHalf ? "none" : "any" };
   // Each cluster engine (Corosync) reads its own configuration file, so the other node may have two_node although this view does not.

@@ -107,6 +107,7 @@ function reasonFor(
       missing.filter((member) => member.account === "unaccounted"),
     );
   }
+
   if (byOverride && recovery !== undefined) return formatRecoveredReason(recovery, count.votes, count.expectedVotes);
   if (isWhole) return formatContinuedReason(count.votes, count.expectedVotes);
   return primaryReason(config, count, missing, arbiter);
@@ -161,6 +162,7 @@ function startObstacle(
   { recovery, resumption }: { readonly recovery: Recovery | undefined; readonly resumption: Resumption | undefined },
 ): string | undefined {
   if (hasRunningMember(view) || isOverridden(view, states) || resumption?.resumes) return undefined;
+
   const present = new Set(view.members.map((member) => member.id));
   // Only committed votes are equal on all members: their node lists may differ in a node that is being added.
   const voters = config.nodes.filter((node) => node.votes > 0 && !present.has(node.id) && !isExcused(config, node.id));
@@ -173,6 +175,7 @@ function startObstacle(
       `Start them${recovery === undefined ? `, or run "${START_OVERRIDE_COMMAND}" here if they are known to be off` : ""}.`
     );
   }
+
   const all = config.nodeVotes;
   if (
     count.damaged.some((id) => !isExcused(config, id)) &&
@@ -186,6 +189,7 @@ function startObstacle(
       `can be trusted: acknowledged changes could be missing, and nothing is started. Bring back the other nodes${hint}.`
     );
   }
+
   return undefined;
 }
 

@@ -92,6 +92,7 @@ export class WatchdogLease {
   step({ view, mute }: LeaseContext, nowMs: number): LeaseEffect[] {
     const terms = this.#terms;
     if (terms === undefined) return [];
+
     const effects: LeaseEffect[] = [];
     const acts = sameView(view.id, terms.view);
     if (acts && !mute && lacksQuorum(terms, terms.otherPartition.votes)) this.#uncontestedMs = nowMs;
@@ -99,12 +100,14 @@ export class WatchdogLease {
       this.#requestMs = nowMs + leaseMs(terms.totalMs, this.#timeoutMs) / REQUESTS_PER_LEASE;
       if (acts && !mute) effects.push(...this.#requestLeases(view, nowMs));
     }
+
     const held = this.#isHeld(terms, nowMs);
     if (nowMs >= this.#feedMs) {
       this.#feedMs = nowMs + this.#timeoutMs / FEEDINGS_PER_TIMEOUT;
       const isHarmless = held || terms.idle || isBugInjected(this.#self, "watchdog-always-fed");
       if (isHarmless && !this.#resetRequested) effects.push({ type: "feed" });
     }
+
     const reported = this.#reported;
     const status = {
       number: terms.number,

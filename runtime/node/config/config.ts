@@ -258,12 +258,15 @@ function refuseContradictions(config: ConfigFile, file: string): void {
   const duplicate = (values: readonly string[]): string | undefined =>
     values.find((one, at) => values.indexOf(one) !== at);
   const { nodes, metrics } = config;
+
   if (metrics !== undefined && isIP(metrics.address) === 0)
     throw invalid(file, `"metrics.address"`, `is "${metrics.address}", which is not an IP address`);
+
   const id = duplicate(nodes.map((node) => `${node.id}`));
   if (id !== undefined) throw invalid(file, `"nodes"`, `has the id ${id} twice`);
   const sameName = duplicate(nodes.map((node) => node.name));
   if (sameName !== undefined) throw invalid(file, `"nodes"`, `has the name ${sameName} twice`);
+
   const [first] = nodes;
   for (const node of nodes) {
     for (const { address } of node.links) {
@@ -275,8 +278,10 @@ function refuseContradictions(config: ConfigFile, file: string): void {
       throw invalid(file, `${counts},`, "and every node must have the same number");
     }
   }
+
   const address = duplicate(nodes.flatMap((node) => node.links.map((link) => `${link.address} port ${link.port}`)));
   if (address !== undefined) throw invalid(file, `"nodes"`, `has the address ${address} twice`);
+
   if (!nodes.some((node) => node.name === config.node)) {
     const names = nodes.map((node) => node.name);
     const hint = didYouMean(config.node, names) || ` It has ${names.join(", ")}.`;
@@ -303,6 +308,7 @@ function withDefaults(config: ConfigFile, text: string, file: string): NodeConfi
     .sort((a, b) => a.id - b.id);
   const self = nodes.find((node) => node.name === config.node);
   if (self === undefined) throw invalid(file, `"node"`, `is not in "nodes"`);
+
   const { access = {} } = config;
   return {
     ...machineSettings(config, file),

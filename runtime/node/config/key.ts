@@ -95,6 +95,7 @@ function readPrivately(path: string, kind: KeyKind): string {
       `The ${kind.noun} ${path} cannot be read (${errorText(error)}). ${remedy}`,
     );
   }
+
   try {
     const { mode } = fstatSync(file);
     if ((mode & GROUP_AND_OTHERS) !== 0) {

@@ -49,11 +49,13 @@ export async function checkConfiguredPlugins(config: NodeConfig): Promise<readon
     log: () => undefined,
     onEvent: () => undefined,
   });
+
   try {
     const found = await transportLoader({ ...sources, stateDirectory: directory }).find("transport", transport.name);
     const { manifest } = await importTransport(found.source);
     const who = `transport-${transport.name} (${transport.name})`;
     await checkParameters(manifest.parameters, transport.parameters, who, "transport.parameters");
+
     if (config.arbiter !== undefined) {
       const { plugin, parameters } = config.arbiter;
       const arbiter = await processes.load("arbiter", plugin);
@@ -64,6 +66,7 @@ export async function checkConfiguredPlugins(config: NodeConfig): Promise<readon
         "quorum.arbiter.parameters",
       );
     }
+
     const all = await processes.configured();
     const problems = all.flatMap(({ problem }) => problem?.message ?? []);
     if (problems.length > 0) {

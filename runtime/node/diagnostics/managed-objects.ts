@@ -56,11 +56,13 @@ function objectsOf(
   const { id = "" } = primitive.attributes;
   const { class: kind = "", provider = "", type = "" } = { ...template?.attributes, ...primitive.attributes };
   if (kind === "stonith" || HARMLESS.has(type)) return [];
+
   const own = parametersOf(primitive);
   const all = [...own, ...parametersOf(template).filter(([name]) => !own.some(([mine]) => mine === name))];
   const values = (wanted: string): readonly string[] =>
     all.filter(([name]) => name === wanted).map(([, value]) => value);
   const unit = (name: string): string => `service ${name.replace(/\.service$/, "")}`;
+
   if (["systemd", "service", "lsb", "upstart"].includes(kind)) return [unit(type)];
   if (type === "systemd-unit") return values("unit").map(unit);
   if (/^IPaddr2?$/.test(type)) return values("ip").flatMap(addressesIn);
@@ -70,6 +72,7 @@ function objectsOf(
     // A network share may be mounted many times, but not at the same mount point.
     return disks.length > 0 ? disks : values("directory").map((directory) => `mounted at ${directory}`);
   }
+
   const tokens = all.map(([name, value]) => `${name}=${value}`).sort();
   // Without parameters, two OCF resources of one type may well manage different objects.
   return [[kind, provider, type, ...(tokens.length === 0 ? [id] : tokens)].join("\n")];

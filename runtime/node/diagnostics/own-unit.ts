@@ -36,11 +36,13 @@ export async function isDelegated(): Promise<boolean> {
 /** The settings of this unit that endanger services. */
 export async function unitFindings(systemctl: Systemctl, name: string | undefined): Promise<readonly Finding[]> {
   if (name === undefined) return [];
+
   const [properties, cycle] = await Promise.all([
     systemctl(["show", "--property=KillMode,OOMPolicy,TasksMax,After", name]),
     orderingCycle(systemctl, name),
   ]);
   const value = (property: string) => propertyOf(properties, property);
+
   const findings: Finding[] = [];
   if (["control-group", "mixed"].includes(value("KillMode"))) {
     const text = `The unit ${name} has KillMode=${value("KillMode")}: when the node exits, systemd kills its services, too. Set KillMode=process.`;
@@ -54,14 +56,17 @@ export async function unitFindings(systemctl: Systemctl, name: string | undefine
     const text = `The node and its services may have ${value("TasksMax")} tasks together. With more, services fail to start.`;
     findings.push({ topic: "limits", text, command: `systemctl set-property ${name} TasksMax=infinity` });
   }
+
   const missing = PREREQUISITES.filter((unit) => !value("After").split(" ").includes(unit));
   if (missing.length > 0 && value("After") !== "") {
     const text = `At a shutdown, systemd can stop file systems or Corosync while services still need them. Add to the unit ${name}: After=${missing.join(" ")}`;
     findings.push({ topic: "limits", text, command: `systemctl edit ${name}` });
   }
+
   if (cycle !== undefined) {
     const text = `Units are ordered in a cycle: ${cycle}. At a shutdown, systemd can then unmount file systems under running services. Remove one of these orders.`;
     findings.push({ topic: "limits", text, command: `systemd-analyze verify ${name}` });
   }
+
   return findings;
 }

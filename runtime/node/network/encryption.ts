@@ -159,21 +159,26 @@ export class DatagramCipher {
     const bytes = Buffer.from(encrypted.buffer, encrypted.byteOffset, encrypted.byteLength);
     const fault = this.#checkHeader(bytes);
     if (fault !== undefined) return fault;
+
     const from = bytes.readUInt32BE(12);
     if (sender !== undefined && from !== sender) return "misnumbered";
+
     const session = bytes.subarray(20, 28);
     const incarnation = readUint64(bytes, 28);
     const counter = readUint64(bytes, 36);
     const known = this.#sessions.get(from);
     const current = known?.session.equals(session) === true ? known : undefined;
     if (current !== undefined && !current.window.isNew(counter)) return "replayed";
+
     const keys = current?.keys ?? this.#deriveKeys(from, session);
     const plain = decryptWithAny(bytes, keys);
     if (plain === undefined) return "wrong-key";
+
     const featureLevel = bytes.readUInt16BE(2);
     if (current === undefined && this.#isReplaced(from, session, incarnation))
       return { from, incarnation, featureLevel, bytes: plain, isReplaced: true };
     if (incarnation < (this.#earliest.get(from) ?? 0)) return "old-life";
+
     let state = current;
     if (state === undefined) {
       // Only a later incarnation replaces the known one; an earlier one must be a replay.

@@ -60,6 +60,7 @@ export class Outbox {
     this.#cancelDelay?.();
     this.#cancelDelay = undefined;
     if (this.#waiting.size === 0) return;
+
     const waiting = this.#waiting;
     this.#waiting = new Map();
     const messages: { readonly to: NodeId; readonly bytes: Uint8Array }[] = [];
@@ -77,6 +78,7 @@ export class Outbox {
       }
       messages.push({ to, bytes: this.#wrap(to, together) });
     }
+
     this.#packed.clear();
     this.#options.submit(messages);
   }

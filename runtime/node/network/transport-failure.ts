@@ -21,6 +21,7 @@ export function transportFailure(
   const system = systemCode(cause) || systemCode(error);
   const message = errorText(error);
   if (error instanceof PluginError) return { code: "plugin-invalid", message };
+
   switch (system) {
     case "EADDRINUSE": {
       const holder = portHolder(cause instanceof Error ? cause : error);

@@ -96,6 +96,7 @@ class NetworkThread {
     this.#counters = new PeerCounters(cluster, peers);
     this.#cipher = new DatagramCipher({ ...start, self: self.number, peers: numbers, generation: self.generation });
     this.#setNodes(self, peers);
+
     const datagramBytes = Math.min(routes.provides.maxBytes, DATAGRAM_BYTES);
     this.#codec = new DatagramParts(datagramBytes);
     this.#driver = new Driver({

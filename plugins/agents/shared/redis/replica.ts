@@ -96,11 +96,13 @@ export async function monitorFollower(
     }
     await follow(ctx, redis, primary.node);
   }
+
   const record = await readRecord(ctx.record);
   const own = reading.isStreaming && !isNew ? currentPosition(reading, record) : undefined;
   await recordContact(ctx, primary, own === undefined ? undefined : reading.silenceMs);
   const hasLegacyPrimary = await isLegacy(ctx, primary);
   if (hasLegacyPrimary) await recordForLegacy(ctx, primary, own, 0);
+
   const { marker, copiedBytes } = reading;
   if (own !== undefined) {
     await recordMembership(ctx, marker !== undefined);
@@ -110,12 +112,14 @@ export async function monitorFollower(
     if (isNamed && !(await hasRegressed(ctx, durable))) await recordHighWater(ctx, durable);
     return await reportFollower(ctx, primary, silenceProblem(ctx, reading, primary));
   }
+
   if (copiedBytes === undefined) {
     // The password may have changed.
     if (!isNew) await setReplicationLogin(ctx, redis);
     const advice = "If this lasts, see the server's log, and check `bind` and the login for replication.";
     return await reportFollower(ctx, primary, `It is not streaming from ${primary.node}. ${advice}`);
   }
+
   const report = await reportFollower(ctx, primary, `It is receiving a full copy from ${primary.node}.`);
   return { ...report, detail: "copying", figures: { ...report.figures, copiedBytes } };
 }

@@ -89,6 +89,7 @@ export async function read(redis: Connection): Promise<Reading> {
   const marker = await readMarker(redis);
   const readAtMs = Date.now();
   const info = await redis.call("INFO");
+
   const value = (name: string): string => infoValue(info, name);
   const isPrimary = value("role") === "master";
   const offset = Number(value(isPrimary ? "master_repl_offset" : "slave_repl_offset"));
@@ -96,6 +97,7 @@ export async function read(redis: Connection): Promise<Reading> {
   const hasKeys = /^db\d+:keys=[1-9]/m.test(info);
   const bytes = Number(value("aof_current_size")) + Number(value("aof_buffer_length"));
   const replicas = [...info.matchAll(/^slave\d+:ip=([^,]*),.*state=online,offset=([1-9]\d*)/gm)];
+
   return {
     isPrimary,
     replicationId: value("master_replid"),

@@ -226,6 +226,7 @@ export async function claimPrimary(ctx: Instance, own: Position, terms: Promotio
   const claimed = await updateRecord(ctx.record, async (record) => {
     const { refusal } = await verdictOf(ctx, record, own);
     if (refusal !== undefined) throw new AgentError("generic", formatRefusal(refusal));
+
     const peers = await readPeers(ctx);
     const followers = nodeSet(peers.filter(mayFollow).map(({ node }) => node));
     const inSync = record === undefined ? [] : await inSyncAfter(ctx, record, own, peers);
@@ -234,6 +235,7 @@ export async function claimPrimary(ctx: Instance, own: Position, terms: Promotio
     const used = [record, ...peers.map(({ notice }) => notice?.position)].flatMap((one) =>
       one?.database === own.database ? [one.history] : [],
     );
+
     return {
       term: Math.max(await termOf(ctx, record), ...peers.map(({ legacy }) => legacy?.generation ?? 0)) + 1,
       primary: ctx.node,
@@ -252,6 +254,7 @@ export async function claimPrimary(ctx: Instance, own: Position, terms: Promotio
     };
   });
   if (claimed === undefined) throw new Error("A claim always writes a record.");
+
   await ctx.state.remove(ACCEPTED);
   return claimed;
 }

@@ -170,6 +170,7 @@ export async function supervise(
     Math.max(0, last.position.offset - (last.links.find((link) => link.node === node)?.offset ?? last.position.offset));
   // It has to stay within the limit until the next measurement.
   const isRecent = (node: string) => (agesMs.get(node) ?? Number.POSITIVE_INFINITY) + horizonMs <= ctx.params.maxLag;
+
   let peers: readonly Peer[] = [];
   const record = await updateRecord(ctx.record, async (stored) => {
     // Read after the record: a follower publishes first and registers second.
@@ -177,6 +178,7 @@ export async function supervise(
     const isOwn = stored?.primary === ctx.node && stored.history === first.position.history;
     const current: ReplicationRecord | undefined = isOwn ? stored : await adopted(ctx, stored, first.position);
     if (current === undefined) return undefined;
+
     const running = peers.filter(mayFollow).map(({ node }) => node);
     const inSync = nodeSet([...caughtUp, ...current.inSync.filter(isRecent)]).filter(
       (node) => running.includes(node) && lagBytes(node) <= ctx.params.maxLagBytes,
@@ -186,6 +188,7 @@ export async function supervise(
       return ageMs === undefined ? [] : [{ node, sinceMs: Date.now() - ageMs, offset: last.position.offset }];
     });
     const outOfSync = [...(current.outOfSync ?? []), ...leaving].filter(({ node }) => !inSync.includes(node));
+
     const {
       accepted: _,
       rival: __,
@@ -196,6 +199,7 @@ export async function supervise(
     const isTaken = taken !== undefined && taken === ctx.params.takeDataOf;
     return { ...next, isClosed: false, inSync, ...(mayWait(inSync) ? {} : { acks: 0 }), ...(isTaken ? { taken } : {}) };
   });
+
   const behind = peers
     .map(({ node }) => node)
     .filter((node) => !caughtUp.includes(node) || !record?.inSync.includes(node));
@@ -203,8 +207,10 @@ export async function supervise(
   const lags = known.map((node) => ({ node, bytes: lagBytes(node), ms: agesMs.get(node) ?? 0 }));
   await publish(ctx, { role: "primary", lags, ...notice });
   await ctx.promotionScore(SCORES.primary);
+
   const isBlocked = confirmingNodes(measurement).length < last.acks;
   if (behind.length > 0 || isBlocked || record?.primary !== ctx.node) await ctx.schedule.recheck(RECHECK_MS);
+
   const degraded = isBlocked
     ? "Commits are waiting, because too few synchronous replicas confirm them. Bring a replica back."
     : behind.length > 0

@@ -63,22 +63,26 @@ export function refusalOf(record: ReplicationRecord, node: string, all: Position
     code: "behind",
     reason: `it lacks ${record.isClosed ? "" : "at least "}${offset - reach} bytes that ${primary} wrote`,
   });
+
   if (record.accepted === node) return undefined;
   if (all.get(node)?.database !== record.database)
     return { code: "foreign", reason: `it is not the database that ${primary} served` };
   if (record.rival !== undefined) return manualPromotionRefusal(primary, record.rival, node);
   if (reach < 0) return { code: "old-history", reason: `it lacks everything that ${primary} wrote as the primary` };
   if (reach < floor) return lacks(Math.max(floor, reachOn(primary)));
+
   if (record.isClosed || (reachOn(primary) >= floor && reach >= reachOn(primary))) return undefined;
   if (reachOn(primary) > reach && record.cutOffAtMs === undefined) return lacks(reachOn(primary));
   if (acks === 0 && record.inSync.includes(node)) return undefined;
   if (acks === 0) return { code: "out-of-sync", reason: outOfSyncReason(record, node, all) };
+
   const absent = followers.filter((name) => !all.has(name));
   if (absent.length >= acks)
     return {
       code: "followers-absent",
       reason: `acknowledged commits may be only on ${[primary, ...absent].join(", ")}`,
     };
+
   const newest = Math.max(...followers.map(reachOn));
   return newest > reach ? lacks(newest) : undefined;
 }
