@@ -63,6 +63,7 @@ export async function connectUdp(
   const send = (bytes: Uint8Array): void => {
     for (const { socket, address } of routes) socket.send(bytes, address, port);
   };
+
   const client: UdpClient = {
     async request<Answer>({ encode, decode, tries = 3, timeoutMs = 1_000 }: UdpRequest<Answer>) {
       let response: Answer | undefined;
@@ -76,6 +77,7 @@ export async function connectUdp(
           resolve();
         };
       });
+
       try {
         for (let attempt = 1; attempt <= tries && response === undefined; attempt += 1) {
           signal.throwIfAborted();

@@ -39,6 +39,7 @@ export function processIo(): CliIo {
     }
     return interrupt.signal;
   };
+
   // A reader that closes the pipe early, such as head, is not an error.
   process.stdout.on("error", (error) => {
     if ("code" in error && error.code === "EPIPE") process.exit(EXIT.ok);
@@ -49,6 +50,7 @@ export function processIo(): CliIo {
   });
   // A failure of stderr cannot be reported. The exit code still shows the result.
   process.stderr.on("error", () => {});
+
   return {
     out: (text) => void process.stdout.write(text),
     err: (text) => void process.stderr.write(text),

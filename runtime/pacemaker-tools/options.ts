@@ -66,6 +66,7 @@ export function parseOptions<Name extends string>(
   const given: [Name, string][] = [];
   const positional: string[] = [];
   const rest = [...args];
+
   const find = (spelling: string): Name => {
     const name = namesOf(specs).find((one) => spellingsOf(one, specs[one]).includes(spelling));
     if (name !== undefined) return name;
@@ -73,12 +74,14 @@ export function parseOptions<Name extends string>(
     const text = reason ?? "--help lists the supported options.";
     throw new ToolError("usage", `Systole does not support the option ${spelling}. ${text}`);
   };
+
   const nextValue = (spelling: string, { optional }: OptionSpec): string => {
     if (optional && (rest[0] ?? "-").startsWith("-")) return "";
     const value = rest.shift();
     if (value === undefined) throw new ToolError("usage", `The option ${spelling} needs a value.`);
     return value;
   };
+
   for (let arg = rest.shift(); arg !== undefined; arg = rest.shift()) {
     if (arg === "--") positional.push(...rest.splice(0));
     else if (arg.startsWith("--")) {
@@ -99,6 +102,7 @@ export function parseOptions<Name extends string>(
       }
     } else positional.push(arg);
   }
+
   return new Options(given, positional);
 }
 

@@ -44,11 +44,13 @@ export class AlertRunner implements SinkHost {
     const recipient = recipients[id];
     const world = worlds.get(id);
     if (recipient === undefined || world === undefined) throw new Error(`there is no recipient ${id}`);
+
     const { alert } = call;
     if (alert === undefined) {
       respond({ outcome: "done" });
       return;
     }
+
     const state = this.#states.get(id) ?? new Map<string, string>();
     this.#states.set(id, state);
     const running = calls.begin({

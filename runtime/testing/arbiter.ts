@@ -14,6 +14,7 @@ export function pluginArbiter(
   const { spec } = arbiter;
   const fake = world();
   const state = new Map<string, string>();
+
   return {
     perform(_node, call, timeoutMs, response) {
       calls.begin({

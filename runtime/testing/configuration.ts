@@ -64,6 +64,7 @@ function constraintsOf(id: string, service: Service, resources: Readonly<Record<
     const role = service.promotable === true ? { role: "Promoted" } : {};
     list.push(element("rsc_location", { id: `${id}-prefers`, rsc, node: prefers, score: "100", ...role }));
   }
+
   for (const [other, isColocated] of [
     [service.with, true],
     [after, false],
@@ -71,6 +72,7 @@ function constraintsOf(id: string, service: Service, resources: Readonly<Record<
     const found = other === undefined ? undefined : resources[other];
     if (other === undefined) continue;
     if (found === undefined) throw new Error(`${id} names ${other}, which is none of the resources.`);
+
     const otherId = topLevelId(other, found);
     const isPromoted = found.promotable === true;
     if (isColocated) {
@@ -82,6 +84,7 @@ function constraintsOf(id: string, service: Service, resources: Readonly<Record<
     // biome-ignore lint/suspicious/noThenProperty: the attribute's name in Pacemaker
     list.push(element("rsc_order", { id: `${id}-after-${other}`, first: otherId, then: rsc, ...action }));
   }
+
   return list;
 }
 
@@ -103,6 +106,7 @@ export function initialCib(
   const device = element("primitive", { id: POWER, class: "stonith", type }, [
     pairs("instance_attributes", `${POWER}-parameters`, { pcmk_host_list: names }),
   ]);
+
   const services = Object.entries(resources);
   const configuration = element("configuration", {}, [
     element("crm_config", {}, [options]),
@@ -123,6 +127,7 @@ export function initialCib(
     ),
     ...alertsOf(alerts),
   ]);
+
   const version = { admin_epoch: "0", epoch: "1", num_updates: "0", "validate-with": "pacemaker-3.9" };
   return element("cib", version, [configuration, element("status")]);
 }

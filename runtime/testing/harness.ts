@@ -78,6 +78,7 @@ export class ClusterHarness implements SimEnvironment {
     const { names, initialCib: founding, seed = 1, fencing } = scenario;
     this.#scenario = scenario;
     this.random = new Random(`story-${seed}`);
+
     const speed = this.random.fork("speed");
     const network = { links: 1, delayMs: speed.between(0.05, 1), jitterMs: speed.between(0.01, 1) };
     this.dials = {
@@ -88,6 +89,7 @@ export class ClusterHarness implements SimEnvironment {
       fragmentBytes: 1_200,
       threadDelayMs: speed.between(0, 0.2),
     };
+
     this.names = names;
     const ids = [...names, ...scenario.remotes].map(({ id }) => id);
     this.network = new Network(this.queue, this.random.fork("network"), this.dials.network, ids);
@@ -95,6 +97,7 @@ export class ClusterHarness implements SimEnvironment {
     this.codec = new HandleCodec(this.random.fork("mailbag"));
     this.calls = new VirtualCalls(this.queue, this.random.fork("calls"));
     this.arbiter = scenario.arbiter && pluginArbiter(this.calls, scenario.arbiter, parameters.arbiter);
+
     const createComponents = this.#componentFactory(parameters);
     const disk = { syncMs: speed.between(0.1, 3), slowRate: 0, slowMs: 0, realStore: false, forgetful: false };
     this.nodes = this.names.map(
@@ -105,6 +108,7 @@ export class ClusterHarness implements SimEnvironment {
         new RemoteHost(this, node, this.random.fork(node.name), (home) => this.#remoteServices(home, parameters)),
     );
     this.machines = [...this.nodes, ...this.remotes];
+
     const outlets = [...this.nodes, ...this.remotes.filter(({ machineResource }) => machineResource === undefined)];
     this.#power =
       fencing === undefined || fencing === "watchdog"

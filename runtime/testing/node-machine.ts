@@ -37,6 +37,7 @@ export function createNodeMachine(
   const settings = voteSettings(names, options.hasArbiter);
   const random = machine.random.fork(`brain-${options.incarnation}`);
   const run = `${machine.id}${`${options.incarnation}`.padStart(6, "0")}`.padStart(12, "0");
+
   const config = {
     self: machine.id,
     incarnation: options.incarnation,
@@ -55,5 +56,6 @@ export function createNodeMachine(
     runId: `00000000-0000-4000-8000-${run}`,
     epochMs: machine.clock.epochMs(options.nowMs),
   };
+
   return createNode(config, initial);
 }

@@ -58,6 +58,7 @@ export function pluginDevice(
       if (fake.power(outlet.name) === "off") outlet.switchPower("off", `by ${spec.name}`);
     }
   };
+
   return (call, respond) => {
     const target = call.target ?? "";
     calls.begin({

@@ -81,6 +81,7 @@ function scenarioOfConfiguration({ configuration, nodes = ["n1", "n2", "n3"], se
   );
   const version = { admin_epoch: "0", epoch: "1", num_updates: "0", "validate-with": "pacemaker-3.9" };
   const cibWith = (content: Element): Element => element("cib", version, [content, element("status")]);
+
   // Plain data, as it would come out of the sandbox.
   const document = readDocument(JSON.parse(JSON.stringify(configuration)));
   // A fenced node stays off until the test boots it.
@@ -88,6 +89,7 @@ function scenarioOfConfiguration({ configuration, nodes = ["n1", "n2", "n3"], se
   const adjusted = { ...document, properties: { ...others, "stonith-action": "off" } };
   const built = configurationOf(adjusted, cibWith(element("configuration", {}, [section])), () => ({ timeouts: {} }));
   const initialCib = cibWith(built.configuration);
+
   const reading = configurationAt(initialCib, lastWritten(initialCib));
   const resources: Record<string, Service> = {};
   const topLevelIds: Record<string, string> = {};
@@ -103,6 +105,7 @@ function scenarioOfConfiguration({ configuration, nodes = ["n1", "n2", "n3"], se
     topLevelIds[id] = outer.attributes["id"] ?? id;
     if (outer.name !== "primitive" && outer.name !== "group" && !isPromotable) cloned.add(id);
   }
+
   return {
     seed,
     names,

@@ -77,18 +77,21 @@ export async function startWeb(options: WebOptions): Promise<WebServer> {
     const text = `${address} is not a loopback address, so tokens would cross the network unencrypted. Give --cert and --key, or use an SSH tunnel.`;
     throw new SystoleError("tls-required", text);
   }
+
   const { tokenSocket, publicUrl, logAccess: log = () => {} } = options;
   const tokens = new TokenStore(
     tokenSocket === undefined ? undefined : new ClusterTokens(tokenSocket, log),
     options.findToken,
   );
   const sessions = new Sessions({ findToken: (id) => tokens.find(id), epochMs, nowMs, log });
+
   const app = new Hono<ServerEnv>();
   // The routes are added in the same turn in which the port opens, so a server that cannot start never connects to a node.
   const server = await openHttpServer({ name: "the console", address, port, tls }, getRequestListener(app.fetch));
   const certificate = tls && new X509Certificate(tls.cert);
   const feeds = new Feeds(options.sockets, options.demo);
   const closing = new AbortController();
+
   app.use(securityHeaders, requireOwnHost(certificate, options));
   app.route("/", pageRoutes());
   app.route("/api", guarded(apiRoutes(options, closing.signal), { sessions, tokens, feeds }, server.markAuthenticated));
@@ -96,6 +99,7 @@ export async function startWeb(options: WebOptions): Promise<WebServer> {
     throw new SystoleError("not-found", "The console has nothing at this address.");
   });
   app.onError(failureHandler(logError));
+
   const url = `${tls ? "https" : "http"}://${urlHost(linkHost(address, certificate))}:${server.port}`;
   return {
     url,

@@ -53,6 +53,7 @@ function bindGroup(group: Record<string, unknown>, binding: Binding, depth: numb
 function perform(invoke: (args: readonly unknown[]) => unknown, args: readonly unknown[], binding: Binding): unknown {
   const context = args.findLast(isContext);
   if (context === undefined) return invoke(args);
+
   const { signal } = context;
   return new Promise((resolve, reject) => {
     let settled = false;
@@ -62,10 +63,12 @@ function perform(invoke: (args: readonly unknown[]) => unknown, args: readonly u
       if (!keepsCall) call.end();
       finish();
     };
+
     const call: Call = new Call(context, binding, (error) => {
       if (settled) context.log.warn(`Uncaught error after the call had returned: ${textOf(error)}`);
       settle(() => reject(explained(error, call)));
     });
+
     const onAbort = (): void => {
       // Its sockets and timers end silently, so the function may never return by itself.
       if (call.usedStandardApi) settle(() => reject(explained(signal.reason, call)));
@@ -73,6 +76,7 @@ function perform(invoke: (args: readonly unknown[]) => unknown, args: readonly u
     };
     signal.addEventListener("abort", onAbort, { once: true });
     call.onEnd(() => signal.removeEventListener("abort", onAbort));
+
     const outlivesResult = binding.outlivesResult;
     const given = args.map((one) => (one === context ? withDollar(call, binding.createDollar) : one));
     call

@@ -53,6 +53,7 @@ export function exampleAlerts(recipient?: string): ExampleAlerts {
     ...(recipient === undefined ? {} : { recipient }),
     text,
   });
+
   return {
     node: {
       ...facts(1, "node2 is a member of the cluster"),
@@ -122,6 +123,7 @@ export async function conformAlertSink(
   const { deliver } = spec;
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
   const alerts = exampleAlerts(setup.recipient);
+
   const enter = () => new Harness(spec, setup.world(), params, undefined, { recipient: setup.recipient });
   const expectDelivery = async (rule: string, harness: Harness, alert: Alert, when = ""): Promise<void> => {
     await harness.expectSuccess(rule, ` for a ${alert.kind} alert${when}`, "deliver", deliver, (ctx) =>
@@ -136,6 +138,7 @@ export async function conformAlertSink(
     const seen = `\`deliver\` reported success for a ${alert.kind} alert ${when}`;
     throw new Violation(rule, seen, { work: deliver, ...(trace === undefined ? {} : { trace }) });
   };
+
   return await runChecks(`alert sink ${spec.name}`, SINK_RULES, [
     ["is-well-defined", async () => checkDefinition(loaded.plugin, "alert", { deliver })],
     ...loaded.checks,

@@ -119,6 +119,7 @@ export async function conformArbiter(
   const { spec } = loaded.plugin;
   const { read, replace } = spec;
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
+
   const arbiterHarness = (harness: CallBench): Harness => {
     const how = (what?: "dead" | "aborted"): CallOptions => ({
       aborted: what === "aborted",
@@ -145,6 +146,7 @@ export async function conformArbiter(
       },
     };
   };
+
   const checks = Object.entries(CHECKS).map(
     ([rule, runCheck]) =>
       [rule, async () => await runCheck(arbiterHarness(new CallBench(spec, setup.world(), params)))] as const,

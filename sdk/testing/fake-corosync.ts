@@ -83,6 +83,7 @@ class Daemons implements FakeCorosync {
     const refuseEnded = (): void => {
       if (this.#ended.has(node)) throw new AgentError("generic", "Corosync does not answer on this machine.");
     };
+
     return {
       nodes: async () => {
         refuseEnded();
@@ -93,10 +94,12 @@ class Daemons implements FakeCorosync {
         const other = this.#members.find((one) => one.group === group && one.node === node);
         if (other !== undefined)
           throw new AgentError("generic", `The group "${group}" is used by another program: process ${other.pid}.`);
+
         this.#pids += 1;
         const member: Member = { node, pid: this.#pids, group, receive };
         this.#members = [...this.#members, member];
         this.#emitMembership();
+
         return {
           self: { node, pid: member.pid },
           send: (bytes) => {

@@ -63,6 +63,7 @@ export class FakeFileSystem {
         await guard();
         return perform(trimmed(path), ...args);
       };
+
     return {
       readText: guarded((path) => this.#texts.get(path)),
       readBytes: guarded((path) => {

@@ -65,6 +65,7 @@ export function fakeHttp(world: ScriptedHttp, guard: FakeGuard): { readonly fetc
       throw new AgentError("generic", `${url} cannot be reached (ECONNREFUSED).`, { systemCode: "ECONNREFUSED" });
     return { status: 200, headers: {}, text: "", ...scripted(options) };
   };
+
   const request: Http["request"] = async (url, { method = "GET", headers = [], body, tls, signal } = {}) => {
     signal?.throwIfAborted();
     const scripted = await fetch(url, {
@@ -73,6 +74,7 @@ export function fakeHttp(world: ScriptedHttp, guard: FakeGuard): { readonly fetc
       ...(body === undefined ? {} : { body: await bodyText(body) }),
       ...(tls === undefined ? {} : { tls }),
     });
+
     const content = new FakePipe();
     content.finish(scripted.text);
     return {
@@ -86,5 +88,6 @@ export function fakeHttp(world: ScriptedHttp, guard: FakeGuard): { readonly fetc
       close: async () => void content.takeText(),
     };
   };
+
   return { fetch, http: { request } };
 }

@@ -46,6 +46,7 @@ export function createFakeNetwork(): FakeNetwork {
         if (receives(socket, to)) socket.receive(Uint8Array.from(copy), from.address, from.port);
     });
   };
+
   const machine = (addresses: readonly string[]): Udp => {
     const own = addresses.map((one) => splitAddress(one).address);
     return {
@@ -62,6 +63,7 @@ export function createFakeNetwork(): FakeNetwork {
             "generic",
             `UDP ${local.address}:${local.port} is used by another program (EADDRINUSE).`,
           );
+
         const socket: BoundSocket = { machine: own, local, receive };
         sockets.add(socket);
         const [first = local.address] = own;
@@ -76,6 +78,7 @@ export function createFakeNetwork(): FakeNetwork {
       },
     };
   };
+
   return {
     udp: machine([]),
     machine,

@@ -112,11 +112,13 @@ export function fakePrograms(
       });
     return (options) => command(args, options);
   };
+
   const spawn: Spawn = async (program, args = [], { pipeline: _, ...options } = {}) => {
     await guard();
     const script = find(program, args);
     return subprocesses.start((input) => script(input === "" ? options : { ...options, input }));
   };
+
   return {
     async run(program, args = [], options = {}) {
       await guard();

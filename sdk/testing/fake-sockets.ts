@@ -109,6 +109,7 @@ function listen(listeners: FakeListeners, { address, port: wanted }: Endpoint): 
   const name = `${address}:${port}`;
   if (listeners.has(name))
     throw new AgentError("generic", `Cannot listen on ${name} (EADDRINUSE).`, { systemCode: "EADDRINUSE" });
+
   const backlog: Connection[] = [];
   const waiting: ((connection: Connection | undefined) => void)[] = [];
   const arrive = (connection: Connection): void => {
@@ -118,6 +119,7 @@ function listen(listeners: FakeListeners, { address, port: wanted }: Endpoint): 
   };
   listeners.set(name, arrive);
   const isOpen = (): boolean => listeners.get(name) === arrive;
+
   return {
     address,
     port,
@@ -143,6 +145,7 @@ export function fakeSockets(
     if (opened.push(one) === 1) signal.addEventListener("abort", () => void opened.map((each) => each.close()));
     return one;
   };
+
   const startTls = async (): Promise<TlsSession> => SESSION;
   const reach = (name: string, remote?: Endpoint): Stream | undefined => {
     const anywhere = remote && (listeners.get(`0.0.0.0:${remote.port}`) ?? listeners.get(`:::${remote.port}`));
@@ -150,15 +153,18 @@ export function fakeSockets(
     const answering = serve === undefined ? answeringStream(network, name) : undefined;
     const accept = serve ?? anywhere;
     if (answering !== undefined || accept === undefined) return answering;
+
     const [up, down] = [new FakePipe(), new FakePipe()];
     accept({ ...streamOver(up, down), startTls, local: remote, remote: remote && CLIENT });
     return streamOver(down, up);
   };
+
   const connect = async (name: string, systemCode: string, remote?: Endpoint): Promise<Connection> => {
     await guard();
     const stream = reach(name, remote);
     if (stream === undefined)
       throw new AgentError("generic", `${name} cannot be reached (${systemCode}).`, { systemCode });
+
     return keep({
       ...stream,
       async read() {
@@ -174,6 +180,7 @@ export function fakeSockets(
       remote,
     });
   };
+
   return {
     udp: fakeUdp(network, guard),
     dns: fakeDns(network.names ?? {}, guard),

@@ -223,6 +223,7 @@ async function inNetwork(
   const corosync = daemons?.corosync ?? createFakeCorosync(nodes.map(({ id }) => id));
   const arrivals: Arrival[] = [];
   const reported: ReportedViews = new Map(nodes.map(({ id }) => [id, []]));
+
   const open = async (self: TransportPeer): Promise<TransportConnection> => {
     const base = createFakeWorld({ node: self.id, files, timeoutMs: Number.POSITIVE_INFINITY }).context(params);
     /** Yields to the event loop, because a transport may sleep in an endless loop. */
@@ -230,6 +231,7 @@ async function inNetwork(
       await new Promise((resolve) => setImmediate(resolve));
       await base.sleep(ms);
     };
+
     const peers = nodes.filter(({ id }) => id !== self.id);
     const sink = {
       datagram: (from: string, link: number, bytes: Uint8Array) =>
@@ -247,9 +249,11 @@ async function inNetwork(
       self,
       peers,
     };
+
     const node = watch.node(self.id, sink);
     return node.connection(await spec.open(node.sink, ctx));
   };
+
   const connections = await Promise.all(nodes.map(open));
   const connection = (index: number): TransportConnection => {
     const found = connections[index];
@@ -258,6 +262,7 @@ async function inNetwork(
   };
   const settled = daemons === undefined ? settle : () => daemons.settle();
   const { maxBytes } = spec.provides;
+
   try {
     await runCheck({
       network,
@@ -277,6 +282,7 @@ async function inNetwork(
     for (const one of connections) one.close().catch(() => undefined);
     throw error;
   }
+
   await Promise.all(connections.map(async (one) => await one.close()));
 }
 

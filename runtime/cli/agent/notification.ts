@@ -12,6 +12,7 @@ export function notificationMeta(
   const [type, operation] = event?.split("-") ?? [];
   if (type === undefined || operation === undefined)
     throw new SystoleError("request-invalid", "Name the event with --event, such as --event pre-promote.");
+
   const running = cluster.instances(resource);
   const meta: Record<string, string> = { notify_type: type, notify_operation: operation };
   const put = (kind: string, nodes: readonly string[]): void => {
@@ -19,6 +20,7 @@ export function notificationMeta(
     meta[`notify_${kind}_resource`] = nodes.map((_, index) => `${resource}:${index}`).join(" ") || " ";
     meta[`notify_${kind}_uname`] = nodes.join(" ") || " ";
   };
+
   for (const kind of ["start", "stop", "promote", "demote"]) put(kind, kind === operation ? [on ?? node] : []);
   put(
     "active",
@@ -28,5 +30,6 @@ export function notificationMeta(
     "promoted",
     running.filter(({ role }) => role === "promoted").map((one) => one.node),
   );
+
   return meta;
 }

@@ -62,17 +62,20 @@ const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: string): Promise<number> {
   const parameters = parseParameters(flags.params ?? []);
   if (!NAME.test(flags.node)) throw new SystoleError("request-invalid", `${flags.node} is not a valid node name.`);
+
   const { source, name } = await (flags.inspect
     ? sourceForDebugger(spec, flags)
     : sourceOfPlugin(bundledKindOf(verb, spec), spec, flags));
   const report = new TracePrinter(io, flags.json === true);
   if (verb === "validate") return report.end(verb, await validate(source, parameters, flags.resource));
+
   const directory = resolve(
     flags.state ?? join(io.env["XDG_STATE_HOME"] || join(homedir(), ".local/state"), "systole", name),
   );
   const cluster = new SimulatedCluster(directory, flags.node);
   const stateDirectory = join(directory, flags.node);
   const lock = lockDirectory(stateDirectory);
+
   try {
     const debugging = flags.inspect && { onListening: (address: string) => printDebuggerAddress(io, address) };
     const agent = await start(source, verb, {
@@ -82,11 +85,14 @@ export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: s
       report,
       ...given({ debugging }),
     });
+
     try {
       const resource = flags.resource ?? agent.manifest.name;
       report.begin({ verb, resource, agent: agent.manifest.name, node: flags.node, state: directory });
+
       if (agent.manifest.kind === "resource-agent")
         return await runResourceAgent(agent, { verb, resource, parameters, flags, cluster, report });
+
       const timeoutMs = (name: string): number => (flags.inspect ? Infinity : timeoutOf(agent, name, flags));
       const { target, yes } = flags;
       return await runDevice(io, agent, report, { verb, id: resource, parameters, target, yes, timeoutMs });

@@ -94,6 +94,7 @@ function parseCommandLine(program: Command, words: readonly string[]): ParsedCom
   const path: string[] = [];
   const args: string[] = [];
   const given: string[] = [];
+
   for (const word of words) {
     if (open !== undefined) {
       given.push(word);
@@ -111,6 +112,7 @@ function parseCommandLine(program: Command, words: readonly string[]): ParsedCom
       }
     }
   }
+
   return { command, path, args, given, open };
 }
 

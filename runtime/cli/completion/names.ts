@@ -26,6 +26,7 @@ export async function namesFor(
   at: CompletionContext,
 ): Promise<readonly string[]> {
   if (at.command.endsWith(" create") && at.args.length === 0 && !what.includes("=")) return [];
+
   if (what === "name" && at.command.startsWith("property"))
     return Object.keys((await knownOptions()).CLUSTER_PROPERTIES);
   if (what === "name" && at.command.startsWith("defaults")) {
@@ -39,6 +40,7 @@ export async function namesFor(
   if (what === "on|off") return ["on", "off"];
   if (what === "words" && at.args.length === (at.args[0] === "promoted" ? 2 : 1))
     return (await import("../../model/constraint-text.ts")).VERBS;
+
   try {
     return await withClient(io, options, (client) => queryNames(client, what, at));
   } catch (error) {
@@ -53,8 +55,10 @@ async function queryNames(client: Connection, what: string, at: CompletionContex
     const kind = { agent: "resource-agent", type: "fence-device", plugin: undefined }[what];
     return plugins.filter((plugin) => kind === undefined || plugin.kind === kind).map(({ name }) => name);
   }
+
   const { element: cib } = await client.call("cib-query", {}, { timeoutMs: COMPLETION_TIMEOUT_MS });
   if (what === "name=value") return await pairNames(client, cib, at);
+
   const resources = [...resourcePlaces(cib)];
   switch (what) {
     case "resource":

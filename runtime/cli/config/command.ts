@@ -19,6 +19,7 @@ export function configCommand(io: CliIo): Command {
     "after",
     "\nExit status: 0 if the cluster matches the file, 2 if it differs, any other on an error.",
   );
+
   return commandGroup("config", "manage the whole configuration as a TypeScript file", [
     nodeVerb("export", "print the configuration of the cluster as a TypeScript file", [
       "systole config export > cluster.ts",

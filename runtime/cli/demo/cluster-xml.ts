@@ -51,6 +51,7 @@ export function demoConfiguration(settings: DemoSettings): string {
     value: `${settings.powerPrefix}/{node}`,
     pcmk_host_list: nodes.map((node) => node.name).join(" "),
   });
+
   return `<configuration>
   <crm_config>${attributes("cluster_property_set", "options", {
     "stonith-enabled": "true",

@@ -48,6 +48,7 @@ export function demoCommand(): Command {
           const { runLive } = await import("./live.ts");
           throw new CommandExit(await runLive(options));
         }
+
         const { runOnce } = await import("./once.ts");
         const write = flags.json ? () => {} : (line: string) => void process.stdout.write(`${line}\n`);
         const result = await runOnce(flags.kill, options, write);

@@ -59,25 +59,30 @@ export class Faults implements DemoControls {
       this.#relay.setCut(this.#cluster.nodes.indexOf(node), action === "cut");
       return action === "cut" ? `You have cut the network of ${name}.` : `You have healed the network of ${name}.`;
     }
+
     if (process === "off") {
       if (action !== "restart") throw new SystoleError("refused", `${name} is off. Start it first.`);
       this.#start(node);
       return `${name} started again.`;
     }
+
     if (action === "kill") {
       this.#states.delete(node);
       this.#cluster.signal(node, "SIGKILL");
       return `You have killed ${name} (SIGKILL).`;
     }
+
     if (process === "restarting") throw new SystoleError("refused", `${name} is restarting. Wait for it, or kill it.`);
     if (action === "freeze") {
       this.#states.set(node, "frozen");
       this.#cluster.signal(node, "SIGSTOP");
       return `You have frozen ${name} (SIGSTOP).`;
     }
+
     this.#states.delete(node);
     this.#cluster.signal(node, "SIGCONT");
     if (action === "resume") return `You have resumed ${name} (SIGCONT).`;
+
     this.#states.set(node, "restarting");
     this.#cluster.signal(node, "SIGTERM");
     return `You have asked ${name} to stop (SIGTERM); it will be started again.`;

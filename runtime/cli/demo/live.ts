@@ -46,16 +46,20 @@ export async function runLive(options: DemoOptions): Promise<number> {
     notes.push(text);
     if (!terminal) process.stdout.write(`${new Date().toISOString()} ${text}\n`);
   };
+
   const quit = untilQuit();
   const cleanups: (() => unknown)[] = [quit.forget];
   let screen: Screen | undefined;
+
   try {
     const live = await prepare(options, note, terminal ? () => {} : eventPrinter(), cleanups);
     if (terminal) screen = new Screen(live, notes, quit.now);
     else note(`${CONSOLE_LABEL}${live.loginLink}`);
     screen?.open();
+
     await Promise.race([begin(live), quit.asked]);
     await quit.asked;
+
     screen?.close();
     process.stdout.write("Stopping the three nodes cleanly ...\n");
     return await end(live);
@@ -198,6 +202,7 @@ class Screen {
     if (index >= 0) this.#selected = index;
     const node = cluster.nodes[this.#selected];
     if (node === undefined) return;
+
     const state = faults.stateOf(node);
     if (key === "q" || key === "\u0003") this.#quit();
     else if (key === "k") this.#perform("kill", node);
@@ -220,6 +225,7 @@ class Screen {
       const name = /^[\p{L}\p{N}\p{P}\p{S}]$/u.test(key) ? `The key ${key}` : "That key";
       note(`${name} has no meaning here. Use 1, 2, 3, k, f, c, s, m or q.`);
     }
+
     this.#draw();
   }
 

@@ -45,10 +45,12 @@ export async function runOnce(kill: Kill, options: DemoOptions, write: (line: st
   const timeline = new Timeline(write);
   const cluster = await DemoCluster.create(options);
   const watch = new ClusterWatch(cluster.nodes);
+
   const interrupted = new AbortController();
   const onSignal = (): void => interrupted.abort();
   process.once("SIGINT", onSignal);
   process.once("SIGTERM", onSignal);
+
   try {
     const stopped = new Promise<never>((_, reject) => {
       const error = new SystoleError(
@@ -121,10 +123,12 @@ async function chooseVictim(
     watch.waitFor((reports) => settledWeb(reports, all), cluster.progress),
     failure,
   );
+
   const coordinator = before.status.coordinator;
   if (kill !== "coordinator" || coordinator === undefined || before.web === coordinator) {
     return nodeNamed(cluster, kill === "coordinator" && coordinator !== undefined ? coordinator : before.web);
   }
+
   const client = watch.client(coordinator);
   if (client === undefined) throw new SystoleError("connection-lost", `${coordinator} does not answer.`);
   await placeWeb(client, coordinator);
@@ -132,12 +136,14 @@ async function chooseVictim(
     watch.waitFor((reports) => (settledWeb(reports, all)?.web === coordinator ? true : undefined), cluster.progress),
     `web did not move to the coordinator ${coordinator}.`,
   );
+
   await placeWeb(client, undefined);
   timeline.note(`web moved to the coordinator ${coordinator}`);
   await orTimeout(
     watch.waitFor((reports) => settledWeb(reports, all), cluster.progress),
     failure,
   );
+
   return nodeNamed(cluster, coordinator);
 }
 
@@ -154,16 +160,19 @@ async function failOver(
       probe.waitFor((response) => response.node === victim.name, cluster.progress),
       `web does not answer from ${victim.name}.`,
     );
+
     const signal = kill === "stop" ? "SIGSTOP" : "SIGKILL";
     const killedEpochMs = Date.now();
     cluster.signal(victim, signal);
     timeline.note(`${signal} to ${victim.name}`);
+
     const response = await orTimeout(
       probe.waitFor((one) => one.startedEpochMs >= killedEpochMs && one.node !== victim.name, cluster.progress),
       `web did not answer from another node, ${IDLE_TIMEOUT_TEXT}.`,
     );
     const failoverMs = response.answeredEpochMs - killedEpochMs;
     timeline.note(`web answers from ${response.node} after ${failoverMs} ms`);
+
     const after = (event: ClusterEvent): boolean => event.epochMs >= killedEpochMs && event.durationMs !== undefined;
     const duration = async (what: string, wanted: (event: ClusterEvent) => boolean): Promise<number> => {
       const event = await orTimeout(
@@ -173,6 +182,7 @@ async function failOver(
       timeline.note(event.text);
       return Math.round(event.durationMs ?? 0);
     };
+
     return {
       failoverMs,
       detectMs: await duration("the failure", (one) => one.code === "departed" && one.node === victim.name),

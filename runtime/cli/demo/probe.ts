@@ -55,6 +55,7 @@ export class WebProbe {
 
   #send(): void {
     if (this.#inFlight >= MAX_IN_FLIGHT) return;
+
     this.#inFlight += 1;
     const outgoing = request({
       host: this.#address,
@@ -63,6 +64,7 @@ export class WebProbe {
       agent: false,
       timeout: REQUEST_TIMEOUT_MS,
     });
+
     outgoing.on("close", () => {
       this.#inFlight -= 1;
     });
@@ -77,6 +79,7 @@ export class WebProbe {
       response.on("end", () => this.#onResponse(response.statusCode, text));
       response.on("error", () => {});
     });
+
     outgoing.end();
   }
 

@@ -30,6 +30,7 @@ export function exampleXml(plugin: PluginDescription): readonly string[] {
       "</primitive>",
     ];
   if (kind !== "resource-agent") return [];
+
   const timeout = timeouts["monitor"] ?? "20s";
   const isPromotable = verbs.includes("promote");
   // Each role needs its own monitor, and the monitors of a resource need different intervals.
@@ -48,6 +49,7 @@ export function exampleXml(plugin: PluginDescription): readonly string[] {
     "</primitive>",
   ];
   if (!isPromotable) return primitive;
+
   const meta = ["promotable", ...(verbs.includes("notify") ? ["notify"] : [])];
   return [
     `<clone id="${name}-clone">`,

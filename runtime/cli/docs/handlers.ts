@@ -29,6 +29,7 @@ export async function writeDocs(io: CliIo, { out, check, json }: DocsFlags, spec
   const pages = [...pagesOf(plugin)].map(([name, text]) => ({ file: join(directory, name), text }));
   const files = pages.map(({ file }) => file);
   const stale = pages.filter(({ file, text }) => readIfPresent(file) !== text).map(({ file }) => file);
+
   if (check === true) {
     if (stale.length > 0)
       throw refused(
@@ -46,6 +47,7 @@ export async function writeDocs(io: CliIo, { out, check, json }: DocsFlags, spec
       );
     }
   }
+
   if (json) io.out(`${JSON.stringify({ ok: true, files })}\n`);
   else io.out(`${files.join(" and ")} ${check === true ? "are up to date" : "are written"}.\n`);
 }

@@ -19,6 +19,7 @@ export function manPage(plugin: PluginDescription): string {
   const allowed = Object.entries(permissions).flatMap(([permission, patterns]) =>
     entry(permission, PERMISSION_MEANINGS[permission] ?? "", isFlag(permission) ? "" : patterns.join(", ")),
   );
+
   const lines = [
     '.\\" Written by "systole docs" from the plugin. Change the plugin, then write the page again.',
     `.TH "${text(page.toUpperCase())}" 7 "" "Systole" "Plugins"`,

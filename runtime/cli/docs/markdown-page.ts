@@ -31,6 +31,7 @@ export function markdownPage(plugin: PluginDescription): string {
       PERMISSION_MEANINGS[permission] ?? "",
     ]),
   );
+
   const lines = [
     `# ${name}`,
     "",

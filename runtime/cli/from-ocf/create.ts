@@ -56,12 +56,14 @@ export async function createFromOcf(
       "request-invalid",
       `--from takes an OCF agent for a new resource-agent, such as ocf:heartbeat:Dummy, not ${reference} for a ${kind}.`,
     );
+
   const path = join(root, "resource.d", provider, type);
   if (!existsSync(path))
     throw new SystoleError(
       "not-found",
       `There is no agent ${reference} on this machine: ${path} is missing. Install the package that has it.`,
     );
+
   const origin: OcfOrigin = {
     reference,
     provider,
@@ -70,6 +72,7 @@ export async function createFromOcf(
     root,
     metadata: await metadataOf(reference, path, root),
   };
+
   const target = await createProject(kind, name, directory);
   writeFileSync(join(target, `${name}.ts`), agentText(name, origin));
   writeFileSync(join(target, `${name}.test.ts`), testText(name, origin));

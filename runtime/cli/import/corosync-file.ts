@@ -46,10 +46,12 @@ export function parseCorosyncFile(text: string): CorosyncFile {
     const inside = open.at(-1);
     const path = (name: string): string => (inside === undefined ? "" : `${inside.path}.`) + name.trim().toLowerCase();
     if (content === "") continue;
+
     if (content === "}") {
       if (open.pop() === undefined) throw lineError(line, `This "}" closes no section. Remove it.`);
       continue;
     }
+
     const section = /^([^:{}]+)\{$/.exec(content)?.[1];
     if (section !== undefined) {
       const opening = { line, path: path(section), section: openings.length + 1, parent: inside?.section ?? 0 };
@@ -57,12 +59,14 @@ export function parseCorosyncFile(text: string): CorosyncFile {
       open.push(opening);
       continue;
     }
+
     const [, key = "", value = ""] = /^([^:{}]+):(.*)$/.exec(content) ?? [];
     if (key === "")
       throw lineError(line, `This is neither "key: value" nor a section. Write one of them on each line.`);
     if (PLACEHOLDER.test(value)) throw lineError(line, "This is a template. Import the file that is made from it.");
     entries.push({ line, path: path(key), section: inside?.section ?? 0, key: key.trim(), value: value.trim() });
   }
+
   const unfinished = open.at(-1);
   if (unfinished !== undefined)
     throw lineError(unfinished.line, `The section "${unfinished.path}" is not closed. Is the file truncated?`);

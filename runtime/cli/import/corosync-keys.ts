@@ -222,6 +222,7 @@ export function corosyncFindings(
       findings.push({ line, text: `${path.split(".").at(-1)} { ... }`, ...explanation });
     }
   }
+
   for (const entry of file.entries) {
     if (closed.has(entry.section)) continue;
     const value = SECRETS.includes(entry.path) ? "(secret)" : entry.value;
@@ -231,5 +232,6 @@ export function corosyncFindings(
       ...(override(entry.path) ?? judge(entry, settings)),
     });
   }
+
   return findings.sort((one, other) => (one.line ?? 0) - (other.line ?? 0));
 }

@@ -108,24 +108,30 @@ function nodesOf(
  */
 export function corosyncSettings(file: CorosyncFile, given: number, keepsTransport: boolean): CorosyncSettings {
   refuseWrongValues(file);
+
   const last = new Map(file.entries.map((entry: Entry) => [entry.path, entry.value]));
   const value = (path: string): string | undefined => last.get(path);
+
   const used = [...new Set(file.entries.flatMap((entry) => (entry.value === "" ? [] : (ringOf(entry) ?? []))))].sort();
   const nodes = nodesOf(file, used, wholeNumber(value("quorum.votes")));
   const wholeRings = used.filter((_, at) => nodes.every(({ hosts }) => hosts[at] !== undefined));
   const count = nodes.length === 0 ? given : nodes.length;
+
   const multicast = value("totem.transport") === undefined && last.has("totem.interface.bindnetaddr");
   const transport = value("totem.transport");
   const isNew = keepsTransport || transport === "knet" || file.entries.some(({ path }) => NEW_IN_3.test(path));
   const generation = !isNew && (multicast || VERSION_2_KEYS.some((path) => last.has(path))) ? 2 : 3;
   const hasRedundantRing = generation === 2 && value("totem.rrp_mode") !== "none";
+
   const coefficientMs =
     nodes.length >= 3
       ? (nodes.length - 2) * (wholeNumber(value("totem.token_coefficient")) ?? TOKEN_COEFFICIENT_MS)
       : 0;
   const tokenMs = wholeNumber(value("totem.token")) || TOKEN_MS[generation];
+
   const hasDevice = file.openings.some(({ path }) => path === "quorum.device");
   const votes = nodes.reduce((sum, node) => sum + (node.votes ?? 1), 0) || count;
+
   return {
     nodes,
     listed: nodes.length > 0,

@@ -58,6 +58,7 @@ export async function importCorosync(text: string, request: ImportRequest, local
     versions: settings.ipVersions,
     rings: settings.rings,
   });
+
   const gaps = settings.listed || request.addresses.size > 0 ? members.gaps : [NO_LIST];
   const cluster = asName(settings.value("totem.cluster_name") ?? "cluster");
   const found = {
@@ -68,6 +69,7 @@ export async function importCorosync(text: string, request: ImportRequest, local
     ...given({ firstStep: twoNodeStep(settings, members.nodes.length, request.keepsTransport) }),
   };
   if (request.keepsTransport) return finishNodeFile({ ...found, ...keepCorosync(file, settings, gaps) });
+
   const device = settings.value("resources.watchdog_device");
   return finishNodeFile({
     ...found,

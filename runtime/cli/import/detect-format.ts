@@ -81,13 +81,16 @@ export function kindOf(
   const lines = parseWordLines(text);
   // Without comments and blank lines, on which the patterns would backtrack.
   const start = lines.map(({ words }) => words.join(" ")).join("\n");
+
   if (SECTION.test(start)) return { kind: "corosync.conf" };
   const hasOnlyIncludes = /keepalived/i.test(basename(file)) && /^include[rmwba]? /m.test(start);
   if (KEEPALIVED_BLOCK.test(start) || hasOnlyIncludes) return { kind: "keepalived.conf" };
+
   if (lines.length === 0) return { other: "empty, or has only comments. Name the file that your cluster uses" };
   const other = OTHERS.find(({ sign }) => sign.test(start))?.is;
   if (other !== undefined) return { other };
   if (isHaCf(lines)) return { kind: "ha.cf" };
+
   const foreign = foreignFile(start);
   const isNamed = /haresources/i.test(basename(file));
   const malformed = lines.find((line) => !isResourceLine(line));
@@ -95,6 +98,7 @@ export function kindOf(
   if (foreign !== undefined) return { other: foreign };
   if (malformed === undefined && hasSignOfHaresources(lines, hostName)) return { kind: "haresources" };
   if (lines.every(({ words }) => words[0]?.toLowerCase() === "node")) return { kind: "ha.cf" };
+
   if (malformed !== undefined && isNamed)
     return {
       other: `not a haresources file: line ${malformed.line} is not a node name followed by resources. Correct it`,

@@ -52,6 +52,7 @@ function groupOf({ line, words }: WordLine, ids: Ids, local: LocalHost): Group {
   const node = written.toLowerCase();
   if (resources.length === 0)
     return { findings: [{ line, text: written, ...unneeded("There is no resource on this line.") }] };
+
   const group = ids.take(`${node}-services`);
   const findings: Finding[] = [];
   const members: Element[] = [];
@@ -66,6 +67,7 @@ function groupOf({ line, words }: WordLine, ids: Ids, local: LocalHost): Group {
     findings.push({ line, text: word, ...judgeService(id, service, local) });
   }
   if (members.length === 0) return { findings };
+
   const whole = members.length === resources.length;
   const explanation = whole
     ? taken(`The group ${group} runs on ${node} when it can.`)

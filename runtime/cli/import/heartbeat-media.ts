@@ -45,11 +45,13 @@ function addressesIn(
   const ofThisMachine =
     ownAddresses.find((address) => peers.includes(address)) ?? ownAddresses.find((one) => isIP(one) === 4);
   if (own !== undefined && ofThisMachine !== undefined) found.set(own, ofThisMachine);
+
   for (const name of names) {
     const address = resolved.get(name);
     if (found.has(name) || address === undefined) continue;
     if (peers.includes(address) || (peers.length === 0 && isFirst)) found.set(name, address);
   }
+
   const nameless = names.filter((name) => !found.has(name));
   const free = peers.filter((address) => ![...found.values()].includes(address));
   const [name] = nameless;
@@ -61,6 +63,7 @@ function addressesIn(
       const known = resolved.get(each);
       if (known !== undefined) found.set(each, known);
     }
+
   return found;
 }
 
@@ -74,15 +77,18 @@ export async function heartbeatNodes(
     if (words[0]?.toLowerCase() !== "node") continue;
     for (const name of words.slice(1)) if (!places.has(name.toLowerCase())) places.set(name.toLowerCase(), line);
   }
+
   // Each machine may list the nodes in another order, but the ids must be the same everywhere.
   const names = [...places.keys()].sort();
   // The host name comes first, because `--node` may name another machine for which the file is generated here.
   const own = nameAmong(local.hostName, names) ?? (wanted === undefined ? undefined : nameAmong(wanted, names));
+
   const resolved = new Map<string, string>();
   for (const name of names) {
     const address = await addressOf(name, [4, 6], local);
     if (address !== undefined) resolved.set(name, address);
   }
+
   const networks = mediaOf(lines).map((medium, at) => addressesIn(medium, names, own, at === 0, local, resolved));
   return names.map((name) => ({
     name,

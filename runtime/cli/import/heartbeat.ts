@@ -49,11 +49,13 @@ export async function importHeartbeat(text: string, request: ImportRequest, loca
   const found = await heartbeatNodes(lines, request.node, local);
   const members = await findMembers(found, request.addresses, local);
   const settings = { ...timesOf(lines), nodes: members.nodes.length, droppedLinks: members.droppedLinks };
+
   const manager = lastValue(lines, "pacemaker") ?? lastValue(lines, "crm");
   const missing = request.keepsTransport ? [...missingManager(manager), ...missingLinks(settings)] : [];
   const watchdog = lastValue(lines, "watchdog");
   const realTime = lastValue(lines, "realtime");
   const debug = lastValue(lines, "debug") ?? "0";
+
   return finishNodeFile({
     findings: [...heartbeatFindings(lines, settings, request.keepsTransport ? KEPT : {}), ...defaults(lines, settings)],
     gaps: [...(members.nodes.length === 0 && members.gaps.length === 0 ? [NO_NODES] : members.gaps), ...missing],

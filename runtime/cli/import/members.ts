@@ -104,9 +104,11 @@ export async function findMembers(
     }
     named.push({ ...node, name, addresses: withGiven(inFile, given.get(name)) });
   }
+
   const others = [...given].filter(([name]) => !named.some((node) => node.name === name));
   for (const [name, addresses] of others) named.push({ name, addresses, hosts: addresses });
   gaps.push(...named.flatMap((node) => addressGap(node, rings) ?? []));
+
   const columns = Math.max(0, ...named.map(({ addresses }) => addresses.length));
   const whole = Array.from({ length: columns }, (_, at) => at).filter((at) =>
     named.every(({ addresses }) => addresses[at] !== undefined),
@@ -115,6 +117,7 @@ export async function findMembers(
     gaps.push(
       "The nodes have no network in common. Give each node's addresses, in the same order: --address NAME=IP,IP",
     );
+
   const mixed = whole.find((at) => new Set(named.map(({ addresses }) => isIP(addresses[at] ?? ""))).size > 1);
   if (mixed !== undefined) {
     const list = named.map(({ addresses }) => addresses[mixed]).join(", ");
@@ -122,6 +125,7 @@ export async function findMembers(
       `One network has both IPv4 and IPv6 addresses (${list}). Give addresses of one version: --address NAME=IP`,
     );
   }
+
   const ids = idsOf(named);
   const nodes = named.map(({ name, votes, addresses }, index) => ({
     id: ids[index] ?? 0,

@@ -31,6 +31,7 @@ export function finishNodeFile(found: FoundCluster): Imported {
   const own = found.gaps.length > 0 || members.length === 0 ? undefined : ownName(request.node, members, local);
   const gaps = own !== undefined && "gap" in own ? [own.gap] : [...found.gaps];
   if (own === undefined || "gap" in own) return { findings, gaps, content: "", summary: "", steps: [] };
+
   const content = formatNodeFile({
     cluster,
     node: own.name,
@@ -41,6 +42,7 @@ export function finishNodeFile(found: FoundCluster): Imported {
   });
   const problem = nodeFileProblem(content);
   if (problem !== undefined) gaps.push(problem);
+
   const key = join(dirname(request.out), KEY_FILE);
   return {
     findings,

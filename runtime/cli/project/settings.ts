@@ -65,10 +65,12 @@ function publishedMembers(name: string): object {
 
 export function writeSettings(project: string, name: string, isSandboxed: boolean): void {
   const write = (file: string, content: unknown): void => writeFileSync(join(project, file), jsonText(content));
+
   const { dependencies, devDependencies } = readManifest(RELEASE_ROOT);
   const versions = { ...devDependencies, ...dependencies };
   const configs = isSandboxed ? SANDBOX_CONFIGS : { "tsconfig.json": { compilerOptions: COMPILER_OPTIONS } };
   for (const [file, config] of Object.entries(configs)) write(file, config);
+
   const checks = Object.keys(configs).map((file) => `tsc -p ${file}`);
   const mock = `${name}.mock.ts`;
   write("package.json", {
@@ -84,6 +86,7 @@ export function writeSettings(project: string, name: string, isSandboxed: boolea
     },
     devDependencies: Object.fromEntries(TOOLS.map((tool) => [tool, versions[tool] ?? "*"])),
   });
+
   // Without a lock file, the first `npm install` would keep the links below, and record their paths on this machine.
   write("package-lock.json", { name, lockfileVersion: 3, packages: { "": { name } } });
   appendFileSync(join(project, "README.md"), README_END);

@@ -61,6 +61,7 @@ export function renderIncident(
         .join(", "),
     ],
   ].flatMap(([name = "", value]) => (value ? [[span(`  ${name}`, "dim"), span(value)]] : []));
+
   const section = <Item>(
     name: string,
     items: readonly Item[],
@@ -73,9 +74,11 @@ export function renderIncident(
       ? []
       : ["", line([span(name, "bold")], options), ...render(more > 0 ? items.slice(0, limit) : items), ...rest];
   };
+
   // The longest steps come first, so that they are the ones shown.
   const steps = incident.steps.toSorted((a, b) => weightOf(b) - weightOf(a));
   const notes = [...incident.notes, ...(missing.length === 0 ? [] : [formatMissing(missing)])];
+
   return [
     line([span(`Incident ${id}: ${title}`, "bold"), span(" ("), span(text, tone), span(")")], options),
     ...columns(facts, "  ", options),

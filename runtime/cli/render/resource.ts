@@ -28,6 +28,7 @@ export function renderDetails(details: ResourceDetails, status: ClusterStatus, s
     ...(parents.length === 0 ? [] : [`Member of ${parents.join(", in ")}`]),
     ...(tags.length === 0 ? [] : [`Tags: ${tags.join(", ")}`]),
   ];
+
   return [
     ...configurationLines(details, "", options, facts),
     ...section(
@@ -65,6 +66,7 @@ function configurationLines(
     return lines.length === 0 ? [] : [text(title), ...lines];
   };
   const rows = operations.map((operation) => operationCells(operation, `${indent}    `).map((cell) => span(cell)));
+
   return [
     line([span(`${indent}${id}`, "bold"), span(`  ${agent ?? kind}`, "dim")], options),
     ...[...(description === undefined ? [] : [description]), ...facts].map(text),

@@ -15,6 +15,7 @@ export function anonymize(
   for (const [at, name] of names.nodes.entries()) others.set(name, `node${at + 1}`);
   const known = [...others.keys()].sort((one, other) => other.length - one.length).map(escaped);
   const named = new RegExp(`(?<![A-Za-z0-9])(?:${known.join("|")})(?![A-Za-z0-9])`, "g");
+
   const addresses = new Map<string, string>();
   const addressed = (address: string): string => {
     if (isIP(address) === 0) return address;
@@ -22,10 +23,12 @@ export function anonymize(
     addresses.set(address, other);
     return other;
   };
+
   const clean = (text: string): string =>
     text.replace(named, (name) => others.get(name) ?? name).replace(ADDRESS, addressed);
   // Only attribute values, because a node may be named like an XML element or attribute.
   const cleanXml = (text: string): string => withoutDigests(text.replace(/"[^"]*"/g, clean));
+
   return files.map(({ path, text }) => ({
     path: clean(path),
     text: path.endsWith(".xml") ? cleanXml(text) : clean(text),

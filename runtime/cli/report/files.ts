@@ -74,6 +74,7 @@ export function reportFiles(data: ReportData, time: ReportTime, directory: strin
       "status.json": `${JSON.stringify(described, undefined, 2)}\n`,
     }),
   };
+
   return [
     ...Object.entries(files).map(([name, text]) => ({ path: `${directory}/${name}`, text })),
     ...nodes.flatMap(({ node, files: own }) =>

@@ -106,6 +106,7 @@ function runBatch(directory: string, outDirectory: string, onlyFamily: string | 
     const message = `There is no family "${onlyFamily}" in ${join(directory, "index.json")}.${didYouMean(onlyFamily, [...families.keys()])} Name one that is there.`;
     throw refused("unknown-family", message);
   }
+
   for (const [family, cases] of families) {
     if (onlyFamily !== undefined && family !== onlyFamily) continue;
     makeDirectory(join(outDirectory, family));
@@ -121,6 +122,7 @@ function runBatch(directory: string, outDirectory: string, onlyFamily: string | 
       }
     }
   }
+
   return { cases: count, failures };
 }
 

@@ -73,15 +73,18 @@ export async function runProfile(io: CliIo, path: string, options: CommandOption
   const files = filesOf(path);
   const { repeat, setDatetime: date, showScores = false, showUtilization = false, quiet = false } = options;
   const nowEpochSeconds = date === undefined ? undefined : parseDate(date);
+
   const bare = quiet && showScores;
   const print = (line: string): void => {
     if (!options.json) io.out(`${line}\n`);
   };
   const item = (line: string): void => print(bare ? line : `  * ${line}`);
+
   const timings: { file: string; passes: number; cpuSeconds: number }[] = [];
   if (files.length === 0)
     io.err(`${path} has no file that ends in .xml, so nothing was timed. Name a directory with CIBs.\n`);
   else if (!bare) print("Timings:");
+
   let exitCode: ExitCode = EXIT.ok;
   for (const file of files) {
     const cib = await readCibFile(io, file).catch((error: unknown) => {
@@ -91,6 +94,7 @@ export async function runProfile(io: CliIo, path: string, options: CommandOption
       return undefined;
     });
     if (cib === undefined) continue;
+
     const cpuSeconds = profileCib(cib, {
       repeat,
       nowEpochSeconds,
@@ -106,6 +110,7 @@ export async function runProfile(io: CliIo, path: string, options: CommandOption
     timings.push({ file, passes: repeat, cpuSeconds });
     item(`Testing ${file} ... ${cpuSeconds.toFixed(2)} secs`);
   }
+
   if (options.json) io.out(`${JSON.stringify({ timings }, undefined, 2)}\n`);
   return exitCode;
 }

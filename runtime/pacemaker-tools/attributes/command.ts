@@ -106,10 +106,12 @@ async function write(context: ToolContext, command: Placed, value: string | null
       await write(context, { ...command, name: pair.name, pattern: undefined }, value);
     return;
   }
+
   const isTransient = scope === "status" && context.cib.isLive;
   if (name === undefined && (id === undefined || value === null || isTransient))
     throw new ToolError("usage", "Name the attribute with --name.");
   if (isTransient && name !== undefined) return writeTransient(context, { node, name, value, dampeningMs: 0 });
+
   const byAgent = context.resource !== undefined && context.cib.isLive;
   let addressed: readonly Pair[] = [];
   await context.cib.change((cib) => {
@@ -117,6 +119,7 @@ async function write(context: ToolContext, command: Placed, value: string | null
     addressed = pairs;
     return edits;
   });
+
   if (value !== null || format !== "text") return;
   const kind = scope === "crm_config" || scope === "tickets" ? "option" : "attribute";
   for (const pair of addressed)

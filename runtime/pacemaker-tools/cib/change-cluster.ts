@@ -51,6 +51,7 @@ export async function changeCluster(context: ToolContext, tool: string, request:
   const members = node.nodes.filter(({ id }) => listed.includes(`${id}`));
   const base = await findBase(session, request);
   const facts = { request, clusterName: session.hello.cluster, members, base };
+
   let last: Computed | undefined;
   const change = new Change(session, {
     edit: async (stored) => {
@@ -61,12 +62,14 @@ export async function changeCluster(context: ToolContext, tool: string, request:
     force: request.force,
     forceRemoval: request.force,
   });
+
   const warn = (text: string): void => context.printError(`${tool}: warning: ${text}\n`);
   const onProgress = ({ text }: { readonly text: string }): void => warn(text);
   const { before, after } = await change.draft();
   // A transient attribute can put a node in standby.
   if (last?.attributes.length)
     await checkVetoes(session, before, withAttributeChanges(after, last.attributes), { onProgress });
+
   const onDanger = dangerPrinter(tool, context);
   const { notes, warnings, deferred } = await change.apply({ reason: tool, onProgress, onDanger });
   for (const { node: target, name, value } of last?.attributes ?? []) await node.setAttribute(target, name, value, 0);
@@ -78,22 +81,27 @@ function compute(stored: Element, facts: Facts, undisturbed: Element | undefined
   const { request, clusterName } = facts;
   const show = (cib: Element) => withFrontEndDeviceTypes(withoutRecords(withClusterProperties(cib, clusterName)));
   const shown = show(stored);
+
   const merged = undisturbed && mergedResult(shown, request, show(undisturbed));
   const notes = merged === undefined ? checkOutdated(stored, request, facts.base) : [];
   const result = merged ?? transformed(shown, request);
   // The status section of a whole CIB is a snapshot, not a request.
   const wanted = request.origin?.isWhole ? withChildren(result, [configurationOf(result), statusOf(shown)]) : result;
+
   const { attributes, edits: statusEdits } = statusChanges(shown, wanted);
   notes.push(...checkRecords(stored, wanted, request));
+
   const converted = toStored(withMembers(wanted, facts), stored, clusterName);
   const { cib: next, kept } =
     request.kind === "replace" && !request.force ? keepState(converted, stored, facts) : { cib: converted, kept: [] };
   if (kept.length > 0)
     notes.push(`Kept as they are, because agents write them (--force overrides that): ${kept.join(", ")}.`);
+
   refuseUnseenDeletions(request, { base: facts.base, stored, wanted: next });
   const [present, configuration] = [configurationOf(stored), configurationOf(next)];
   const changes = diffElements(present, configuration);
   refuseRedacted(changes, "the input");
+
   const root = rootChanges(stored, wanted, request);
   const edits: CibEdit[] = [...statusEdits];
   const parts = statusEdits.length > 0 ? ["edit the status"] : [];
@@ -106,6 +114,7 @@ function compute(stored: Element, facts: Facts, undisturbed: Element | undefined
     edits.push({ edit: "replace-configuration", element: configuration });
     parts.push(summarize(present, configuration));
   }
+
   return { ...plan(edits, parts.join(", "), notes), attributes };
 }
 

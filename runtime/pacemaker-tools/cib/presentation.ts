@@ -83,6 +83,7 @@ export function toStored(wanted: Element, stored: Element, clusterName: string):
   const isHidden: PairTest = (pair) => isSoftware(pair) || isClusterRecord(pair);
   const isShownOnly: PairTest = (pair) =>
     isHidden(pair) || (isNameAdded && nameOf(pair) === CLUSTER_NAME && pair.attributes["value"] === clusterName);
+
   const withProperties = updateSection(
     updateSection(wanted, "resources", withStoredDeviceType),
     "crm_config",
@@ -95,6 +96,7 @@ export function toStored(wanted: Element, stored: Element, clusterName: string):
       return withChildren(restored, reinserted(restored.children, present?.children ?? [], wasEmpty));
     },
   );
+
   return updateSection(withProperties, "nodes", (nodes) =>
     mapChildren(nodes, (node) => {
       const present = childNamed(configSection(stored, "nodes"), node.name, node.attributes["id"] ?? "");

@@ -26,12 +26,15 @@ function describe(change: CibChange, before: Element, after: Element): string[] 
   const tree = operation === "delete" ? before : after;
   const path = operation === "create" ? [...change.path, stepOf(change.element)] : change.path;
   const label = (one: Element): string => `${one.name} ${one.attributes["uname"] ?? one.attributes["id"] ?? ""}`.trim();
+
   const phrases = (at: CibPath, one = elementAt(tree, at)): string[] => {
     if (one === undefined) return [];
     if (isComment(one)) return ["edit a comment"];
+
     const isContainer = OPTION_SETS.has(one.name) || one.attributes["id"] === undefined;
     if (isContainer && (operation === "create" || operation === "delete"))
       return one.children.flatMap((child) => phrases([...at, stepOf(child)], child));
+
     const ownerAt = at.findLastIndex(
       ({ name, id }, depth) => depth < at.length - 1 && id !== undefined && !OPTION_SETS.has(name),
     );
@@ -39,11 +42,13 @@ function describe(change: CibChange, before: Element, after: Element): string[] 
     const place = owner === undefined ? "" : label(owner);
     if (one.name !== "nvpair" || operation === "move")
       return [`${VERBS[operation]} ${label(one)}${ownerAt < 0 ? "" : ` in ${place}`}`];
+
     const { name = "", value = "" } = one.attributes;
     if (operation === "delete") return [`unset ${name} of ${place}`];
     const isParameter = at.at(-2)?.name === "instance_attributes" && at[0]?.name !== "nodes";
     const isShown = !isParameter && HARMLESS_VALUE.test(value) && !isSecretName(name);
     return [`set ${name}${isShown ? `=${value}` : ""} of ${place}`];
   };
+
   return phrases(path);
 }

@@ -41,6 +41,7 @@ export function formatQuorum(report: StatusReport, format: QuorumFormat): string
   const { view, quorate, votes, expectedVotes } = standingOf(report);
   const { quorum } = report;
   if (quorum === undefined) throw new ToolError("error", "The node is of an earlier release. Restart it.");
+
   const arbiter = arbiterOf(report);
   const expected = expectedVotes + (arbiter === undefined ? 0 : 1);
   const flags = Object.entries({
@@ -50,6 +51,7 @@ export function formatQuorum(report: StatusReport, format: QuorumFormat): string
     AutoTieBreaker: quorum.autoTieBreaker,
     Qdevice: arbiter !== undefined,
   });
+
   const general = section("Quorum information", [
     ["Date", clockText(report.epochMs / 1000)],
     ["Quorum provider", "systole"],
@@ -65,6 +67,7 @@ export function formatQuorum(report: StatusReport, format: QuorumFormat): string
     ["Quorum", `${quorum.neededVotes} ${quorate ? " " : "Activity blocked"}`],
     ["Flags", flags.map(([name, isSet]) => (isSet ? `${name} ` : "")).join("")],
   ]);
+
   return `${general}\n${counts}${formatMembers(report, format)}`;
 }
 

@@ -35,6 +35,7 @@ export async function requestFence(
 ): Promise<void> {
   const { action, timeoutMs } = request;
   const deadlineMs = nowMs() + timeoutMs;
+
   let { node } = request;
   let known: ReadonlySet<number> = new Set();
   const added = async () =>
@@ -46,12 +47,14 @@ export async function requestFence(
     known = new Set((await added()).map(({ epochMs }) => epochMs));
     return true;
   };
+
   const response = await withDeadline(timeoutMs, (signal) =>
     fence(session, node, { ...options, action, signal, confirmNode }).catch((error: unknown) => {
       if (signal.aborted || (error instanceof SystoleError && error.originalCode === "coordinator-changed")) return;
       throw error;
     }),
   );
+
   const records = await poll(
     async () => {
       const found = await added();
@@ -63,6 +66,7 @@ export async function requestFence(
     const text = `No outcome after ${timeoutMs / 1000} s. The request may still be carried out: see "stonith_admin --history ${node} --verbose".`;
     throw new ToolError("timeout", text);
   }
+
   if (records.some((record) => fulfils(record, { node, action }))) return;
   const failure = records.findLast(({ state }) => state === "failed")?.text;
   throw new ToolError("error", failure ?? response ?? `Another fencing action on ${node} has superseded it.`);

@@ -108,11 +108,13 @@ async function change(command: (typeof CHANGES)[number], options: Given, context
       "unsafe",
       `--${command} is considered dangerous, so the --force flag is required. Nothing was changed.`,
     );
+
   const [xpath, source] = [options.get("xpath"), inputSource(options)];
   const target =
     xpath === undefined
       ? { scope: scopePath(options.get("scope")), select: undefined }
       : { scope: [], select: await xpathSelector(xpath) };
+
   const { carryOut, requestOf } = await import("../cib/commands.ts");
   const request = await requestOf(command, {
     target,

@@ -75,9 +75,11 @@ function descendants({ children }: Element, name: string): Element[] {
 function checkRule(rule: Element | undefined, moment: Moment): Verdict {
   const unsupported = (text: string): Verdict => ({ exit: "unimplemented", text, isUndetermined: true });
   if (rule === undefined) return { exit: "noSuchObject", text: "Rule not found", isUndetermined: true };
+
   const [expression, second] = descendants(rule, "date_expression");
   if (expression === undefined) return unsupported("Rule does not have a date expression");
   if (second !== undefined) return unsupported("Rule has more than one date expression");
+
   if (expression.attributes["operation"] === "date_spec") {
     const spec = childNamed(expression, "date_spec");
     if (spec?.attributes["years"] === undefined || spec.attributes["moon"] !== undefined)
@@ -89,10 +91,12 @@ function checkRule(rule: Element | undefined, moment: Moment): Verdict {
         ? NOT_YET
         : EXPIRED;
   }
+
   let changesLater = false;
   const changesAt = () => (changesLater = true);
   if (dateHolds(expression, { ...moment, changesAt })) return { exit: "ok", text: "is still in effect" };
   if (changesLater) return NOT_YET;
+
   const { start, end } = expression.attributes;
   const isValid = [start, end].every((date) => date === undefined || parseInstant(date) !== undefined);
   if (isValid && (start ?? end) !== undefined) return EXPIRED;

@@ -68,6 +68,7 @@ export const tool = defineTool({
 async function run(options: Given, files: ProcessContext, cluster: ToolContext): Promise<Exit> {
   const command = options.last(...QUERIES, ...COMMANDS);
   if (command === undefined) throw new ToolError("usage", "Give a command, such as --create NAME. --help lists them.");
+
   const active = files.env["CIB_shadow"] || undefined;
   const name = QUERIES.some((query) => query === command) ? active : options.get(command);
   if (name === undefined)
@@ -75,8 +76,10 @@ async function run(options: Given, files: ProcessContext, cluster: ToolContext):
   if (name.includes("/")) throw new ToolError("usage", `"${name}" is a path. Give the name of a shadow CIB.`);
   const path = shadowPath(name, files.env);
   requireConfirmed(options, name, active, path);
+
   const readShadow = () => fileStore(path, files).read();
   const readCluster = async () => withFrontEndDeviceTypes(withoutRecords(await cluster.cib.read()));
+
   if (command === "which" || command === "file") cluster.print(`${command === "which" ? name : path}\n`);
   else if (command === "display") cluster.print(formatXml(await readShadow(), INDENTED));
   else if (command === "diff") return printDifference(cluster, await readCluster(), await readShadow());
@@ -94,6 +97,7 @@ async function run(options: Given, files: ProcessContext, cluster: ToolContext):
     }
     if (command !== "reset") await activate(name, options.has("batch"), files, cluster);
   }
+
   if (command === "delete" && name === active) cluster.print("Now leave it:\n  unset CIB_shadow\n");
   return "ok";
 }

@@ -103,6 +103,7 @@ function simulationOptions(options: Given): SimulationOptions {
       .all(name)
       .map((text) => checkBoolean(`--${name}`, text))
       .at(-1);
+
   return {
     run: options.has("run"),
     simulate: options.has("simulate"),

@@ -100,6 +100,7 @@ async function changeOwners(
         lines.push(...notes);
         return verb === "update" && (selector.setId ?? selector.pairId) !== undefined ? found.slice(-1) : found;
       });
+
       const steps = [...new Set(owners)].map((owner) => step(cib, owner));
       lines.push(...steps.flatMap((one) => one.lines));
       const summary = `${verb === "update" ? "set" : verb} ${selector.name} of ${call.resourceId()}`;
@@ -110,6 +111,7 @@ async function changeOwners(
     },
     { force: call.options.has("force") },
   );
+
   call.inform(lines);
   return "ok";
 }

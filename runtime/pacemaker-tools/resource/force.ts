@@ -90,6 +90,7 @@ async function runAgent(call: ResourceCall, subject: Subject, action: Action): P
     const text = `Only the node can call the plugin ${type}. "systole resource show ${subject.resource.id}" shows its state, and "systole resource stop" stops it.`;
     throw failure("unimplemented", text);
   }
+
   const level = options.get("validate") || options.get("force-check");
   const parameters = {
     ...subject.parameters,
@@ -97,6 +98,7 @@ async function runAgent(call: ResourceCall, subject: Subject, action: Action): P
     ...(level ? { OCF_CHECK_LEVEL: level } : {}),
   };
   const verbosity = options.all("verbose").length;
+
   return callDirectly(
     { ...subject, id: 1, verb: VERBS[action], intervalMs: 0, parameters },
     {
@@ -117,6 +119,7 @@ function report(call: ResourceCall, { resource }: Subject, action: Action, resul
   const { class: kind, provider, type } = resource;
   const rsc = call.options.has("agent") ? undefined : call.resourceId();
   const message = resultName(code);
+
   if (call.isXml) {
     const status = { code: `${code}`, message, execution_code: "0", execution_message: "complete" };
     const outputs = Object.entries({ stdout, stderr }).flatMap(([source, text]) =>
@@ -139,6 +142,7 @@ function report(call: ResourceCall, { resource }: Subject, action: Action, resul
     const head = `Operation ${action}${rsc === undefined ? "" : ` for ${rsc}`} (${agent}) ${outcome}`;
     call.printLines([head, ...[stdout, stderr].filter((text) => text !== "")]);
   }
+
   return code === 0 ? "ok" : code;
 }
 

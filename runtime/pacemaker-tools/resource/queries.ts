@@ -76,6 +76,7 @@ export function obstaclesOf(
   const { healthStrategy } = cluster.definitions.properties;
   const minds = ["only-green", "migrate-on-red"].includes(healthStrategy) && !isTrue(meta.get("allow-unhealthy-nodes"));
   const unhealthy = minds && (node === undefined ? cluster.nodes : [node]).every((one) => isUnhealthy(cluster, one));
+
   const found = [
     ["remain_stopped", role === "stopped", `Configuration specifies '${id}' should remain stopped`],
     [
@@ -91,6 +92,7 @@ export function obstaclesOf(
     ["locked-to", lockNode !== undefined, `'${id}' is locked to node ${lockNode?.name} due to shutdown`],
     ["unhealthy", unhealthy, `'${id}' cannot run on unhealthy nodes due to node-health-strategy='${healthStrategy}'`],
   ] as const;
+
   const holding = found.filter(([, holds]) => holds);
   const shown = (name: string) => (name === "locked-to" ? lockNode?.name : `${name !== "promotable"}`);
   return {

@@ -116,12 +116,15 @@ export class FakeBmc {
     const refused = (status: number) => [
       plainDatagram(Payload.Rakp2, Uint8Array.from([0, status, 0, 0, ...this.#clientSession])),
     ];
+
     const [role = 0, length = 0] = [request[24], request[27]];
     const name = request.slice(28, 28 + length);
     if (new TextDecoder().decode(name) !== "admin") return refused(0x0d);
     if ((role & 0x0f) > (this.#options.privilege ?? 4)) return refused(0x0a);
+
     this.#nonce = request.slice(8, 24);
     this.#identity = Uint8Array.from([role, length, ...name]);
+
     const key = this.#keyOf(this.#options.password ?? "secret");
     const code = hmacOf(
       this.#suite,

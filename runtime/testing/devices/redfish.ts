@@ -45,6 +45,7 @@ export class FakeRedfish {
       [`${ROOT}/Systems`]: () =>
         json({ Members: this.outlets.names.map((id) => ({ "@odata.id": `${ROOT}/Systems/${id}` })) }),
     };
+
     for (const id of this.outlets.names) {
       const target = `${ROOT}/Systems/${id}/Actions/ComputerSystem.Reset`;
       const values = this.#options.resets ?? ["On", "ForceOff", "GracefulShutdown"];
@@ -57,6 +58,7 @@ export class FakeRedfish {
         });
       responses[target] = ({ body = "" }) => this.#reset(id, body);
     }
+
     return Object.fromEntries(
       Object.entries(responses).map(([path, answer]) => [
         `${origin}${path}`,

@@ -32,17 +32,20 @@ export async function applyAction(
     if (action.action === "fence") {
       return { state: "done", text: await fenceApproved(cluster, action, approval, options), details: [] };
     }
+
     if (action.action === "confirm-fence") {
       // The node may have come back since the preview.
       const node = await confirmableNode(cluster.connection, action.node);
       const text = await confirmFenced(cluster.connection, node, given({ signal: options.signal }));
       return { state: "done", text, details: [] };
     }
+
     if (action.action === "cleanup") {
       const { text, starting } = await cleanupApproved(cluster, action, approval, options);
       isCommitted = true;
       return { state: "done", text: [text, ...(await awaitStarts(cluster, starting, options))].join(" "), details: [] };
     }
+
     const applied = await (await changeOf(cluster, action)).applyApproved(approval, options);
     isCommitted = true;
     options.onProgress?.({ kind: "waiting", text: "The change is committed. Waiting for the cluster." });

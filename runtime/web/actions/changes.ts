@@ -18,6 +18,7 @@ export async function changeOf(cluster: Cluster, action: ChangeAction): Promise<
   const { resources, nodes, constraints } = cluster;
   const owner = "kind" in action && action.kind === "fence-device" ? cluster.fenceDevices : resources;
   if ("parameters" in action) refusePlaceholders(action.parameters);
+
   switch (action.action) {
     case "start":
     case "stop":

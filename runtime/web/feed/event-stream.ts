@@ -10,22 +10,26 @@ export function eventStream(subscribe: (listener: (json: string) => void) => () 
   let isEnded = false;
   let unsubscribe: (() => void) | undefined;
   let wake = (): void => {};
+
   const end = (): void => {
     isEnded = true;
     backlog.length = 0;
     unsubscribe?.();
   };
+
   const add = (json: string): void => {
     // The first messages arrive before `subscribe` has returned, and are accepted at any size.
     if (unsubscribe !== undefined && backlogBytes > MAX_BACKLOG_BYTES) {
       end();
       return;
     }
+
     const chunk = Buffer.from(`data: ${json}\n\n`);
     backlog.push(chunk);
     backlogBytes += chunk.length;
     wake();
   };
+
   const pull = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
     if (isEnded) return controller.close();
     unsubscribe ??= subscribe(add);
@@ -34,8 +38,10 @@ export function eventStream(subscribe: (listener: (json: string) => void) => () 
         wake = resolve;
       });
     }
+
     backlogBytes = 0;
     controller.enqueue(Buffer.concat(backlog.splice(0)));
   };
+
   return new ReadableStream({ pull, cancel: end }, { highWaterMark: 0 });
 }

@@ -51,10 +51,12 @@ export class QueryPool {
       known.revision = revision;
       return known.result;
     }
+
     if (this.#pending >= MAX_PENDING_QUERIES) {
       const text = `The console's server is busy with ${MAX_PENDING_QUERIES} queries. Try again in a moment.`;
       return Promise.reject(new SystoleError("too-many-requests", text));
     }
+
     const start = async (): Promise<unknown> => {
       // Identical queries take turns, so that a burst of changes does not multiply them.
       await known?.result.catch(() => {});
@@ -64,6 +66,7 @@ export class QueryPool {
       this.#pending -= 1;
       if (this.#runs.get(key) === run) this.#runs.delete(key);
     });
+
     const run: Run = { result, revision, hasStarted: false };
     this.#pending += 1;
     this.#runs.set(key, run);

@@ -233,6 +233,7 @@ export class Child extends EventEmitter {
     };
     if (signal?.aborted === true) abort();
     else signal?.addEventListener("abort", abort, { once: true });
+
     try {
       const job = await this.#job;
       const exited = job.wait().then((ending) => this.#exit(ending));
@@ -248,6 +249,7 @@ export class Child extends EventEmitter {
       this.#stdin.destroy();
       this.#report(error);
     }
+
     signal?.removeEventListener("abort", abort);
     await Promise.all([this.#stdout.finish(), this.#stderr.finish()]);
     this.#emit("close", this.exitCode, this.signalCode);

@@ -102,6 +102,7 @@ function split(source: string): Word[][] | { readonly needsShell: string } {
   for (const { 0: token, index } of source.matchAll(TOKEN)) {
     const rest = source.slice(index + token.length);
     if (token === "\n" && words.length > 0 && /[^ \t\n]/.test(rest)) return { needsShell: "a second line" };
+
     if (token === "|") {
       words = [];
       members.push(words);
@@ -110,11 +111,13 @@ function split(source: string): Word[][] | { readonly needsShell: string } {
       word = undefined;
       continue;
     }
+
     const part = readPart(token, rest);
     if ("needsShell" in part) return part;
     if (part.bare === "") continue;
     // The rest of a comment need not be well formed.
     if (word === undefined && token === "#") return { needsShell: token };
+
     if (word === undefined) {
       word = { text: "", bare: "" };
       words.push(word);
@@ -122,6 +125,7 @@ function split(source: string): Word[][] | { readonly needsShell: string } {
     word.text += part.text;
     word.bare += part.bare;
   }
+
   return members;
 }
 

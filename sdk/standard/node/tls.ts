@@ -30,17 +30,20 @@ export class TLSSocket extends Socket {
     checkOptions("tls.TLSSocket", SERVER_OPTIONS, options);
     Object.assign(this, sessionMembers(undefined));
     this.#options = options;
+
     if (!(plain instanceof Socket)) {
       // http2-wrapper, which got imports, reads this of a socket that it never uses.
       if (plain) Object.assign(this, { _handle: { _parentWrap: {} } });
       return;
     }
+
     const call = currentCall("tls.connect");
     const tls = this.#hostOptions(call, options.host);
     this.once("close", () => plain.destroy());
     plain.once("close", () => this.destroy());
     // The error reaches this socket, too, and libraries move their listeners here.
     plain.on("error", (error) => this.destroy(error));
+
     const upgrade = async (): Promise<Channel> => {
       const channel = await plain.handOver();
       // A read that is waiting may bring the first decrypted bytes before the handshake is reported.

@@ -84,6 +84,7 @@ class Execution {
     this.#plan = planTemplate(template);
     // It is reported when the command starts.
     this.#plan.catch(() => undefined);
+
     // zx takes an empty input for none, and would leave stdin open.
     const input = settings.input === "" ? Buffer.alloc(0) : settings.input;
     const options: object = {
@@ -98,6 +99,7 @@ class Execution {
       spawn: (_command: string, _args: unknown, how: { stdio?: unknown; signal?: AbortSignal }) => this.#spawn(how),
       log: (entry: LogEntry) => this.promise.isVerbose() && logEntry(scope.context.log, entry),
     };
+
     const pieces = template.pieces.map((piece) => piece ?? "");
     this.promise = zx(options)(Object.assign(pieces, { raw: pieces }), ...template.values);
     executions.set(this.promise, this);
@@ -211,6 +213,7 @@ class Execution {
       this.#job = this.#launch();
       return this.#job;
     };
+
     const child = new Child(start, {
       stdio,
       signal,
@@ -226,6 +229,7 @@ class Execution {
         }
       },
     });
+
     this.#child = child;
     // zx listens for the first error only.
     child.on("error", () => undefined);

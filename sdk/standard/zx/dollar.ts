@@ -14,10 +14,12 @@ export function bindDollar(findScope: () => Scope, owner?: object, preset: Setti
       const template = { pieces: first, values, origin: originOf(dollar) };
       return startCommand(findScope(), currentSettings(owner), preset, template);
     }
+
     if (typeof first !== "object") throw invalidCommand("write it as a tagged template, $`program argument`");
     const options = Object.entries(first).filter(([name, value]) => isEffective(name, value));
     return bindDollar(findScope, owner, { ...preset, ...Object.fromEntries(options) });
   }
+
   return new Proxy(dollar, {
     get(target, name) {
       if (name === "sync")

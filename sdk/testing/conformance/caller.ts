@@ -86,6 +86,7 @@ export async function callPlugin<Context extends DollarContext>(
   const { law, why } = CALL_RULES["lets-others-run"];
   armWatchdog(`lets-others-run: ${law}\n  seen: \`${name}\` never yields${describeLocation(work)}\n  why:  ${why}`);
   const blocking = new BlockingMeter();
+
   let outcome: Outcome | undefined;
   const end = (ending: Outcome): void => {
     outcome ??= ending;
@@ -96,6 +97,7 @@ export async function callPlugin<Context extends DollarContext>(
     (answer) => end({ answer }),
     (error: unknown) => end({ error }),
   );
+
   try {
     await untilEnded(name, work, call, blocking, () => outcome !== undefined || (options.isTimed && call.timedOut));
     // The timeout is the finding, whatever the call does afterwards.
@@ -104,9 +106,11 @@ export async function callPlugin<Context extends DollarContext>(
     call.clock.close();
     disarmWatchdog();
   }
+
   // Lets unawaited work surface.
   await nextTurn();
   await nextTurn();
+
   const last = call.requests.at(-1);
   if (blocking.longestMs > BLOCKED_MS) {
     const after = last === undefined ? "" : `, after \`${formatCall(last)}\``;
@@ -116,6 +120,7 @@ export async function callPlugin<Context extends DollarContext>(
       { work },
     );
   }
+
   const [broken] = call.violations.filter(() => options.isTrial !== true);
   if (broken !== undefined) throw broken;
   if (outcome === undefined) throw new Error("a call that has ended has an outcome");
@@ -138,6 +143,7 @@ async function untilEnded(
     seen = call.progress;
     if (quiet >= QUIET_TURNS && !hasEnded() && (await advanceClock(call, (quiet - QUIET_TURNS) * PAUSE_MS))) quiet = 0;
     if (quiet < QUIET_TURNS + MAX_IDLE_PAUSES && !call.ignoresSignal) continue;
+
     const last = call.requests.at(-1);
     if (call.signal.aborted) {
       const seen = `\`${name}\` did not end when \`ctx.signal\` fired`;
@@ -145,6 +151,7 @@ async function untilEnded(
         last !== undefined && locationOfTrace(last.trace) !== undefined ? { trace: last.trace, work } : { work };
       throw new Violation("obeys-the-signal", seen, where);
     }
+
     // The call hangs. In a cluster, it would time out now.
     call.abort("The deadline has passed.");
     quiet = 0;

@@ -49,6 +49,7 @@ function problemsOf(
   const placeholders = lines.flatMap((line) =>
     [...String(line).matchAll(/\{([A-Za-z][\w-]*)\}/g)].map(([, name = ""]) => name),
   );
+
   return [
     ...(plugin.kind === kind && plugin.api === API_VERSION
       ? []

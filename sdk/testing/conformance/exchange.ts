@@ -192,10 +192,12 @@ async function spawn(exchange: Exchange): Promise<Subprocess> {
   const reply = substitute(exchange);
   const sent = reply === undefined && tampering !== "hang" ? await exchange.send(call.args) : undefined;
   const real = isSubprocess(sent) ? sent : undefined;
+
   let kill = (_signal: string): void => undefined;
   const killed = new Promise<Completion>((resolve) => {
     kill = (signal) => resolve({ reply: { code: -1, text: "" }, signal });
   });
+
   const transcript = new Transcript();
   const complete = async (): Promise<Completion> => {
     if (delayOf(exchange) !== undefined) {
@@ -206,11 +208,13 @@ async function spawn(exchange: Exchange): Promise<Subprocess> {
     if (reply !== undefined) return { reply };
     return await Promise.race([killed, hungCommand(exchange).then((timedOut) => ({ reply: timedOut }))]);
   };
+
   let completion: Promise<Completion> | undefined;
   const completed = (): Promise<Completion> => {
     completion ??= complete().then((end) => ({ ...end, reply: deliver(exchange, end.reply) }));
     return completion;
   };
+
   const stdout: ByteReader = {
     read() {
       const next = transcript.read();
@@ -218,6 +222,7 @@ async function spawn(exchange: Exchange): Promise<Subprocess> {
       return Promise.race([next, finished.then(() => next)]);
     },
   };
+
   return {
     pid: real?.pid ?? 0,
     stdin: {
@@ -307,10 +312,12 @@ async function connect(exchange: Exchange): Promise<unknown> {
   const { call, tampering, wait } = exchange;
   const real = await exchange.send(call.args);
   if (!isStream(real)) return real;
+
   let close = (): void => undefined;
   const closed = new Promise<void>((resolve) => {
     close = resolve;
   });
+
   const overrides = {
     async read(): Promise<Uint8Array | undefined> {
       if (tampering === "hang")
@@ -319,6 +326,7 @@ async function connect(exchange: Exchange): Promise<unknown> {
       if (delayMs !== undefined) await Promise.race([closed, wait(delayMs)]);
       const chunk = await real.read();
       if (chunk === undefined) return undefined;
+
       const before = call.reply?.text ?? "";
       const reply = deliver(exchange, { code: 0, text: decode(chunk) });
       call.reply = { code: 0, text: `${before}${reply.text}` };
@@ -333,6 +341,7 @@ async function connect(exchange: Exchange): Promise<unknown> {
       await real.close();
     },
   };
+
   return { ...real, ...overrides, ...inPieces(exchange, overrides, isFramed) };
 }
 

@@ -106,6 +106,7 @@ function requestsOf({ name, args }: CapabilityCall, permissions: Permissions, va
   const [first, second, third] = args;
   const port = Number(member(first, "port"));
   const isReadable = (path: string): boolean => findGrant(permissions, { kind: "read", path }, values) !== undefined;
+
   if (name.startsWith("fs.")) return fileRequests(name.slice("fs.".length), args, isReadable);
   if (name.startsWith("attributes.")) return [{ kind: "attributes", name: String(first) }];
   switch (name) {

@@ -65,8 +65,10 @@ async function reportsOf(file: string): Promise<ConformResponse> {
   const test = testBeside(file);
   const exported = test === file ? undefined : defaultExportOf(file);
   if (exported === "nothing") return { problem: `${file} does not export a plugin by default.` };
+
   registerHooks({ everyPlugin: true, ...(exported === "other" ? { file: realpathSync(file) } : {}) });
   const loaded: unknown = await import(pathToFileURL(test ?? file).href);
+
   if (test === undefined) {
     const plugin: unknown = Reflect.get(Object(loaded), "default");
     const kit = KITS[String(Reflect.get(Object(plugin), "kind"))];
@@ -80,6 +82,7 @@ async function reportsOf(file: string): Promise<ConformResponse> {
       return { problem: `${file} needs a fake world for the test. Write ${beside} with ${kit}(plugin, { world }).` };
     makers.push(async () => await conformResourceAgent(plugin));
   }
+
   if (makers.length === 0) return { problem: `${test} calls no kit such as ${KITS["resource-agent"]}.` };
   const reports: ConformanceReport[] = [];
   for (const make of makers) reports.push(await make());

@@ -133,9 +133,11 @@ export class CallRecorder {
         `\`${formatCall(request)}\` began after the function had returned`,
         request,
       );
+
     const at = this.requests.push(request) - 1;
     this.#check(request);
     await nextTurn();
+
     if (this.signal.aborted) {
       this.#afterSignal += 1;
       this.ignoresSignal ||= this.#afterSignal > MAX_CALLS_AFTER_SIGNAL;
@@ -147,6 +149,7 @@ export class CallRecorder {
       this.unawaited.push(request);
       return await new Promise(() => undefined);
     }
+
     const fault = this.#options.fault?.(at, request, this.clock.remainingMs);
     try {
       return await this.#applyFault(fault === "refuse" ? refusalOf(request) : fault, request, send);
@@ -161,10 +164,12 @@ export class CallRecorder {
     if (typeof fault === "object" && "instead" in fault) return fault.instead;
     if (typeof fault === "object" && "error" in fault) throw fault.error;
     if (typeof fault === "object" && "takesMs" in fault) await wait(fault.takesMs);
+
     this.#sinceSleep = request.name === "sleep" && Number(request.args[0]) > 0 ? 0 : this.#sinceSleep + 1;
     if (this.#sinceSleep > FREE_CALLS) await wait(BUSY_LOOP_CALL_MS);
     if (fault === "cut before") this.abort("The deadline has passed.");
     this.signal.throwIfAborted();
+
     const forward = async (args: readonly unknown[]): Promise<unknown> => {
       if (request.name === "sleep" && this.#options.isTimed) return await wait(Number(args[0]));
       return request.name.startsWith("state.")
@@ -173,11 +178,13 @@ export class CallRecorder {
     };
     const tampering = isTampering(fault) ? fault : undefined;
     const result = await this.#unlessAborted(perform({ call: request, tampering, send: forward, wait }));
+
     if (fault === "cut after") {
       await finishProgram(result);
       this.abort("The deadline has passed.");
     }
     this.signal.throwIfAborted();
+
     if (request.name.startsWith("dns.")) {
       const [name, , options] = request.args;
       for (const address of addressesIn(result, Object(options))) this.#resolved.add(String(name), address);

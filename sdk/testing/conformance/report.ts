@@ -75,12 +75,14 @@ export async function runChecks(
   const unchecked = new Map<string, string>();
   const ids = [...checks.map(([rule]) => rule), ...Object.keys(CALL_RULES)];
   const advice: string[] = [];
+
   for (const [rule, runCheck] of checks) {
     const cause = [...FATAL_RULES, ...(PREREQUISITES[rule] ?? [])].find((one) => broken.has(one));
     if (cause !== undefined) {
       unchecked.set(rule, cause);
       continue;
     }
+
     try {
       await runCheck();
     } catch (error) {
@@ -97,6 +99,7 @@ export async function runChecks(
       if (found.rule !== rule) unchecked.set(rule, found.rule);
     }
   }
+
   const verdicts = [...new Set([...ids, ...broken.keys()])].map((rule): Verdict => {
     const finding = broken.get(rule);
     if (finding !== undefined) return { rule, is: "broken", finding };

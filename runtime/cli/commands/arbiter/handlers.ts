@@ -29,6 +29,7 @@ export async function runArbiter(io: CliIo, options: ArbiterFlags): Promise<numb
     const tokenFile = options.tokenFile ?? join(options.dir, TOKEN_FILE);
     if (options.tokenFile === undefined && !existsSync(tokenFile)) createKeyFile(tokenFile);
     const token = Buffer.from(readKeyFile(tokenFile)).toString("hex");
+
     const broken = new AbortController();
     const server = await openArbiterServer({
       address,
@@ -39,6 +40,7 @@ export async function runArbiter(io: CliIo, options: ArbiterFlags): Promise<numb
       log: (text) => io.out(`${text}\n`),
       onBroken: () => broken.abort(),
     });
+
     const host = urlHost(address);
     const scheme = tls === undefined ? "http" : "https";
     io.out(`The arbiter listens. Add this to each node's configuration, with the name of the cluster:\n`);
@@ -50,6 +52,7 @@ export async function runArbiter(io: CliIo, options: ArbiterFlags): Promise<numb
       io.err(
         "systole: The connection is not encrypted: anyone who can read the network traffic can read the token. Give --cert and --key.\n",
       );
+
     await untilStopped(io, broken.signal);
     await server.close();
     return broken.signal.aborted ? EXIT.io : EXIT.ok;

@@ -72,6 +72,7 @@ export async function diffFiles(
   if (file === "-" && other === "-") {
     throw new SystoleError("usage", "Standard input can be only one of the two CIBs. Name a file for the other.");
   }
+
   const read = (name: string): Promise<Element> =>
     isNumber(name) ? withClient(io, options, (session) => readDocument(session, Number(name))) : readCibFile(io, name);
   const pair = async (first: Element): Promise<[Element, Element]> => {
@@ -79,12 +80,14 @@ export async function diffFiles(
     const { cib } = await withClient(io, options, queryCib);
     return isNumber(file) ? [first, durableDocument(cib)] : [cib, withConfigurationOf(cib, first)];
   };
+
   const [before, after] = await pair(await read(file));
   const patchset: Patchset = {
     source: versionOf(before),
     target: versionOf(after),
     changes: diffElements(before, after),
   };
+
   if (options.json) io.out(`${JSON.stringify(patchset)}\n`);
   else if (patchset.changes.length > 0) io.out(formatXml(patchsetToXml(patchset, after), INDENT));
 }

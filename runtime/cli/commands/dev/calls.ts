@@ -42,6 +42,7 @@ function formatCall(io: CliIo, { subject, verb, tookMs, outcome, reason, good, d
     log
       .filter(({ afterDeeds }) => afterDeeds === count)
       .map(({ level, text }) => [span(`${level}  `.padStart(TIME_COLUMNS), "dim"), span(text, LEVEL_TONES[level])]);
+
   const lines: Span[][] = deeds.flatMap(({ text, tookMs: callMs, result, failure }, at) => [
     ...logged(at),
     [time(callMs), span(text)],
@@ -51,12 +52,14 @@ function formatCall(io: CliIo, { subject, verb, tookMs, outcome, reason, good, d
       : [[indent, span(`${failure.denied ? "denied" : "failed"}: ${failure.text}`, "bad")]]),
   ]);
   const rest = more === 0 ? [] : [[indent, span(`… and ${more} more`, "dim")]];
+
   const end = `${outcome}${reason === undefined ? "" : `: ${reason}`}`;
   const heading = [
     span(`${subject} ${verb}`, "bold"),
     span(`  ${tookMs.toFixed(0)} ms  `, "dim"),
     span(end, good ? "good" : "bad"),
   ];
+
   return [heading, ...lines, ...logged(deeds.length), ...rest]
     .map((spans) => `${line(spans, renderOptions(io))}\n`)
     .join("");

@@ -39,9 +39,11 @@ export interface DevFlags extends ChangeOptions {
 export async function develop(io: CliIo, options: DevFlags, spec: string): Promise<void> {
   const directory = await directoryOf(spec);
   const stop = io.interrupted();
+
   const run = async (session: Session, { approve }: PluginOptions): Promise<void> => {
     const events = new VersionEvents(io);
     await session.subscribe(0, (push) => events.receive(push));
+
     // A missing path cannot be watched; bundling reports it properly.
     if (!existsSync(directory)) await bundlePlugin(spec);
     // Watch before the first read, so that no change is missed.
@@ -51,10 +53,12 @@ export async function develop(io: CliIo, options: DevFlags, spec: string): Promi
         ? reload(io, session, spec)
         : install(io, options, session, spec, approve));
       events.plugin = name;
+
       const where = options.fullTrust ? `${session.hello.node} alone` : `all nodes of cluster ${session.hello.cluster}`;
       const ending = options.throwaway ? "the cluster with it" : `${name} keeps its last version`;
       io.out(`Watching ${directory}. Each change goes to ${where}; Ctrl-C ends it, and ${ending}.\n`);
       void showCalls(io, session, { kind, name });
+
       const ended = session.closed.then((cause) => {
         throw new Error(cause);
       });
@@ -67,6 +71,7 @@ export async function develop(io: CliIo, options: DevFlags, spec: string): Promi
       changes.close();
     }
   };
+
   await withApproval(
     io,
     options,
@@ -144,17 +149,21 @@ async function redeploy(
 ): Promise<void> {
   const startMs = performance.now();
   events.hold();
+
   try {
     if (options.fullTrust) {
       await reload(io, session, spec);
       return;
     }
+
     const summary = await deploy(io, options, session, spec);
     io.out(`${summary ?? UNCHANGED}\n`);
     if (summary === undefined) return;
+
     const nextEvent = events.next(startMs);
     events.release();
     if (await Promise.race([nextEvent.then(() => true), sleep(TAKEOVER_WAIT_MS, false, { ref: false })])) return;
+
     const tookMs = Math.round(performance.now() - startMs);
     io.out(
       `Not running here after ${tookMs} ms. A message follows when it starts. "systole plugin verify" shows what is missing.\n`,
@@ -232,6 +241,7 @@ class VersionEvents {
 function watchDirectory(directory: string, stop: AbortSignal): { next(): Promise<boolean>; close(): void } {
   let changed = false;
   let wake: () => void = () => {};
+
   const watcher = watch(directory, { recursive: true, signal: stop });
   watcher.on("change", (_type, file) => {
     if (/(^|\/)(node_modules|\.git)(\/|$)|~$|\.sw.$/.test(String(file))) return;
@@ -240,6 +250,7 @@ function watchDirectory(directory: string, stop: AbortSignal): { next(): Promise
   });
   watcher.on("error", () => wake());
   stop.addEventListener("abort", () => wake(), { once: true });
+
   return {
     async next() {
       while (!changed && !stop.aborted) {
@@ -248,6 +259,7 @@ function watchDirectory(directory: string, stop: AbortSignal): { next(): Promise
         });
       }
       if (stop.aborted) return false;
+
       await sleep(DEBOUNCE_MS);
       changed = false;
       return true;

@@ -18,6 +18,7 @@ export function deviceCommand(io: CliIo): Command {
     .action(async (id: string | undefined, options: SessionOptions) =>
       (await import("../resource/show.ts")).showResources(io, options, id, "devices"),
     );
+
   const create = planVerb("create", "add a fence device", [
     'systole fence-device create pdu1 pdu --param address=192.0.2.20 --param community=secret:file:/etc/systole/pdu --param "pcmk_host_map=n1:1;n2:2"',
   ])
@@ -36,6 +37,7 @@ export function deviceCommand(io: CliIo): Command {
     .action(async (id: string, type: string, options: CreateFlags) =>
       (await import("../resource/edit.ts")).createDevice(io, options, id, type),
     );
+
   const update = planVerb("update", "change parameters, operations or settings of a fence device", [
     "systole fence-device update pdu1 --param address=192.0.2.21",
   ])
@@ -46,11 +48,13 @@ export function deviceCommand(io: CliIo): Command {
     .option("--no-monitor", "do not monitor it: failures go unnoticed")
     .option("--force", "accept unknown names")
     .action(async (id: string, options: UpdateFlags) => (await import("./handlers.ts")).updateDevice(io, options, id));
+
   const remove = planVerb("delete", "delete a fence device", ["systole fence-device delete pdu1"])
     .argument("<device>", "its id")
     .option("--force", "delete it even if a level uses it, or it is the last one")
     .option("--no-wait", "delete it at once; the cluster stops it afterwards")
     .action(async (id: string, options: DeleteFlags) => (await import("./handlers.ts")).deleteDevice(io, options, id));
+
   return commandGroup("fence-device", "manage fence devices and fencing levels", [
     show,
     withOperations(create),

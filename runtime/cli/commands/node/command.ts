@@ -58,6 +58,7 @@ export function attributeCommand(io: CliIo): Command {
       "with --transient: the delay during which the changes of several nodes are collected",
     );
   const utilization = (): Option => new Option("--utilization", "a capacity of the node instead of an attribute");
+
   return commandGroup("attribute", "manage node attributes, for rules and constraints", [
     nodeVerb("get", "show the attributes of a node", [
       "systole attribute get node1",

@@ -102,14 +102,17 @@ export async function runSetAttribute(
       throw usage("--dampening applies only to transient attributes. Add --transient, or leave it out.");
     return runChange(io, flags, (session) => (utilization ? setUtilization : setAttribute)(session, node, name, value));
   }
+
   if (flags.plan)
     throw usage(
       "A transient attribute is not part of the configuration, so --plan cannot show it. Nothing was changed.",
     );
   if (utilization) throw usage("A capacity is always permanent. Leave out --transient or --utilization.");
+
   const dampeningMs = dampening === undefined ? 0 : parseMilliseconds(dampening);
   if (dampeningMs === undefined || dampeningMs < 0)
     throw usage(`"${dampening}" is not a duration, so nothing was changed. Give one such as 5s.`);
+
   const summary = await withClient(io, flags, (session) =>
     setTransientAttribute(session, node, name, value, { dampeningMs, signal: io.interrupted() }),
   );

@@ -56,12 +56,14 @@ function describeCommand(io: CliIo): Command {
       const { findPlugin } = await import("../../../client/plugins/catalogue.ts");
       const { descriptionLines } = await import("./format.ts");
       const { describeFile, isPluginPath } = await import("./file.ts");
+
       if (isPluginPath(name)) {
         const described = await describeFile(name, options);
         if (options.json) io.out(`${JSON.stringify({ ...described, origin: "file" })}\n`);
         else io.out(`${descriptionLines(described, renderOptions(io), name).join("\n")}\n`);
         return;
       }
+
       const { withClient } = await import("../../session.ts");
       const found = await withClient(io, options, (client) => findPlugin(client, name, options.kind));
       if (options.json) io.out(`${JSON.stringify(found)}\n`);
@@ -78,6 +80,7 @@ function installCommands(io: CliIo): Command[] {
       .option("--signature <file>", "a detached signature (systole plugin sign); repeatable", collect)
       .option("--bundled", BUNDLED)
       .option("--allow-older-nodes", OLDER_NODES);
+
   return [
     withPackage(
       changeVerb("add", "add a plugin to the cluster; on further nodes: copy it there", [

@@ -60,9 +60,11 @@ export function reviewLines(
       ...(installed ? grantLines(installed, grants, options) : parameterChangeLines(parameters, options)),
       ...warnings,
     ];
+
   const { offer, bundle } = candidate;
   const withheld = without ?? (installed ? [] : withheldOf(offer.plugin.permissions, grants));
   const changes = installed ? parameterChangeLines(parameters, options) : [];
+
   return [
     ...heading(offer, bundle, options),
     ...facts(offer, bundle, installed, options),
@@ -162,6 +164,7 @@ function permissionDiffLines(
     return change === "added" ? span("WIDER: it could not do this before", "warn") : span("", "dim");
   };
   const rows = changes.map((one) => [...permissionRow(one.kind, one.pattern, marks[one.change]), remark(one)]);
+
   const widened = isWidened(before.current.permissions, offer.plugin.permissions);
   const same = changes.every(({ change }) => change === "kept");
   return [

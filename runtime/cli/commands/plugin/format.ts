@@ -40,6 +40,7 @@ export function descriptionLines(
   from = `${plugin.file} (${plugin.origin})`,
 ): string[] {
   if (plugin.problem !== undefined && !isUsable(plugin)) return unusableLines(plugin, plugin.problem.text, options);
+
   const permissions = Object.entries(plugin.permissions).map(([name, values]) => [name, values.join(", ")] as const);
   return [
     line([span(plugin.name, "bold"), span(`  ${plugin.kind}`, "dim")], options),

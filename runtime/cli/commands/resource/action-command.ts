@@ -12,6 +12,7 @@ export function actionVerbs(io: CliIo): Command[] {
       .option("--node <node>", "the node of the instance; needed for a clone, and for a resource that is stopped")
       .option("--timeout <duration>", "how long the action may take", "2min")
       .option("--yes", "do not ask for confirmation");
+
   return [
     withFlags(
       nodeVerb("action", "run an action that the agent of a resource offers, or list them", [

@@ -59,6 +59,7 @@ async function runCreate(
 ): Promise<void> {
   const { group, before, after, disabled, force } = options;
   if (group === undefined && (before ?? after) !== undefined) throw usage("Name the group with --group.");
+
   const resource: create.CreateOptions = {
     ...names,
     parameters: readPairs("--param", options.param),
@@ -73,6 +74,7 @@ async function runCreate(
       force,
     }),
   };
+
   const stopped = disabled ? [`It stays stopped until "systole resource start ${names.id}".`] : [];
   await runChange(io, disabled ? { ...options, wait: false } : options, (session) => operation(session, resource), {
     data: ({ changed, summary, notes, version, warnings }) => ({ changed, summary, notes, version, warnings }),

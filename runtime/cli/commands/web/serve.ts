@@ -23,6 +23,7 @@ export async function serve(io: CliIo, flags: ServeFlags): Promise<number> {
     process.once("SIGTERM", resolve);
     io.interrupted().addEventListener("abort", resolve);
   });
+
   const log = (text: string) => io.err(`${text}\n`);
   const printsLink = flags.link && !writesToJournal(io);
   const tokens = new TokenDirectory(flags.dir);
@@ -30,6 +31,7 @@ export async function serve(io: CliIo, flags: ServeFlags): Promise<number> {
   const usesStored = !printsLink || tokens.isAccessible();
   if (usesStored) tokens.list();
   else log(`systole: This user may not read ${tokens.path}, so the tokens there are not valid.`);
+
   const web = await startWeb({
     ...parseListenAddress(flags.listen),
     ...readProxyFlags(flags),
@@ -41,12 +43,14 @@ export async function serve(io: CliIo, flags: ServeFlags): Promise<number> {
     logError: log,
   });
   lowerPriority();
+
   const link = printsLink ? web.loginLink(callerOf(io), "administrator") : undefined;
   const howToLogIn =
     link === undefined
       ? 'To log in, create a token: "systole web token create NAME".'
       : `This link logs in as an administrator, for ${LINK_LIFETIME_HOURS} hours or until Ctrl-C:\n\n  ${link}\n`;
   printResult(io, flags, { url: web.url, link }, howToLogIn, [`The console listens on ${web.url}`]);
+
   await stopped;
   return EXIT.ok;
 }

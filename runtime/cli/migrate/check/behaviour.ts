@@ -58,6 +58,7 @@ function detection({ nodeFile, corosync }: FailoverInput): Finding[] {
 function ofCluster({ conversion: { cib, mode }, nodeFile, moment }: FailoverInput): Finding[] {
   const { fencingEnabled, noQuorumPolicy, fenceReaction } = propertiesOf(cib, moment);
   const isTwoNode = nodeFile.quorum?.twoNode === true;
+
   const rows: readonly (readonly [code: string, applies: boolean, text: string])[] = [
     [
       "changes-need-quorum",
@@ -90,6 +91,7 @@ function ofCluster({ conversion: { cib, mode }, nodeFile, moment }: FailoverInpu
       "An alert about a node or a fence is sent by one node, with retries, and not by each node.",
     ],
   ];
+
   return rows.filter(([, applies]) => applies).map(([code, , text]) => difference(code, text));
 }
 

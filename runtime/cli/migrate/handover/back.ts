@@ -115,6 +115,7 @@ async function findingsOf(
   );
   const other = await liveCib();
   const busy = "Pacemaker runs here, and has resources of its own. Stop it on all nodes.";
+
   return [
     ...findings,
     ...membershipFindings(cib, lost),
@@ -210,6 +211,7 @@ export function pacemakerTarget(local: LocalNode, journal: Journal, lost: readon
     await startPacemaker({ hasSbd: survey.sbd.isRunning && isWatchdogFree, hasQuorumDevice });
     await enableUnits(enabledUnits.filter((unit) => unit !== "sbd").toReversed());
   };
+
   return {
     ...pacemaker,
     async install() {

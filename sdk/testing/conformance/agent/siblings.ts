@@ -148,6 +148,7 @@ const ADD_SIBLING =
 
 async function stopsNoOther(context: ScenarioContext): Promise<void> {
   if ((await context.enter()).setup.sibling === false) return;
+
   const params = await siblingParameters(context);
   const agent = await prepareFor(context, "stop");
   const sibling = `a second instance (${formatDifference(agent, params)})`;
@@ -156,10 +157,13 @@ async function stopsNoOther(context: ScenarioContext): Promise<void> {
       trace: request.trace,
       work: agent.sourceOf("stop"),
     });
+
   const kill = await sharedKill(context, params);
   if (kill !== undefined) throw blame(kill);
+
   // The host keeps the daemons of instances apart.
   if (agent.harness.world.daemon() !== undefined) return;
+
   const both = await startBoth(context, params);
   const isGiven = agent.setup.sibling !== undefined;
   if (both === undefined && isGiven) {
@@ -177,8 +181,10 @@ async function stopsNoOther(context: ScenarioContext): Promise<void> {
     if (!isGiven && identifiersOf(agent).length === 0) return;
     throw new NotChecked(`Two instances did not run side by side in this world. ${ADD_SIBLING}`);
   }
+
   const fatal = await fatalRequest(context, params);
   if (fatal === undefined) return;
+
   const theirs = (await both.agent.call("stop", both.sibling)).call.requests.map(serializeRequest);
   // A call that names the sibling may be correct: a simple fake may report both as one thing, such as two mounts of one disk.
   const namesSibling = identifiersOf(agent).some(

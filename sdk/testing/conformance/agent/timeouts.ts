@@ -84,21 +84,25 @@ async function recordBaseline(context: ScenarioContext): Promise<Baseline> {
   const hasDaemon = world.daemon() !== undefined;
   const isMarker = world.daemon()?.program === "sleep";
   const monitor = (await agent.call("monitor")).call.requests;
+
   let lastWithDaemon: CapabilityCall | undefined;
   const observe: FaultInjector = (_at, request) => {
     if (world.daemon() !== undefined && request.name !== "sleep") lastWithDaemon = request;
     return undefined;
   };
   const stop = (await agent.call("stop", { fault: observe })).call.requests;
+
   // Many fakes always respond on the daemon's port. A server that is also queried while the service is stopped is a different one.
   const others = (await (await context.enter()).call("monitor")).call.requests.map(serverOf);
   const own = isMarker ? [] : monitor.map(serverOf).filter((server) => !others.includes(server));
+
   const served = new Map<string, Fault>();
   for (const request of [...monitor, ...stop]) {
     const server = serverOf(request);
     const isCommand = channelOf(request) === "command";
     if ((server === undefined && !isCommand) || request.error !== undefined) continue;
     if (argvOf(request).some((word) => FORCE.test(word))) continue;
+
     const isLocal = hasDaemon && server !== undefined && LOOPBACK.test(server);
     const takesMs = engineGraceMs(request);
     if (takesMs !== undefined) served.set(keyOf(request), { takesMs });
@@ -107,6 +111,7 @@ async function recordBaseline(context: ScenarioContext): Promise<Baseline> {
       served.set(keyOf(request), "hang");
     else if (request === lastWithDaemon) served.set(keyOf(request), isCommand ? IGNORED : "hang");
   }
+
   return { usual: new Set([...monitor, ...stop].map(serializeRequest)), served, hasDaemon, stop };
 }
 
@@ -122,6 +127,7 @@ async function stopHung(
     // Without `state`, assume that any other call may have stopped the service.
     return agent.truth === undefined ? later.length === 0 : agent.truth.state() !== "stopped";
   };
+
   const fault: FaultInjector = (_at, request, remainingMs) => {
     if (request.name === "daemon.stop" && isAlive())
       return { takesMs: Math.min(Number(optionOf(request, "graceMs") ?? DEFAULT_GRACE_MS), remainingMs * GRACE_SHARE) };
@@ -131,6 +137,7 @@ async function stopHung(
       later.push(request);
     return ignored;
   };
+
   agent.truth?.hang?.();
   const result = await agent.call("stop", {
     fault,

@@ -132,11 +132,13 @@ export class TransportObserver {
             this.#report("errors-are-log-lines", seen, error);
           }
         });
+
         let held: (() => void) | undefined;
         const release = (): void => {
           held?.();
           held = undefined;
         };
+
         return {
           port: socket.port,
           send: (bytes, address, port) => {
