@@ -82,6 +82,7 @@ export class NodeHost {
     const { machine, network, planner, self } = deps;
     const onBug = (error: unknown) => this.bug(error);
     this.#recorder = new NodeEvents(deps, this.events);
+
     const submit: OutboxOptions["submit"] = (messages) => network.submit(messages);
     const codec = createMessageCodec();
     this.#outbox = new Outbox({ codec, submit, timers: realTimers, machine });
@@ -94,6 +95,7 @@ export class NodeHost {
     const input = (received: NodeInput) => this.#driver.input(received);
     this.#inbox = new Inbox({ codec, rpc: this.rpc, events: this.#recorder, input, onBug });
     this.fetchBundle = bundleFetcher(this.rpc);
+
     const powers = createPowerCheck(deps, machine);
     serveAll(this.rpc, {
       ...deps,
@@ -107,6 +109,7 @@ export class NodeHost {
     this.rpc.serve("pending", async () => ({ resources: machine.pendingResources, version: versionOf(this.cib) }));
     this.#powerMonitor = createPowerMonitor(self, machine, this.#recorder, () => powers.readPatiently());
     serveObservations(this.rpc, { ...deps, powers, monitor: this.#powerMonitor });
+
     this.#unfencing = new UnfencingDevices({
       plugins: deps.plugins,
       cib: () => this.cib,
@@ -116,6 +119,7 @@ export class NodeHost {
     this.#demand = new PluginDemand(deps.plugins);
     this.#causes = new PlanCauses({ planner, emit: (event) => this.#recorder.add(event), onBug });
     this.#readiness = new Readiness({ self, machine, planner, timers: realTimers, onBug });
+
     this.#driver = new NodeDriver({
       machine,
       perform: (effect) => ("link" in effect ? deps.performLinkEffect(effect) : this.#perform(effect)),
@@ -266,6 +270,7 @@ export class NodeHost {
   #perform(effect: NodeEffect): void {
     const { network, plugins } = this.#deps;
     if (forwardToNetwork(network, effect)) return;
+
     switch (effect.type) {
       case "send":
         this.#outbox.send(effect.to, effect.message);

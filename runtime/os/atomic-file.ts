@@ -48,6 +48,7 @@ function withTemporary(
   const target = preserve ? realpathSync(path) : path;
   const existing = preserve ? statSync(target) : undefined;
   const temporary = concurrent ? `${target}.${randomUUID()}.new` : `${target}.new`;
+
   // A leftover of an earlier attempt may have another owner or mode.
   rmSync(temporary, { force: true });
   const file = openSync(temporary, "wx", preserve ? 0o600 : mode);

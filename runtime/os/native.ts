@@ -120,6 +120,7 @@ export function loadKoffi(): typeof import("koffi") | { readonly problem: string
 function load(): CLibrary | { readonly problem: string } {
   const koffi = loadKoffi();
   if ("problem" in koffi) return koffi;
+
   try {
     const c = koffi.load(null);
     return {

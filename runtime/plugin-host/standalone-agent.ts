@@ -64,6 +64,7 @@ export async function openStandaloneAgent(
   const directory = join(options.stateDirectory, "plugins");
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const { deps, daemons } = openInstanceDeps({ ...options, childEnvironment: {} }, directory);
+
   const pool = openPluginPool({
     plugins: [],
     pluginsBase: directory,
@@ -78,12 +79,14 @@ export async function openStandaloneAgent(
     daemons.close();
     throw error;
   });
+
   const plugins = sourceOf(running, options.interpose);
   const traced = { ...deps, onCapabilityCall: options.onCapabilityCall, onReport: options.onReport };
   const agents = new AgentCalls(plugins, traced);
   const calls = createCalls((_, text) =>
     options.onEvent({ kind: "plugin", code: "plugin-hangs", text, severity: "warning" }),
   );
+
   return {
     manifest: running.manifest,
     mayRun: (resource) => agents.mayRun(resource),

@@ -29,6 +29,7 @@ export async function openTransport(options: OpenTransportOptions): Promise<Open
   const directory = join(options.stateDirectory, "plugins");
   const found = await transportLoader(options).find("transport", options.name);
   const { plugin, manifest } = await importTransport(found.source);
+
   const states = openStateStore(join(directory, "state"));
   const daemons = openDaemons({ states, outputFolder: join(directory, "output"), childEnvironment: {} });
   const onEvent = ({ text }: { readonly text: string }): void =>
@@ -43,11 +44,13 @@ export async function openTransport(options: OpenTransportOptions): Promise<Open
     onEvent,
     onAttribute: () => undefined,
   };
+
   const { self, peers } = options;
   const placeholders = { self: self.addresses, peers: peers.flatMap((peer) => peer.addresses) };
   const instance = await createInstance(manifest, `transport-${options.name}`, options.parameters, deps, placeholders);
   const context = inProcessContextOf(instance.caller(Lifetime.until(options.signal)));
   const corosync = manifest.permissions.corosync === true ? { corosync: openCorosync(context.log.warn) } : {};
   const ctx = { ...context, ...corosync, self, peers };
+
   return { connection: await plugin.spec.open(options.sink, ctx), provides: plugin.spec.provides };
 }

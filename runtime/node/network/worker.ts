@@ -161,6 +161,7 @@ class NetworkThread {
     const sender = route.node;
     const from = this.#names.get(sender) ?? "";
     const decrypted = this.#cipher.decrypt(encrypted, sender);
+
     if (this.#removed.has(sender) || (typeof decrypted !== "string" && decrypted.isReplaced)) {
       if (typeof decrypted !== "string") this.#outsiders.receivedFromRemoved(sender, decrypted.incarnation, atMs);
       else if (decrypted === "wrong-key") this.#outsiders.receivedFromRemoved(sender, 0, atMs);
@@ -170,6 +171,7 @@ class NetworkThread {
       this.#drop(from, link, typeof decrypted === "string" ? decrypted : "node-too-old", encrypted, atMs);
       return;
     }
+
     const decoded = this.#codec.decode(decrypted);
     if (decoded === undefined) return;
     if ("rejection" in decoded) this.#drop(from, link, decoded.rejection.code, encrypted, atMs);
@@ -373,12 +375,14 @@ async function run(): Promise<void> {
       log: (line) => post({ type: "log", line }),
       signal,
     });
+
   const deps: RoutesDeps = {
     open,
     receive: (route, link, bytes) => thread?.receive(route, link, bytes),
     warn: (text) => post({ type: "log", line: { level: "warn", text, plugin: `comms/${name}` } }),
   };
   const openTo: OpenTo = (self, peers) => new Routes(deps, self, peers).open();
+
   try {
     thread = new NetworkThread(await openTo(start.self, start.peers), openTo);
   } catch (error) {
@@ -386,6 +390,7 @@ async function run(): Promise<void> {
     port.close();
     return;
   }
+
   const running = thread;
   port.on("message", (message: ToNetwork) => running.handle(message));
   running.start();

@@ -169,6 +169,7 @@ async function makeRoom(
     },
   );
   if (!exists) return {};
+
   const { log, damage } = await recover(directory, realFiles);
   if (log.position.empty && damage === undefined) return {};
   if (!overwrite) {
@@ -177,6 +178,7 @@ async function makeRoom(
     const text = `The store in ${directory} ${has}, so nothing was restored. Name a node with an empty one, or use --overwrite: the present store is then moved aside.`;
     throw new SystoleError("store-not-empty", text);
   }
+
   const aside = `${directory}-before-restore-${epochMs()}`;
   await realFiles.rename(directory, aside);
   await realFiles.syncDirectory(dirname(directory));

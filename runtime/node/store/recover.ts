@@ -136,17 +136,20 @@ async function replay(
   const name = `log-${generation}`;
   const names = await files.list(directory);
   if (!names.includes(name)) return damagedStore(generation, `${name} is missing`);
+
   const { frames, end, torn, damaged } = readFrames(await files.read(inDirectory(directory, name)), options);
   const [first, ...batches] = frames;
   const header = headerOf(directory, name, first?.payload);
   if (damaged || header?.generation !== generation || header.base !== base) {
     return damagedStore(generation, `${name} cannot be read: its checksums do not match`);
   }
+
   for (const { payload } of batches) {
     const records = decodeRecords(payload);
     const problem = records === undefined ? "a record is malformed" : replayRecords(log, records);
     if (problem !== undefined) return damagedStore(generation, `${name} cannot be replayed: ${problem}`);
   }
+
   const sum = frames[frames.length - 1]?.sum ?? FIRST_SUM;
   return { log, generation, base, tail: { end, sum, torn }, frames, damage: undefined };
 }

@@ -138,9 +138,11 @@ class DirectoryStore implements Store {
         });
       }
     }
+
     for (const name of recovered.leftOver) {
       if (name !== this.#logName()) await this.#files.remove(this.#path(name));
     }
+
     this.#mark = await this.#files.open(this.#path(MARK), false);
     await this.#files.syncDirectory(this.#directory);
     await this.#writeMark();

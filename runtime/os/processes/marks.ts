@@ -128,11 +128,13 @@ export function claimNode(stateDirectory?: string): number | undefined {
 function takeNumber(stateDirectory: string | undefined): number | undefined {
   const [facts, boot] = [processFacts(process.pid), bootId()];
   if (facts === undefined || boot === undefined) return undefined;
+
   const identity = { pid: facts.pid, startTicks: facts.startTicks, bootId: boot };
   const known = Object.entries(process.env).map(([name, value]) => `${name}=${value}`);
   if (stateDirectory !== undefined) known.push(stateDirectoryKey(stateDirectory));
   const variables = known.map(digestOf);
   const directory = registryDirectory();
+
   for (let tries = 0; tries < MAXIMUM_TRIES; tries += 1) {
     const node = randomInt(1, NODES);
     // Set the mark before writing the file: a file whose number nobody carries may be pruned.

@@ -102,6 +102,7 @@ export async function spawnChild(request: ChildRequest, onLeftover = discardOutp
   if (request.role === "service") child.unref();
   // The exit status is more informative than a broken pipe.
   for (const pipe of [stdin, stdout, stderr]) pipe?.on("error", () => undefined);
+
   let ended: Promise<void> | undefined;
   const exited = new Promise<ExitStatus>((resolve) => {
     child.once("exit", (code, signal) => {
@@ -109,6 +110,7 @@ export async function spawnChild(request: ChildRequest, onLeftover = discardOutp
       resolve(signal === null ? { code: code ?? -1 } : { code: -1, signal });
     });
   });
+
   let releaseOutput = (): void => undefined;
   const awaited = new Promise((resolve) => {
     releaseOutput = () => resolve(undefined);
@@ -119,6 +121,7 @@ export async function spawnChild(request: ChildRequest, onLeftover = discardOutp
     for (const pipe of [stdout, stderr]) onLeftover(pipe);
     return status;
   });
+
   // Until the exit event, the pid belongs to the child, at least as a zombie.
   const startTicks = processFacts(pid)?.startTicks ?? 0;
   return {

@@ -24,6 +24,7 @@ async function startError(search: ProgramSearch, error: unknown): Promise<AgentE
   const { program, directory } = search;
   const code = systemCode(error);
   const missing = { systemCode: "ENOENT" };
+
   // execvp(3) reports EACCES for a missing program, too, if any directory in PATH may not be searched.
   const isNotInPath = code === "EACCES" && !program.includes("/") && (await findProgram(search)) === undefined;
   if (code === "ENOENT" || code === "ENOTDIR" || isNotInPath) {
@@ -34,6 +35,7 @@ async function startError(search: ProgramSearch, error: unknown): Promise<AgentE
         missing,
       );
     }
+
     const found = await findProgram(search);
     if (found !== undefined) {
       const text = `The program ${found} exists, but its loader or interpreter does not: it was probably built for another system.`;
@@ -45,6 +47,7 @@ async function startError(search: ProgramSearch, error: unknown): Promise<AgentE
       missing,
     );
   }
+
   if (code === "EACCES" || code === "EPERM") {
     return new AgentError(
       "privileges",
@@ -52,6 +55,7 @@ async function startError(search: ProgramSearch, error: unknown): Promise<AgentE
       { systemCode: code },
     );
   }
+
   return failedStart(program, error);
 }
 
@@ -147,11 +151,13 @@ export async function runCommand(
   const { signal, childEnvironment, user, isAgent = false } = context;
   const { directory = "/", input } = options;
   signal.throwIfAborted();
+
   const started = startWith(options, { program, args }, (variables) =>
     environmentFor(childEnvironment, { LC_ALL: "C", ...variables, ...options.env }),
   );
   const hasInput = input !== undefined;
   const child = await startChild(program, { role: "program", ...started, directory, hasInput, user }, context);
+
   return await new Promise((resolve, reject) => {
     const fail = (error: unknown): void => {
       signal.removeEventListener("abort", onAbort);
@@ -160,11 +166,13 @@ export async function runCommand(
     };
     // Wait for an agent's exit: its output is useful, and nothing else may run before it is gone.
     const onAbort = (): void => (isAgent ? child.signalGroup("SIGKILL") : fail(signal.reason));
+
     const tooMuch = (): void =>
       fail(new AgentError("generic", `${program} printed more than ${OUTPUT_LIMIT_BYTES} bytes and was terminated.`));
     const stdout = collect(child.stdout, isAgent ? undefined : tooMuch);
     const stderr = collect(child.stderr, isAgent ? undefined : tooMuch);
     if (context.onErrorOutput !== undefined) child.stderr?.on("data", context.onErrorOutput);
+
     void child.finished.then((status) => {
       signal.removeEventListener("abort", onAbort);
       if (status === undefined) return reject(lostError(program));
@@ -173,6 +181,7 @@ export async function runCommand(
       if (result.code === 0 || options.allowFailure === true) resolve({ ...result, ...ending });
       else reject(new AgentError("generic", failure(program, result, status.signal)));
     });
+
     if (signal.aborted) return onAbort();
     signal.addEventListener("abort", onAbort, { once: true });
     child.stdin?.end(input);

@@ -68,6 +68,7 @@ export class BmcQueue {
       if (hasWaited) wanted.end(new Error("The BMC is busy with other calls."));
     };
     const timer = call.urgency === "monitor" ? setTimeout(skip, call.timeoutMs * MONITOR_SHARE) : undefined;
+
     this.#entries.add(entry);
     try {
       while (!wanted.isOver) {

@@ -191,6 +191,7 @@ export function createCalls(onHang: HangListener): Calls {
   const calls = new Set<Call<unknown>>();
   const hung = new HungCalls(onHang);
   let lastNumber = 0;
+
   return {
     make(kind, { id, verb, timeoutMs }, plan) {
       lastNumber += 1;

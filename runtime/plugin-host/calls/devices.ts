@@ -68,25 +68,30 @@ async function performDeviceCall(
       reason: `${device.id}: this release runs fence devices of type ${PREFIX}NAME and fence_NAME only, not ${device.type}. \`systole plugin list\` shows the available devices.`,
     };
   }
+
   let instance: Instance | undefined;
   try {
     const { manifest, pluginProcess } = await plugins.load("fence-device", device.type.slice(PREFIX.length), lifetime);
     instance = await createInstance(manifest, device.id, device.parameters, deps);
     const caller = instance.caller(lifetime, endsMs);
+
     if (call.verb === "check") {
       if (manifest.functions.includes("check")) await pluginProcess.call("check", [], 0, caller);
       return { outcome: "done" };
     }
+
     if (call.target === undefined) return { outcome: "error", reason: `${device.id}: ${call.verb} needs a target.` };
     if (call.verb === "setPower") {
       if (call.want === undefined) return { outcome: "error", reason: `${device.id}: setPower needs on or off.` };
       await pluginProcess.call("setPower", [call.target, call.want], 2, caller);
       return { outcome: "done" };
     }
+
     if (call.verb === "identity") {
       const known = manifest.functions.includes("identity");
       return identityIn(known ? await pluginProcess.call("identity", [call.target], 1, caller) : {});
     }
+
     const power = await pluginProcess.call("power", [call.target], 1, caller);
     if (power === "off") return { outcome: "power", power, ...given({ timing: timingOf(manifest) }) };
     if (power === "on" || power === "unknown") return { outcome: "power", power };

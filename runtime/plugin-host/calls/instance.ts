@@ -162,11 +162,13 @@ export function bindInstance(
   const { values, secrets: marked } = read(plugin.parameters, resolved.given, describeInstance(plugin, resource));
   const secrets = [...marked, ...resolved.secrets];
   const clean = (text: string): string => redact(text, secrets);
+
   const onDenied = throttleDenials((text, code) =>
     deps.onEvent({ kind: "denied", code, text: clean(text), severity: "error", resource }),
   );
   const placeholders = { ...withFormerNames(plugin.parameters, values), ...more, node: deps.nodeName, resource };
   if (grantsUrl(permissions, placeholders)) deps.onNetworkUser?.();
+
   const { onUse: audit } = deps;
   let sideEffects = 0;
   const onUse = (request: GrantRequest, allowed: boolean): void => {
@@ -184,6 +186,7 @@ export function bindInstance(
       allowed,
     });
   };
+
   const limits = deps.limits.of(path, resource);
   const notify = attributeSetter(deps, limits);
   const parts: ContextParts = {
@@ -204,6 +207,7 @@ export function bindInstance(
     onAttribute: notify,
     onPromotionScore: (score) => notify(promotionAttribute(resource), score === null ? null : `${score}`),
   };
+
   const { onCapabilityCall, isTracing = () => true } = deps;
   const traceCall = onCapabilityCall && createTracer(resource, clean, onCapabilityCall);
   return {

@@ -32,6 +32,7 @@ export function grantedAttributes(
       throw new AgentError("generic", `${JSON.stringify(name)} is not the name of an attribute.`);
     return name;
   };
+
   const checked = (name: string): string => {
     named(name);
     if (RESERVED_NAMES.test(name))
@@ -40,6 +41,7 @@ export function grantedAttributes(
     limits.countName(name);
     return name;
   };
+
   return {
     get: guard(async (name, node = own) => {
       grants.check({ kind: "attributes", name: named(name) });

@@ -65,11 +65,13 @@ export function openAudit(file: string, warn: (text: string) => void): Audit {
     );
     return opened;
   };
+
   /** Resolves when the stream is flushed or has failed. */
   const end = async (ended: WriteStream): Promise<void> => {
     ended.end();
     await finished(ended).catch(() => undefined);
   };
+
   let stream = open();
   let renamed = Promise.resolve();
   let dropped = 0;
@@ -179,6 +181,7 @@ export function proposePermissions(text: string): {
     found.set(use.plugin, kinds);
     kinds.set(use.permission, (kinds.get(use.permission) ?? new Set()).add(use.line));
   }
+
   const proposals = [...found]
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([plugin, kinds]) => ({

@@ -52,6 +52,7 @@ export function createTracer(
         tookMs: performance.now() - beganMs,
         ...outcome,
       });
+
     response.then(
       (result) => notify(result === undefined ? {} : { result: mapTexts(result, redact) }),
       (error: unknown) => {

@@ -118,6 +118,7 @@ export function createContext(shared: ContextParts, call: CallParts): HostContex
   const { permissions, grants, limits, node, resource, cluster: view } = parts;
   const { lifetime, endsMs = Number.POSITIVE_INFINITY } = call;
   const guard = lifetimeGuard(lifetime);
+
   let io: HostIo | undefined;
   const context: { -readonly [Name in keyof HostContext]: HostContext[Name] } = {
     params: parts.params,
@@ -135,6 +136,7 @@ export function createContext(shared: ContextParts, call: CallParts): HostContex
     crypto: hostCrypto,
     io: () => (io ??= grantedIo(parts, lifetime, resolved)),
   };
+
   if (permissions.run !== undefined || permissions.shell === true) context.run = guard(grantedRun(parts, lifetime));
   if (permissions.daemon !== undefined) context.daemon = grantedDaemon(parts, call, guard);
   if (permissions.net !== undefined) {
@@ -149,6 +151,7 @@ export function createContext(shared: ContextParts, call: CallParts): HostContex
   if (permissions.schedule === true) context.schedule = grantedSchedule(parts, call, guard);
   if (permissions.promotionScore === true)
     context.promotionScore = guard(async (score: number | undefined) => parts.onPromotionScore(checkScore(score)));
+
   return context;
 }
 

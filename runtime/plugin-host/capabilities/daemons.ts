@@ -263,16 +263,19 @@ async function launch(
 ): Promise<{ child: Child; identity: ProcessIdentity }> {
   const boot = bootId();
   if (boot === undefined) throw new AgentError("unimplemented", "Daemons need Linux: there is no /proc here.");
+
   const token = randomUUID();
   const directory = options.directory ?? "/";
   const started = startWith(options, { program, args }, (variables) =>
     environmentFor({ ...deps.childEnvironment, [TOKEN_NAME]: token }, { ...variables, ...options.env }),
   );
   const { logFile, output } = await prepareOutput(deps.outputFolder, instance, options.logFile, signal);
+
   const state = deps.states.of(instance);
   freeMark(readRecord(state)?.mark);
   const mark = newMark();
   const members = { token, ...given({ mark }), program, logFile, output: output.identity, outputStart: output.start };
+
   let child: Child | undefined;
   try {
     state.set(RECORD_KEY, JSON.stringify({ bootId: boot, ...members }));
@@ -284,6 +287,7 @@ async function launch(
       if (!mayRun) state.remove(RECORD_KEY);
       throw error;
     });
+
     const identity = { pid: child.pid, startTicks: child.startTicks, bootId: boot };
     try {
       state.set(RECORD_KEY, JSON.stringify({ identity, ...members }));
@@ -291,6 +295,7 @@ async function launch(
       child.signalGroup("SIGKILL");
       throw error;
     }
+
     registerService(child.pid, token, child.exited);
     return { child, identity };
   } finally {
@@ -322,16 +327,19 @@ async function stopDaemon(
     lives(record.identity)
       ? { leaderLives: true, left: [] }
       : { leaderLives: false, left: await findLeftBehind(record.identity, signsOf(record)) };
+
   const signal = readSignal(options.signal ?? "SIGTERM");
   const isGraceOver = await beginGracePeriod(
     options.graceMs,
     lives(record.identity) ? [record.identity.pid] : [],
     call,
   );
+
   let killing = options.graceMs === 0;
   // Once the leader has exited, its descendants get the signal.
   let toLeader = options.to === "leader" && !killing && signalProcess(record.identity, signal);
   if (!toLeader) signalDaemon(record, (await remaining()).left, killing ? "SIGKILL" : signal);
+
   for (let retry = 0; ; retry += 1) {
     await wait(backoff(retry, 1, MAX_POLL_MS), undefined, { signal: abort });
     const { leaderLives, left } = await remaining();
@@ -340,6 +348,7 @@ async function stopDaemon(
       toLeader = false;
       signalDaemon(record, left, signal);
     }
+
     const pids = (leaderLives ? [record.identity] : left).map(({ pid }) => pid);
     if (!killing && !(await isGraceOver(pids))) continue;
     killing = true;

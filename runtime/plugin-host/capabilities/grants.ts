@@ -67,6 +67,7 @@ export function createGrants(
   };
   const allows = (request: GrantRequest): boolean => findGrant(permissions, request, values) !== undefined;
   const withheld = "and the operator who approved the plugin withheld it.";
+
   return {
     checkKind(kind, example = "...") {
       if (permissions[kind] !== undefined) return;
@@ -82,6 +83,7 @@ export function createGrants(
       const allowed = allows(request);
       onUse(request, allowed);
       if (allowed) return;
+
       const { action } = describeRequest(request);
       const requestedGrant = findGrant(asked, request, values);
       if (requestedGrant !== undefined) {
@@ -91,6 +93,7 @@ export function createGrants(
           `${action}: its manifest asks for permissions.${requestedGrant.kind}${pattern}, ${withheld}`,
         );
       }
+
       const has = needsFlag(request)
         ? `it does not declare permissions.${request.kind}${request.kind === "shell" ? ", which can run anything" : ""}`
         : `its permissions.${request.kind} has ${formatPatterns(permissions[request.kind] ?? [])}`;

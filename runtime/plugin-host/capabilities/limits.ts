@@ -72,6 +72,7 @@ function limitsOf(
   const active = new Map<string, number>();
   const names = new Set<string>();
   const reportedMs = new Map<string, number>();
+
   const refuse = (kind: string, text: string): never => {
     const error = new PluginError("plugin-excess", `${plugin} (for ${resource}) ${text}`);
     if (nowMs() - (reportedMs.get(kind) ?? Number.NEGATIVE_INFINITY) >= EVENT_INTERVAL_MS) {
@@ -80,6 +81,7 @@ function limitsOf(
     }
     throw error;
   };
+
   const acquire = (kind: Concurrent): (() => void) => {
     const { most, what } = CONCURRENCY_LIMITS[kind];
     const count = active.get(kind) ?? 0;
@@ -87,6 +89,7 @@ function limitsOf(
     active.set(kind, count + 1);
     return () => void active.set(kind, (active.get(kind) ?? 1) - 1);
   };
+
   return {
     count(kind) {
       const { most, what } = RATE_LIMITS[kind];

@@ -56,11 +56,13 @@ function watch(
 ): Subprocess {
   const { stdin } = child;
   assert(stdin !== null && child.stdout !== null && child.stderr !== null, "a program is started with three pipes");
+
   const toPipeError = (error: unknown): AgentError =>
     error instanceof AgentError
       ? error
       : new AgentError("generic", `${program} has closed a pipe (EPIPE).`, { cause: error, systemCode: "EPIPE" });
   const attached = [stdout.attach(child.stdout, toPipeError), stderr.attach(child.stderr, toPipeError)];
+
   void child.exited.then(() => {
     for (const reader of [stdout, stderr]) reader.readAhead(REST_OF_OUTPUT_BYTES);
   });
@@ -69,6 +71,7 @@ function watch(
     for (const reader of [stdout, stderr]) reader.finish(status === undefined ? lostError(program) : undefined);
     release();
   });
+
   return {
     pid: child.pid,
     stdin: {
@@ -125,6 +128,7 @@ async function start(
   await checkProgramOptions(parts, options);
   const { directory = "/", awaitedOutput = [] } = options;
   const { found = program, ...started } = await commandLine(parts, program, args, options);
+
   const [stdout, stderr] = [new StreamReader(), new StreamReader()];
   let child: Child | undefined;
   const close = (reason: unknown): void => {
@@ -135,6 +139,7 @@ async function start(
     child.stdin?.destroy();
   };
   const release = scope.add("run", close);
+
   const { lifetime } = scope;
   try {
     const context = { signal: lifetime.signal, forResource: parts.forResource };
@@ -143,6 +148,7 @@ async function start(
     release();
     throw error;
   }
+
   const subprocess = watch(child, program, { stdout, stderr, release }, scope);
   if (lifetime.isOver) close(lifetime.reason);
   lifetime.throwIfOver();

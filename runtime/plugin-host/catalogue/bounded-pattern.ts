@@ -56,6 +56,7 @@ class Matcher {
   #element(element: AST.Element, from: readonly Position[], step: 1 | -1): readonly Position[] {
     this.#steps += from.length;
     if (this.#steps > MAX_STEPS + STEPS_PER_CHARACTER * this.#characters.length) throw new StepLimitExceeded();
+
     switch (element.type) {
       case "Character":
       case "CharacterSet":

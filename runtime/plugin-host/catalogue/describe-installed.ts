@@ -17,6 +17,7 @@ const FOR_TOOLS = new Set(["meta-data", "validate-all", "usage", "help", "method
 export async function describeInstalled(reference: string, agents: OcfAgents): Promise<PluginDescription[]> {
   const [, provider = "", type = ""] = /^ocf:([^:]+):([^:]+)$/.exec(reference) ?? [];
   if (type === "" || provider === "systole") return [];
+
   const metadata = await agents.lookup({ provider, type });
   const common = {
     kind: "resource-agent",
@@ -30,6 +31,7 @@ export async function describeInstalled(reference: string, agents: OcfAgents): P
     const problem = { code: "not-installed", text: metadata };
     return [{ ...common, file: "", summary: "", verbs: [], parameters: [], timeouts: {}, problem }];
   }
+
   const file = reference === REMOTE_AGENT ? "" : (await agents.find(reference, { provider, type })).path;
   const verbs = [...new Set(metadata.actions.map(({ name }) => name))].filter((name) => !FOR_TOOLS.has(name));
   return [
@@ -53,6 +55,7 @@ const FOR_FENCE_TOOLS = new Set(["metadata", "manpage", "validate-all"]);
 export async function describeFenceAgent(name: string, lookup: FenceAgentLookup): Promise<PluginDescription[]> {
   const type = name.replace(/^stonith:/, "");
   if (!isFenceAgent(type)) return [];
+
   const agent = await lookup(type);
   const common = {
     kind: "fence-device",
@@ -67,6 +70,7 @@ export async function describeFenceAgent(name: string, lookup: FenceAgentLookup)
     const problem = { code: "not-installed", text: agent };
     return [{ ...common, file: "", summary: "", verbs: [], parameters: [], problem }];
   }
+
   const { summary, actions, parameters } = agent.metadata;
   const obsolete = new Set(parameters.map(({ obsoletes }) => obsoletes));
   const shown = parameters.filter(({ name }) => name !== "action" && !obsolete.has(name));

@@ -31,6 +31,7 @@ export function describePlugin(found: FoundPlugin): PluginDescription {
     reference: found.kind === undefined ? "" : referenceOf(found.kind, found.name),
     ...(problem === undefined ? {} : { problem: { code: problem.code, text: problem.message } }),
   } as const;
+
   if (manifest === undefined)
     return { ...common, summary: "", verbs: [], parameters: [], permissions: {}, timeouts: {} };
   return {

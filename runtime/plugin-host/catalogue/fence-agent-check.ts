@@ -26,15 +26,18 @@ export async function checkFenceAgents(cib: Element, lookup: FenceAgentLookup, c
   let devices: ReadonlyMap<string, FenceDevice> | undefined;
   const nodes = foundNamed(survey, "node").flatMap(({ element }) => element.attributes["uname"] ?? []);
   const served = new ServedNodes(cib, nodes, pace);
+
   for (const found of foundNamed(survey, "primitive")) {
     await pace();
     const template = survey.byId.get(found.element.attributes["template"] ?? "")?.element;
     const { class: agentClass, type = "" } = { ...template?.attributes, ...found.element.attributes };
     if (agentClass !== "stonith" || !isFenceAgent(type)) continue;
+
     devices ??= new Map(readDevices(cib).map((device) => [device.id, device]));
     const device = devices.get(found.element.attributes["id"] ?? "");
     // fence_watchdog is never called while it stands for the watchdogs.
     if (device?.type === WATCHDOG) continue;
+
     const lookupResult = agents.get(type) ?? (await lookup(type));
     agents.set(type, lookupResult);
     const agent = typeof lookupResult === "string" ? undefined : lookupResult;
@@ -44,11 +47,13 @@ export async function checkFenceAgents(cib: Element, lookup: FenceAgentLookup, c
       problems.add("error", "fence-agent-refused", found.place, refusal);
       continue;
     }
+
     const declared = agent?.metadata.parameters.map(({ name }) => name) ?? PLUG_PARAMETERS;
     const argument = plugArgument(settings, declared);
     const several = device !== undefined && argument?.isFixed === true ? await served.several(device) : undefined;
     if (argument !== undefined && several !== undefined)
       problems.add("warning", "shared-plug", found.place, formatSharedPlug(argument.name, several));
+
     if (agent === undefined || declared.length === 0) continue;
     await checkParameters(found, ownersOf(found, template, survey), usedAgent(agent, argument?.aliases), checking);
   }

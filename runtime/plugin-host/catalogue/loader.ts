@@ -109,6 +109,7 @@ export async function importTransport({ shown, module }: PluginSource): Promise<
 async function loadBundled(kind: PluginKind, name: string, file: string, options: LoaderOptions): Promise<FoundPlugin> {
   const shown = `plugins/${KINDS[kind].folder}/${name}`;
   const found = { origin: "bundled", file, kind, name } as const;
+
   try {
     const imported = kind === "transport" || !FROM_SOURCE;
     const entry = { entry: file, base: dirname(file), isTrusted: false };
@@ -116,6 +117,7 @@ async function loadBundled(kind: PluginKind, name: string, file: string, options
     const bytes = await readFile(module);
     if (module === file) markClosed(bytes);
     const source = { shown, module, text: bytes.toString("utf8") };
+
     const { manifest, trust } =
       kind === "transport"
         ? await importedTransport(source)
@@ -126,6 +128,7 @@ async function loadBundled(kind: PluginKind, name: string, file: string, options
         `${shown} defines the ${manifest.kind} ${manifest.name}, which does not match its path.`,
       );
     }
+
     return { ...found, trust: trustOf(kind, trust), source, manifest };
   } catch (error) {
     return { ...found, trust: trustOf(kind, "sandboxed"), problem: asPluginError(error, shown) };

@@ -222,6 +222,7 @@ export function checkManifest(summary: Summary, file: string, apis: readonly num
     );
   }
   if (!isRunnableApi(api, apis)) throw new PluginError("plugin-api", apiProblem(file, api, apis));
+
   const refuse = (problem: string): PluginError =>
     new PluginError("plugin-manifest", `${file}: ${oneLine(problem, 300)}.`);
   if (!isRecord(spec)) throw refuse("its definition is not an object");
@@ -230,6 +231,7 @@ export function checkManifest(summary: Summary, file: string, apis: readonly num
   const functions = new Set(summary.functions ?? []);
   const problem = specProblem(kind, spec, functions);
   if (problem !== undefined) throw refuse(problem);
+
   try {
     const limitMiB = spec["memoryLimitMiB"];
     const contract = readContract(kind, spec);

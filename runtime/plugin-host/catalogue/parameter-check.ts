@@ -51,12 +51,14 @@ export async function checkParameters(
         const name = canonical?.(written) ?? written;
         const where: Place = { parent: at, name: "nvpair", id };
         if (name === "" || isOther(name)) continue;
+
         given.add(name);
         if (!names.includes(name)) {
           const hint = problems.full ? "" : didYouMean(name, names) || knownText(names);
           problems.add(severity, "unknown-parameter", where, `${reference} has no parameter "${name}".${hint}`);
           continue;
         }
+
         if (embedsSecretReference(value)) problems.add("warning", "embedded-reference", where, embeddedText(name));
         // Only each node can resolve a reference to a secret.
         const complaint = isSecretReference(value) ? undefined : complaintAbout(name, value);
@@ -64,6 +66,7 @@ export async function checkParameters(
       }
     }
   }
+
   const missing = missingOf(given);
   if (missing.length === 0) return;
   const text = `${reference} needs ${missing.join(" and ")}, which ${missing.length === 1 ? "is" : "are"} not set.`;

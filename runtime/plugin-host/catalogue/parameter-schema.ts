@@ -76,6 +76,7 @@ function constant(value: unknown, where: string): string | number | boolean {
 function property(schema: unknown, where: string, depth: number): Type.TSchema {
   if (!isRecord(schema) || depth > MAXIMUM_DEPTH) throw new SchemaProblem(`${where} is not a schema`);
   const options = optionsOf(schema, where);
+
   if ("enum" in schema)
     return Type.Enum(
       listOf(schema, "enum", where).map((one) => String(constant(one, where))),
@@ -86,6 +87,7 @@ function property(schema: unknown, where: string, depth: number): Type.TSchema {
     const choices = listOf(schema, "anyOf", where).map((one, index) => property(one, `${where}.${index}`, depth + 1));
     return Type.Union(choices, options);
   }
+
   switch (schema["type"]) {
     case "string":
       return Type.String(options);

@@ -56,6 +56,7 @@ export function splitArguments(written: string): string[] | undefined {
   const words: string[] = [];
   let word: string | undefined;
   let quote = "";
+
   for (let index = 0; index < written.length; index += 1) {
     const character = written.charAt(index);
     if (character === "\\" && quote !== "'") {
@@ -75,6 +76,7 @@ export function splitArguments(written: string): string[] | undefined {
       word = (word ?? "") + character;
     }
   }
+
   if (quote !== "") return undefined;
   if (word !== undefined) words.push(word);
   return words;

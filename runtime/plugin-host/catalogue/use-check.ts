@@ -57,12 +57,14 @@ export async function checkUse(
   const cib = { name: "cib", attributes: { "validate-with": "none" }, children: [configuration] };
   const pace = pacer();
   const checking = { survey, problems, pace };
+
   for (const found of foundNamed(survey, "bundle")) await checkBundle(found, installed, problems);
   for (const found of foundNamed(survey, "primitive")) {
     await pace();
     await checkPrimitive(found, cib, { lookup, installed, transport }, checking);
   }
   await checkFenceAgents(cib, fenceAgents, checking);
+
   for (const found of foundNamed(survey, "alert")) {
     const { element, place } = found;
     await pace();
@@ -74,6 +76,7 @@ export async function checkUse(
       checkDeprecations(found, [found, ...recipients], manifest, checking);
     }
   }
+
   return problems.list();
 }
 
@@ -94,12 +97,14 @@ async function checkPrimitive(
   const whole: Element = { ...element, attributes: { ...template?.attributes, ...element.attributes } };
   const agent = agentOf(resource);
   const owners = ownersOf(found, template, survey);
+
   if (agent === REMOTE_AGENT) return checkInstalled(found, owners, { agent, metadata: REMOTE_METADATA }, checking);
   const obstacle = needsPacemaker(whole.attributes, transport);
   if (obstacle !== undefined) {
     problems.add("warning", "agent-unsupported", place, obstacle);
     return;
   }
+
   const kind = SANDBOXED_KINDS.find((one) => KINDS[one].usedBy(whole) !== undefined);
   if (kind === undefined) {
     // The nodes implement it themselves.
@@ -109,6 +114,7 @@ async function checkPrimitive(
     }
     // See checkFenceAgents.
     if (whole.attributes["class"] === "stonith" && isFenceAgent(whole.attributes["type"] ?? "")) return;
+
     const { class: agentClass, provider, type = "" } = whole.attributes;
     // Only each node knows which services it has.
     if (["systemd", "lsb", "service"].includes(agentClass ?? "")) {
@@ -122,18 +128,21 @@ async function checkPrimitive(
         await checkInstalled(found, owners, { agent, metadata: await installed({ provider, type }) }, checking);
       return;
     }
+
     const isOurs = agentClass === "stonith" && /^[a-z0-9-]+$/.test(type);
     const ours = isOurs ? await lookup({ kind: "fence-device", name: type }) : "";
     const next = typeof ours === "string" ? undefined : `Write type="systole:${ours.name}".`;
     problems.add("warning", "agent-unsupported", place, foreignText(agent, next));
     return;
   }
+
   const name = KINDS[kind].usedBy(whole) ?? "";
   const manifest = await lookup({ kind, name });
   if (typeof manifest === "string") {
     problems.add("warning", "plugin-missing", place, manifest);
     return;
   }
+
   await checkParameters(found, owners, usedPlugin(kind, manifest), checking);
   checkDeprecations(found, owners, manifest, checking);
   if (kind !== "resource-agent") return;
@@ -162,12 +171,15 @@ function checkWatchdog({ element, place }: Found, cib: Element, problems: Proble
 function checkClone({ element, place }: Found, cib: Element, manifest: Manifest, problems: Problems): void {
   const { cloneMeta, exclusive } = manifest;
   if (cloneMeta === undefined && exclusive === undefined) return;
+
   const moment = momentNow();
   const configuration = configurationAt(cib, moment);
   const cloned = clonedIn(configuration).get(element.attributes["id"] ?? "");
   if (cloned === undefined) return;
+
   const lacking = cloneMetaProblem(cloned, cloneMeta);
   if (lacking !== undefined) problems.add("warning", "clone-meta", place, lacking);
+
   if (exclusive === undefined) return;
   const defaults = Object.entries(manifest.parameters.properties).flatMap(([name, schema]) =>
     "default" in schema ? [[name, String(schema.default)] as const] : [],
@@ -201,9 +213,11 @@ async function checkInstalled(
     );
     return;
   }
+
   const { parameters, actions } = metadata;
   // It has no metadata.
   if (parameters.length === 0 && actions.length === 0) return;
+
   const used: DeclaredParameters = {
     reference: agent,
     severity: "warning",
@@ -217,6 +231,7 @@ async function checkInstalled(
     missing: (given) =>
       parameters.filter((one) => one.required && !one.default && !given.has(one.name)).map(({ name }) => name),
   };
+
   await checkParameters(found, owners, used, checking);
   const own = actions.map(({ name }) => name);
   for (const owner of owners) await checkOperations(owner, agent, checking, own);

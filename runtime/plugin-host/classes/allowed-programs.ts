@@ -32,6 +32,7 @@ export async function allowedProgram(
 ): Promise<string> {
   const { subject, path, settings } = wanted;
   const refuse = (what: string): AgentError => new AgentError("privileges", `${subject}: the program ${path} ${what}`);
+
   if (!isAbsolute(path)) throw refuse(`is not an absolute path. ${text}`);
   const real = await realPath(path);
   if (real === undefined)
@@ -39,17 +40,20 @@ export async function allowedProgram(
   const allowed = await Promise.all(directories.map(realPath));
   if (!allowed.some((directory) => directory !== undefined && real.startsWith(directory + sep)))
     throw refuse(`is not in an allowed directory. ${text}`);
+
   const file = await fileCall("stat", real);
   if (file.type !== "file" || (file.mode & ANYBODY_MAY_EXECUTE) === 0)
     throw refuse("is not an executable file. Make it executable (chmod 755).");
   if ((file.mode & ANYBODY_MAY_WRITE) !== 0)
     throw refuse("is world-writable, so it is not run. Remove that permission (chmod o-w).");
+
   const [steering] = codeLoadingVariables(settings);
   if (steering !== undefined) {
     const name = steering.slice(0, steering.indexOf("="));
     const reason = `${subject}: the instance attribute ${name} would decide which code ${path} runs, or is not the name of a variable.`;
     throw new AgentError("arguments", reason);
   }
+
   return real;
 }
 

@@ -36,6 +36,7 @@ export async function callDirectly(written: AgentCall, options: DirectOptions): 
   const kind = classes.get(written.resource.class);
   if (kind === undefined)
     return { code: NOT_INSTALLED, reason: "This class of agents is not supported here", ...silent };
+
   return withDeadline(written.timeoutMs, async (signal) => {
     const run = (path: string, args: readonly string[], env = {}) =>
       runCommand(
@@ -44,10 +45,12 @@ export async function callDirectly(written: AgentCall, options: DirectOptions): 
         { env, allowFailure: true },
         { signal, childEnvironment: options.environment, isAgent: true },
       );
+
     try {
       const call = { ...written, parameters: (await resolveSecrets(written.parameters, written.resource.id)).given };
       const command = await kind.command(call, run, () => {});
       if ("code" in command) return { ...command, ...silent };
+
       const args = options.action === undefined ? command.args : [options.action];
       const result = command.result ?? (await run(command.path, args, command.environment));
       const ended = { code: GENERIC, reason: signal.aborted ? "Timed out" : "Killed by a signal" };

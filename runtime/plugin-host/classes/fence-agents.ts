@@ -56,6 +56,7 @@ export class FenceAgents {
     const { device: configured, verb, target } = call;
     // Fence agents cannot identify the machine.
     if (verb === "identity") return { outcome: "identity" };
+
     const { given, secrets } = await resolveSecrets(configured.parameters, configured.id, configured.id, readSecret);
     const device = { ...configured, parameters: given };
     const agent = await this.#usable(device, deps);
@@ -63,6 +64,7 @@ export class FenceAgents {
     if (fencesStorage && verb !== "check") requireUnfencing(device);
     // Nothing can be checked before unfencing, after which the device is restarted.
     if (fencesStorage && verb === "check" && !this.#unfenced.has(device.id)) return { outcome: "done" };
+
     const action = actionOf(call);
     // An "on" that outlives a crash of this node could undo a later fence, such as the one for that crash.
     const prefix = verb === "setPower" && call.want === "on" ? await dieWithParentPrefix() : [];
@@ -72,15 +74,18 @@ export class FenceAgents {
       const input = linesOf(device.id, options);
       return runCommand(program, args, { input, env: this.#environment, allowFailure: true }, deps);
     };
+
     const result = await runForPlug(target);
     const failed = (): DeviceOutcome => ({ outcome: "error", reason: formatFailure(device, action, result, secrets) });
     if (verb === "setPower" && call.want === "on" && result.code === 0) this.#unfenced.add(device.id);
     if (verb !== "power")
       return result.code === 0 || (verb === "check" && isOff(result)) ? { outcome: "done" } : failed();
+
     if (result.code === 0) return { outcome: "power", power: "on" };
     if (!isOff(result)) return failed();
     if (switchesOutlets(device.type)) return { outcome: "power", power: "off", timing: OUTLET_TIMING };
     if (!fencesStorage) return { outcome: "power", power: "off" };
+
     const own = this.#ownPlug(device);
     if (own === target || (own !== undefined && (await runForPlug(own)).code === 0))
       return { outcome: "power", power: "off" };

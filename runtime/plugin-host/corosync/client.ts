@@ -122,11 +122,13 @@ class Membership implements CorosyncGroup {
     const quorumConnection = await this.#connect("quorum_initialize", quorum);
     // Without a quorum provider there are no votes.
     this.#votes = await this.#connect("votequorum_initialize", votes).catch(() => undefined);
+
     const node = new Uint32Array(1);
     await callDaemon("cpg_local_get", (done) => group.local.async(handle, node, done));
     this.#self = { node: node[0] ?? 0, pid: process.pid };
     await callDaemon("cpg_join", (done) => group.join.async(handle, wanted, done));
     await callDaemon("quorum_trackstart", (done) => quorum.track.async(quorumConnection.handle, TRACK, done));
+
     const { handle: voting } = this.#votes ?? {};
     if (voting !== undefined) {
       await callDaemon("votequorum_trackstart", (done) => votes.track.async(voting, 0n, TRACK, done));
@@ -134,12 +136,14 @@ class Membership implements CorosyncGroup {
       this.#votesOutdated = true;
       await this.#readVotes();
     }
+
     this.#queue = new SendQueue((bytes) => this.#put(connection, bytes), this.#warn);
     const first = new Promise<CorosyncEvent>((resolve) => {
       this.#onFirst = resolve;
     });
     for (const connection of this.#connections)
       this.#watches.push(this.#libraries.watch(connection.descriptor, () => this.#dispatch(connection)));
+
     refuseSecond(name, this.#self, await first);
     setImmediate(() => {
       const early = this.#early ?? [];

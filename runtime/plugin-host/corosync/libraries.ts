@@ -143,6 +143,7 @@ function bindGroup(koffi: Koffi): Libraries["group"] {
     flags: "uint32_t",
   });
   const initialize = cpg.func("cpg_model_initialize", "int", ["uint64_t *", "int", koffi.pointer(model), address]);
+
   // The C memory is valid only during the callback, so it is copied.
   const copy = koffi.load(null).func("void memcpy(void *to, const void *from, size_t length)");
   const bytesAt = (at: unknown, length: number): Uint8Array => {
@@ -155,6 +156,7 @@ function bindGroup(koffi: Koffi): Libraries["group"] {
     if (count > 0) copy(numbers, at, numbers.byteLength);
     return numbers;
   };
+
   return {
     open: (callbacks) => {
       const onMessage = (_: bigint, _group: unknown, node: number, pid: number, at: unknown, length: number | bigint) =>
@@ -164,6 +166,7 @@ function bindGroup(koffi: Koffi): Libraries["group"] {
         const list = (at: unknown, count: unknown) => processesAt(at, Number(count));
         callbacks.members(list(all, allCount), list(left, leftCount), list(joined, joinedCount));
       };
+
       const registered = {
         deliver: koffi.register(onMessage, koffi.pointer(deliver)),
         change: koffi.register(onChange, koffi.pointer(change)),
@@ -196,6 +199,7 @@ function bindQuorum(koffi: Koffi): Libraries["quorum"] {
     "uint32_t *",
     "void *",
   ]);
+
   return {
     open: (callbacks) => {
       const onQuorum = (_: bigint, quorate: number, id: RingId) => callbacks.quorum(ringName(id), quorate !== 0);

@@ -137,9 +137,11 @@ async function runBundler(
     killSignal: "SIGKILL",
     signal,
   } as const;
+
   const { error, stdout } = await new Promise<{ error: unknown; stdout: string }>((resolve) => {
     startUnprotected(() => execFile(process.execPath, args, options, (error, stdout) => resolve({ error, stdout })));
   });
+
   const response: unknown = stdout.endsWith("}\n") ? JSON.parse(stdout) : undefined;
   if (Compile(resultSchema).Check(response)) return response;
   throw new DropInRefusal(`The bundler failed: ${errorText(error).slice(0, 300)}.`, true);

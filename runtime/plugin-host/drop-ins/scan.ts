@@ -36,6 +36,7 @@ export async function scanDirectory(directory: string): Promise<readonly DropInE
   } catch (error) {
     return systemCode(error) === "ENOENT" ? [] : [refused(directory, `it cannot be read (${errorText(error)})`)];
   }
+
   const entries: DropInEntry[] = [];
   for (const name of names) {
     const path = join(directory, name);

@@ -131,11 +131,13 @@ async function survey(source: PackageSource, options: BundleOptions): Promise<Ne
     mangleCache: {},
     logOverride: OPEN_LOADS,
   });
+
   const open = warnings.find(({ id, location }) => id in OPEN_LOADS && !isDependency(location?.file ?? ""))?.location;
   if (open) {
     const text = `${open.file}:${open.line} loads a module by a computed name. Use a static import.`;
     throw new PluginError("plugin-closed", `Plugin ${source.shown} is refused: ${text}`);
   }
+
   const code = outputFiles?.[0]?.text ?? "";
   const dollar = mangleCache?.["$"] !== undefined;
   const requires = /\b__require\b(?!\((?:"systole:required\/|\)))(?!=)/.test(code);

@@ -31,11 +31,13 @@ export function readOwnFile(
   directory: string,
 ): OnLoadResult | RefusedFile {
   const refuse = (problem: string, isText = true): RefusedFile => ({ problem, isText });
+
   // The real location counts, not that of a link.
   const real = realpathSync(path);
   if (real !== directory && !real.startsWith(`${directory}${sep}`)) {
     return refuse(`it imports ${real}, which is outside of its directory ${directory}.`);
   }
+
   const inside = relative(directory, real);
   const loader = LOADERS[extname(real)];
   const type = attributes["type"];
@@ -43,6 +45,7 @@ export function readOwnFile(
     const as = type === undefined ? "" : ` as ${type}`;
     return refuse(`it imports ${inside}${as}; it can be made only of TypeScript, JavaScript and JSON.`);
   }
+
   const facts = statSync(real);
   if (!facts.isFile() || facts.size > MAX_INPUT_BYTES) {
     const what = facts.isFile()
@@ -50,6 +53,7 @@ export function readOwnFile(
       : "an unsupported type: it is not a regular file";
     return refuse(`${inside} has ${what}.`);
   }
+
   const contents = readFileSync(real);
   if (!isUtf8(contents)) {
     return refuse(`${inside} is not UTF-8 text. Save it as UTF-8 (iconv -f latin1 -t UTF-8).`, false);

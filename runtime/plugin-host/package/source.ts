@@ -210,6 +210,7 @@ function entryOf(directory: string, settings: Record<string, unknown>, spec: str
       `The package.json of plugin ${spec} names ${named} as its entry, which is not a file in it.`,
     );
   }
+
   // A project of `systole new` has one file of its own name.
   const own = typeof settings["name"] === "string" ? [settings["name"].replace(/^@[^/]*\//, "")] : [];
   const candidates = [...own, "mod", "index"].flatMap((name) =>

@@ -61,6 +61,7 @@ async function compile(source: PackageSource): Promise<Compiled> {
   const files = new Set<string>();
   const esbuild = await import("esbuild");
   const require = `process.getBuiltinModule("node:module").createRequire(${JSON.stringify(entry)})`;
+
   try {
     const { outputFiles } = await esbuild.build({
       entryPoints: [entry],

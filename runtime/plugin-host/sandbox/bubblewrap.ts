@@ -65,6 +65,7 @@ async function buildCommand(
     ...["--perms", "0755", "--dir", "/proc/self", "--symlink", "/guest", "/proc/self/exe"],
     ...["--ro-bind", executable, "/guest", ...(root ? ["--ro-bind", SETPRIV, "/setpriv"] : []), "--remount-ro", "/"],
   ];
+
   const rights = root
     ? ["--unshare-pid", "--unshare-net", "--unshare-ipc", "--unshare-uts", "--unshare-cgroup-try", "--cap-drop", "ALL"]
     : ["--unshare-all"];
@@ -73,6 +74,7 @@ async function buildCommand(
     ? ["/setpriv", `--reuid=${uid}`, `--regid=${uid}`, "--clear-groups", "--bounding-set=-all", "--inh-caps=-all"]
     : [];
   const variables = Object.entries(env).flatMap(([name, value]) => ["--setenv", name, value]);
+
   return {
     program: "/guest",
     command: [

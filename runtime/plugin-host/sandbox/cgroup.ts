@@ -90,6 +90,7 @@ export async function prepareControlGroups(isDelegated: () => Promise<boolean>, 
 /** Puts processes into a group of their own below `parent`; undefined where that is not possible. */
 export function confine(pids: readonly number[], limitMiB: number, parent = ownGroup()): ControlGroup | undefined {
   if (!bounds(parent, "cgroup.subtree_control")) return undefined;
+
   groupCount += 1;
   const directory = join(parent, `systole-${process.pid}-${groupCount}`);
   try {
@@ -97,6 +98,7 @@ export function confine(pids: readonly number[], limitMiB: number, parent = ownG
   } catch {
     return undefined;
   }
+
   try {
     write(directory, "memory.max", `${(limitMiB + RUNTIME_MIB) * MEBIBYTE}`);
     // Swap must not evade the limit. The file is missing on systems without swap.
@@ -107,6 +109,7 @@ export function confine(pids: readonly number[], limitMiB: number, parent = ownG
     removeNow(directory);
     return undefined;
   }
+
   return {
     async remove() {
       for (let sample = 0; sample < REMOVAL_ATTEMPTS && !removeNow(directory); sample += 1) {

@@ -63,6 +63,7 @@ export class GuestChild {
     } finally {
       if (executable !== undefined) closeSync(executable);
     }
+
     this.pid = this.#child.pid;
     this.exited = new Promise((resolve) => {
       this.#child.once("exit", (code, signal) => {
@@ -76,6 +77,7 @@ export class GuestChild {
         resolve();
       });
     });
+
     let listening =
       program.debugging &&
       (() => {

@@ -29,6 +29,7 @@ export function watchMemory({ sample, limitBytes, busy, onExceeded: excess }: Me
   let last = 0;
   let stopped = false;
   let earlyPoll: NodeJS.Timeout | undefined;
+
   const rest = (): void => {
     clearTimeout(earlyPoll);
     earlyPoll = undefined;
@@ -39,6 +40,7 @@ export function watchMemory({ sample, limitBytes, busy, onExceeded: excess }: Me
   };
   /** Aligned with all other watches. */
   const armNext = (): void => arm(stepMs - (Date.now() % stepMs));
+
   const turn = (): void => {
     rest();
     clearTimeout(timer);
@@ -52,6 +54,7 @@ export function watchMemory({ sample, limitBytes, busy, onExceeded: excess }: Me
     last = bytes;
     armNext();
   };
+
   arm(BUSY_POLL_MS);
   return {
     pollSoon() {

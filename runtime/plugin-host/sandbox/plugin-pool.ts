@@ -90,6 +90,7 @@ function allowIdleExit(residency: Residency, { manifest: { kind, name }, pluginP
 function createStarter({ directory, policy, apis, log, onEvent, debugging, residency }: PluginPoolOptions) {
   mkdirSync(directory, { recursive: true, mode: 0o755 });
   killLeftovers(directory);
+
   const deno = policy.deno === "none" ? undefined : (policy.deno ?? findDeno());
   const trust: Confinement = deno === undefined ? "not sandboxed" : "sandboxed";
   const startTurn = concurrencyLimit(availableParallelism());
@@ -97,6 +98,7 @@ function createStarter({ directory, policy, apis, log, onEvent, debugging, resid
   /** A sandbox is required, but unavailable. */
   const refused = deno === undefined && policy.requireSandbox;
   let held = refused ? NO_SANDBOX : deno === undefined ? "Node child processes" : "Deno";
+
   let warned = false;
   const allowed = (shown: string): void => {
     if (deno !== undefined) return;
@@ -107,10 +109,12 @@ function createStarter({ directory, policy, apis, log, onEvent, debugging, resid
       "Plugins are not sandboxed on this node: there is no Deno for this platform, so they run in unconfined Node.js processes.";
     onEvent({ kind: "plugin", code: "not-sandboxed", text, severity: "warning" });
   };
+
   /** Includes processes that are only being evaluated. */
   const all = new Set<PluginProcess>();
   /** The references of those that were loaded with full trust. */
   const trusted = new Set<string>();
+
   let described = false;
   const program = async (heapMiB: number): Promise<GuestProgram> => {
     const found = await guestProgram(deno, {
@@ -125,6 +129,7 @@ function createStarter({ directory, policy, apis, log, onEvent, debugging, resid
     described = true;
     return found;
   };
+
   const start = async ({ shown, text, module, debugComments, fullTrust }: PluginSource): Promise<RunningPlugin> => {
     if (!fullTrust) allowed(shown);
     const pluginProcess = new PluginProcess(shown, text, {
@@ -140,11 +145,13 @@ function createStarter({ directory, policy, apis, log, onEvent, debugging, resid
       ...given({ apis, debugComments, fullTrust }),
     });
     all.add(pluginProcess);
+
     const manifest = await pluginProcess.describe();
     if (fullTrust) trusted.add(referenceOf(manifest.kind, manifest.name));
     else if (residency !== undefined) allowIdleExit(residency, { pluginProcess, manifest });
     return { pluginProcess, manifest };
   };
+
   const confinement = (): Omit<PluginsStatus, "used"> => ({
     confinement: refused ? "refused" : trust,
     held,

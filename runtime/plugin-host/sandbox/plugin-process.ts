@@ -191,6 +191,7 @@ export class PluginProcess {
     const { lifetime } = caller;
     const announce = !IDEMPOTENT.has(member);
     const keepMs = member === "preflight" ? KEEP_BRIEFLY_MS : KEEP_MS;
+
     this.#calls += 1;
     try {
       if (this.#isIdle) await unlessAborted(this.resume(keepMs), lifetime.signal);
@@ -199,12 +200,14 @@ export class PluginProcess {
         const session = this.#session?.isAvailable === true ? this.#session : await this.#available(lifetime.signal);
         lifetime.throwIfOver();
         this.#watch?.pollSoon();
+
         // Everything that an attempt has started ends with it.
         const context = caller.contextOf(lifetime.part());
         const { params, node, resource } = context;
         const leftMs = context.remainingMs();
         const remainingMs = Number.isFinite(leftMs) ? leftMs : undefined;
         setBounded(this.#redactors, resource, context.redact, MAX_REDACTORS);
+
         try {
           const request = { member, arguments: args, contextAt, params, node, resource, announce, remainingMs };
           return await session.call(request, context);
@@ -305,6 +308,7 @@ export class PluginProcess {
   async #startSession(): Promise<GuestSession> {
     const program = await this.#deps.program(this.#limitMiB);
     if (this.#closed) throw new GuestGone("is being ended");
+
     const session = new GuestSession(program, this.#deps.directory, {
       log: (level, text) => this.#log(level, text),
       onPong: () => this.#changed(),
@@ -314,11 +318,13 @@ export class PluginProcess {
         this.#ended(session, why);
       },
     });
+
     const isBusy = (): boolean => this.busy || this.#session !== session;
     // In a debugger, nothing but the heap is limited.
     const watch = this.#deps.debugComments === undefined ? watchGuest(session, this.#limitMiB, isBusy) : undefined;
     const { pid } = session;
     const cancelTrim = pid !== undefined && program.confinement === "sandboxed" ? trimSoon(pid, isBusy) : undefined;
+
     try {
       const { debugComments } = this.#deps;
       const request = {
@@ -333,6 +339,7 @@ export class PluginProcess {
       session.end("was refused");
       throw error;
     }
+
     this.#session = session;
     this.#isIdle = false;
     this.#watch = watch;

@@ -117,6 +117,7 @@ export async function guestProgram(deno: string | undefined, limits: GuestLimits
     limits.wall && debugging === undefined
       ? await bubblewrapFor(executable, env, limits.uid)
       : { problem: "it is disabled" };
+
   const heap = heapOptions(limits.heapMiB);
   const inspect = debugging === undefined ? [] : [await waitForDebugger()];
   // With --quiet, Deno does not print the debugger's address.
@@ -125,6 +126,7 @@ export async function guestProgram(deno: string | undefined, limits: GuestLimits
     deno === undefined
       ? [...heap, "--disallow-code-generation-from-strings", ...inspect, "--input-type=module", "--eval", source]
       : [...options, ...inspect, `--v8-flags=${heap.join()},--disallow-code-generation-from-strings`, address(source)];
+
   const what = deno === undefined ? "Node child process" : "Deno";
   const confinement = deno === undefined ? "not sandboxed" : "sandboxed";
   if (!("problem" in bubblewrap)) {
@@ -132,6 +134,7 @@ export async function guestProgram(deno: string | undefined, limits: GuestLimits
     const who = process.getuid?.() === 0 ? `, user ${limits.uid}` : "";
     return { confinement, description: `${what}${who}, bubblewrap`, command: [first, ...rest], env: {} };
   }
+
   const rights = await probePrivilegeDrop({ uid: limits.uid, gid: limits.gid });
   const program = process.platform === "linux" ? INHERITED : executable;
   const [first = program, ...rest] = [...rights.command, program, ...args];

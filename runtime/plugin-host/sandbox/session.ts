@@ -355,6 +355,7 @@ export class GuestSession {
       return;
     }
     this.#lastRequestId = id;
+
     if (call > this.#lastCall) {
       this.end(`sent a request for an unknown call (${call})`);
       return;
@@ -364,11 +365,13 @@ export class GuestSession {
       this.#refuse(id, { code: APPLICATION_ERROR, message: CALL_IS_OVER });
       return;
     }
+
     const response = handleRequest(method, context, args, this.#socketsOf(call));
     if (response === undefined) {
       this.end(`requested the unknown method ${JSON.stringify(method)}`);
       return;
     }
+
     const count = WAITING_METHODS.has(method) ? 0 : 1;
     this.#countPending(count, characters);
     response

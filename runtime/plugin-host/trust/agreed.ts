@@ -103,14 +103,17 @@ export class AgreedPlugins implements PluginTrust {
     this.#isStarting = false;
     this.#options.probes.noteCib(cib);
     this.#useResources(resourcesOf(cib));
+
     const config = crmConfig(cib);
     if (config === this.#config) return;
     this.#config = config;
+
     const lock = readPluginLock(cib);
     // Most changes are of other properties, and what follows reads and writes the disk.
     const lockText = JSON.stringify(lock);
     if (lockText === this.#lockText) return;
     this.#lockText = lockText;
+
     const keys = new Set<string>();
     for (const locked of lock.plugins) {
       const key = keyOf(locked.kind, locked.name);
@@ -124,6 +127,7 @@ export class AgreedPlugins implements PluginTrust {
       }
     }
     for (const [key, agreed] of [...this.#plugins]) if (!keys.has(key)) this.#remove(key, agreed);
+
     this.#reportUnreadable(lock.unreadable);
     this.#prune();
     if (keys.size > 0 || lock.unreadable.length > 0)
@@ -328,6 +332,7 @@ export class AgreedPlugins implements PluginTrust {
 
   async #reconcile(agreed: LockedState): Promise<void> {
     if (this.#closed || this.#plugins.get(keyOf(agreed.locked.kind, agreed.locked.name)) !== agreed) return;
+
     const { locked } = agreed;
     const problem = await this.#tryActivate(agreed, locked.current);
     if (problem === undefined) {
@@ -336,11 +341,13 @@ export class AgreedPlugins implements PluginTrust {
       agreed.problem = undefined;
       return;
     }
+
     const news = agreed.problem?.message !== problem.message;
     agreed.problem = problem;
     if (isTransient(problem)) this.#retrySoon(agreed);
     const kept = locked.previous !== undefined && (await this.#tryActivate(agreed, locked.previous)) === undefined;
     if (!kept) this.#end(agreed);
+
     if (!news) return;
     if (kept)
       this.#emit(
@@ -372,11 +379,13 @@ export class AgreedPlugins implements PluginTrust {
     const shown = displayName(locked);
     if (present === undefined) await this.#options.own.refuseTrusted(locked);
     const grants = this.#checkPolicy(shown, version);
+
     const isWanted = this.#wanted.has(keyOf(locked.kind, locked.name));
     if (present?.version.sha512 === version.sha512 && (present.pluginProcess !== undefined || !isWanted)) {
       agreed.present = { ...present, version, granted: granted(present.manifest, grants) };
       return;
     }
+
     const source = await this.#candidates.source(shown, await this.#candidates.bytesOf(shown, version));
     const { manifest, pluginProcess } = await this.#options.start(source);
     try {
@@ -385,6 +394,7 @@ export class AgreedPlugins implements PluginTrust {
       const before = await this.#baseline(agreed);
       if (before !== undefined && version.unproven !== true) await this.#requireAgreement(locked, before, running);
       if (this.#closed) throw new PluginError("plugin-lock", `${shown}: the node stops.`);
+
       // It may have come into use meanwhile.
       const kept = this.#wanted.has(keyOf(locked.kind, locked.name));
       agreed.present = {
@@ -401,6 +411,7 @@ export class AgreedPlugins implements PluginTrust {
       await pluginProcess.close();
       throw error;
     }
+
     if (present?.pluginProcess === undefined) return;
     this.#emit(
       "info",

@@ -110,6 +110,7 @@ export async function makeDirectory(
   const parents = recursive ? await missingParents(checkedRequest(grants, { kind: "write", path }).path) : [];
   // Nothing is created unless all of it is granted.
   for (const parent of parents) grants.check({ kind: "write", path: parent });
+
   const make = async (held: HeldPath): Promise<void> => {
     try {
       await fileCall("mkdir", held.file, DIRECTORY_MODE);
@@ -118,12 +119,14 @@ export async function makeDirectory(
         return;
       throw error;
     }
+
     // The mode does not depend on the umask. The setgid bit that a directory inherits stays.
     await withPinnedFile(held, async (name, status) => {
       if (status.type === "directory" && status.uid === process.geteuid?.())
         await fileCall("chmod", name, (status.mode & 0o2000) | mode);
     });
   };
+
   for (const one of [...parents, path]) {
     await withHeldPath(
       await holdPath(grants, { kind: "write", path: one }, true),

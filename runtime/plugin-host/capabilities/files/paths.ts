@@ -100,6 +100,7 @@ export async function holdPath(grants: PathGrants, request: PathRequest, whole =
   const checked = checkedRequest(grants, request);
   const plain = whole ? await intendedPath(grants, checked, true) : checked.path;
   const name = basename(plain);
+
   let directory: OpenFile;
   try {
     directory = await openFile(dirname(plain), constants.O_RDONLY | constants.O_DIRECTORY | O_PATH);
@@ -107,12 +108,14 @@ export async function holdPath(grants: PathGrants, request: PathRequest, whole =
     if (systemCode(error) === "ENOENT") return undefined;
     throw fileError(action, path, error);
   }
+
   try {
     const below = directory.path;
     const real = IS_LINUX ? await fileCall("readlink", below) : await fileCall("realpath", dirname(plain));
     const there = join(real, name);
     const isElsewhere = there !== plain && there !== (await intendedPath(grants, checked, whole));
     if (isElsewhere) grants.check({ ...request, path: there });
+
     const held = IS_LINUX ? below : real;
     return {
       file: `${held}/${name || "."}`,

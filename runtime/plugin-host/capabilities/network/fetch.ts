@@ -60,6 +60,7 @@ function createAgent(
       (error: Error) => done(error, ""),
     );
   };
+
   const connect = buildConnector({ ...(url.protocol === "https:" && tlsConnection(grants, tls)), lookup });
   return new Agent({
     ...AGENT_OPTIONS,
@@ -97,6 +98,7 @@ export async function fetchBuffered(
   const own = isAddress(url) && options.tls === undefined ? undefined : createAgent(loaded, url, options.tls, grants);
   const dispatcher = own ?? plain;
   const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
+
   const sendRequest = async (limited: AbortSignal): Promise<FetchResult> => {
     try {
       const request = loaded.request(url, {
@@ -124,6 +126,7 @@ export async function fetchBuffered(
       throw networkFailure(address, error);
     }
   };
+
   try {
     return await withDeadline(timeoutMs, sendRequest, signal);
   } finally {

@@ -77,6 +77,7 @@ async function sendBody(
   let sentBytes = 0;
   let resume = (): void => undefined;
   request.on("drain", () => resume()).on("close", () => resume());
+
   // The server may answer before a streamed body has its first bytes.
   if (body !== undefined && !(body instanceof Uint8Array)) request.flushHeaders();
   for await (const chunk of body instanceof Uint8Array ? [body] : (body ?? [])) {
@@ -89,6 +90,7 @@ async function sendBody(
         resume = resolve;
       });
   }
+
   if (request.destroyed) return;
   if (sentBytes < (lengthBytes ?? 0)) throw invalid(url, "its body is shorter than Content-Length");
   request.end();
@@ -127,10 +129,12 @@ function exchange(
     const { method, fields, lengthBytes } = requestHead(url, options);
     const { signal, socketPath: peer = address } = options;
     signal?.throwIfAborted();
+
     const reader = new StreamReader();
     const closing = new AbortController();
     let socket: Socket | undefined;
     let request: ClientRequest | undefined;
+
     const disconnect = (): void => {
       signal?.removeEventListener("abort", onAbort);
       closing.abort();
@@ -146,6 +150,7 @@ function exchange(
     const onAbort = (): void => abort(signal?.reason);
     const release = scope.add("fetch", abort);
     signal?.addEventListener("abort", onAbort);
+
     let incoming: IncomingMessage | undefined;
     const onResponse = (response: IncomingMessage): void => {
       incoming = response;
@@ -156,10 +161,12 @@ function exchange(
     const fail = (error: unknown): void => {
       if (!closing.signal.aborted) abort(networkFailure(peer, error));
     };
+
     const send = async (): Promise<void> => {
       const connected = await connectTo(grants, url, options, closing.signal);
       socket = connected;
       if (closing.signal.aborted) return disconnect();
+
       const path = url.pathname + url.search;
       request = startRequest({
         method,
@@ -168,12 +175,14 @@ function exchange(
         maxHeaderSize: MAXIMUM_HEADER_BYTES,
         createConnection: () => connected,
       });
+
       request.once("response", onResponse);
       // A complete response stays readable. Node would take one without a length for complete after a reset, too.
       request.on("error", (error) => (incoming?.complete === true ? undefined : fail(error)));
       request.once("close", () => (incoming !== undefined ? undefined : fail(new Error("it closed the connection"))));
       await sendBody(request, url, options.body, lengthBytes);
     };
+
     send().catch(fail);
   });
 }

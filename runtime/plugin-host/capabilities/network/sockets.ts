@@ -86,6 +86,7 @@ export async function handshake(
     });
     socket.once("close", () => plain.destroy());
     await established(socket, "secureConnect", signal);
+
     const failure = pinFailure(socket, tls, host);
     if (failure === undefined) return socket;
     socket.destroy();

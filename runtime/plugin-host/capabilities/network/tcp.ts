@@ -44,6 +44,7 @@ async function listen(grants: Grants, scope: CallScope, host: string, port: numb
     backlog.add(connection);
     socket.once("close", () => backlog.delete(connection));
   });
+
   const close = async (): Promise<void> => {
     isClosed = true;
     server.close();
@@ -53,6 +54,7 @@ async function listen(grants: Grants, scope: CallScope, host: string, port: numb
     backlog.clear();
   };
   const release = scope.add("listeners", () => void close());
+
   // A failed accept, such as for lack of descriptors, loses one peer only.
   server.on("error", () => undefined);
   try {
@@ -64,6 +66,7 @@ async function listen(grants: Grants, scope: CallScope, host: string, port: numb
     await close();
     throw error;
   }
+
   const bound = server.address();
   return {
     address: host,

@@ -86,6 +86,7 @@ export function setUpMulticast(
     };
     requests.push({ device, apply, reset });
   }
+
   let timer: NodeJS.Timeout | undefined;
   const warned = new Set<string>();
   const check = (): void => {
@@ -101,6 +102,7 @@ export function setUpMulticast(
     if (requests.length > 0) timer = setTimeout(check, POLL_INTERVAL_MS).unref();
   };
   check();
+
   return {
     target(address) {
       if (device === undefined) return address;

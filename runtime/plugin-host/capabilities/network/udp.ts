@@ -81,6 +81,7 @@ export function grantedUdp(grants: Grants, signal: AbortSignal, warn: (text: str
       grants.check({ kind: "net", address, port, protocol: "udp" });
       for (const group of local.groups ?? [])
         grants.check({ kind: "net", address: group.address, port, protocol: "udp" });
+
       const socket = createSocket({ type: family === 6 ? "udp6" : "udp4", lookup: noLookup });
       try {
         await bindSocket(socket, address, port);
@@ -93,11 +94,13 @@ export function grantedUdp(grants: Grants, signal: AbortSignal, warn: (text: str
         socket.close();
         signal.throwIfAborted();
       }
+
       try {
         socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES);
       } catch {
         // Keeps the system's default.
       }
+
       return openSocket(
         socket,
         { grants, resolved, signal, warn, reach: setUpMulticast(socket, local, warn) },
@@ -127,6 +130,7 @@ function openSocket(
     closed ??= new Promise((resolve) => socket.close(() => resolve()));
     return closed;
   };
+
   let errors = 0;
   let warnedAtMs = Number.NEGATIVE_INFINITY;
   const onError = (error: Error): void => {
@@ -135,6 +139,7 @@ function openSocket(
     warnedAtMs = performance.now();
     warn(`UDP socket error (${errors} so far); datagrams are being lost: ${error.message}`);
   };
+
   const allowed = (address: string, port: number): boolean => {
     const destination = `${address} ${port}`;
     if (granted.has(destination) || resolved.has(destination)) return true;
@@ -146,11 +151,13 @@ function openSocket(
     if (granted.size < MAX_CACHED_DESTINATIONS) granted.add(destination);
     return true;
   };
+
   socket.on("error", onError);
   socket.on("message", (bytes, from) => {
     if (closed === undefined) receive(plainBytes(bytes), from.address, from.port);
   });
   signal.addEventListener("abort", () => void close(), { once: true });
+
   return {
     port: socket.address().port,
     send(bytes, address, port) {

@@ -54,6 +54,7 @@ export function createConsole({ format, inspect, write }: ConsoleParts): Methods
     indent += "  ";
   };
   const nothing = (): void => undefined;
+
   return {
     debug: at("debug"),
     log: info,

@@ -83,6 +83,7 @@ export function guestContext(
     };
   const endsMs = performance.now() + (request.remainingMs ?? Number.POSITIVE_INFINITY);
   const at = (level: string) => (text: unknown) => link.notify("log", { call, level, text: String(text) });
+
   return {
     params: Object.freeze({ ...request.params }),
     node: request.node,

@@ -32,17 +32,20 @@ function describe(error: unknown, stacks: Stacks): ErrorDescription {
     last = last.cause;
     chain.push(last);
   }
+
   const traces = chain.map((one) => (one instanceof Error ? stacks.positions(String(one.stack)) : []));
   const isOwn = (position: Position): boolean => position.isOwn;
   const trace = traces.find((positions) => positions.some(isOwn)) ?? traces.flat();
   const own = trace.find(isOwn);
   const shown = trace.filter((position, at) => at < MAX_POSITIONS || position === own);
+
   const summary = summaryOf(error);
   const causes = chain.slice(1).filter((cause) => !summary.includes(summaryOf(cause)));
   const lines = [
     ...shown.flatMap((one) => [`at ${one.text}`, ...(one === own ? one.frame().map((line) => `  ${line}`) : [])]),
     ...causes.map((cause) => `caused by ${summaryOf(cause)}`),
   ];
+
   return {
     summary,
     at: (own ?? trace[0])?.text,

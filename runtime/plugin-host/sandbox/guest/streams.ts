@@ -64,6 +64,7 @@ export function programOf(callHost: BindMethod, method: "spawn" | "shell") {
     const pid = numberIn(await callHost(method)(id, ...args), "pid");
     const stdin = new RemoteWriter(callHost, id);
     const [stdout, stderr] = [new RemoteReader(callHost, id, "output"), new RemoteReader(callHost, id, "errors")];
+
     let hasExited = false;
     const exited = callHost("subprocess.wait")(id, pid);
     const release = async (): Promise<void> => {
@@ -73,6 +74,7 @@ export function programOf(callHost: BindMethod, method: "spawn" | "shell") {
       await closer(callHost, id)();
     };
     exited.then(release, () => undefined);
+
     return {
       pid,
       stdin: {
@@ -161,6 +163,7 @@ export function httpOf(callHost: BindMethod) {
     async request(url: unknown, { body, signal, headers = [], ...options }: HttpRequestOptions = {}) {
       signal?.throwIfAborted();
       if (typeof body === "string") checkBytes(body);
+
       const id = newHandle();
       const closeHandle = closer(callHost, id);
       /** A local abort reason takes priority over the host's resulting error. */
@@ -179,6 +182,7 @@ export function httpOf(callHost: BindMethod) {
         throw failure === undefined ? error : failure.reason;
       };
       signal?.addEventListener("abort", onAbort);
+
       const inline = body instanceof Uint8Array && body.length <= PIECE_BYTES ? toBase64(body) : undefined;
       const isStreamed = body !== undefined && inline === undefined;
       const response = callHost("http.request")(
@@ -188,8 +192,10 @@ export function httpOf(callHost: BindMethod) {
         isStreamed || inline,
       );
       if (isStreamed) sendBody(new RemoteWriter(callHost, id), body).catch(abort);
+
       const head = members(await response.catch(fail));
       if (failure !== undefined) throw failure.reason;
+
       const reader = new RemoteReader(callHost, id, "output", () => void release());
       void reader.readAhead(PIECE_BYTES);
       let isClosed = false;
