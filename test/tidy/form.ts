@@ -12,12 +12,15 @@ const MAX_DIRECTORY_FILES = 30;
 /** Generated, with an entry for each parameter of each bundled plugin. */
 const UNLIMITED_FILE = "runtime/config/known.ts";
 
+/** Blank lines are free, so that no limit discourages them. */
+const lineCount = (text: string): number => text.split("\n").filter((line) => line.trim() !== "").length;
+
 test("functions and files stay within their line limits", () => {
   const long: string[] = [];
   for (const source of sources) {
-    const lines = source.text.split("\n").length - 1;
+    const lines = lineCount(source.text);
     if (lines > MAX_FILE_LINES && source.path !== UNLIMITED_FILE) long.push(`${source.path}: ${lines} lines`);
-    const linesOf = ({ start, end }: Span): number => source.text.slice(start, end).split("\n").length;
+    const linesOf = ({ start, end }: Span): number => lineCount(source.text.slice(start, end));
     const literals: Span[] = [];
     new Visitor({ ObjectExpression: (node) => void literals.push(node) }).visit(source.program);
     const measure = (node: Span): void => {
