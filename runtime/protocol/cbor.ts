@@ -38,26 +38,31 @@ const MAJOR_SIMPLE = 7;
 
 function inspect(bytes: Uint8Array, bounds: CborBounds): CborFault | undefined {
   if (bytes.length > bounds.maxBytes) return "too-large";
+
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const open: { readonly left: number; readonly isMap: boolean }[] = [];
   let left = 1;
   let isMap = false;
   let items = 0;
   let at = 0;
+
   for (;;) {
     while (left === 0) {
       const outer = open.pop();
       if (outer === undefined) return at === bytes.length ? undefined : "not-cbor";
       ({ left, isMap } = outer);
     }
+
     // In a map, keys and values alternate.
     const isKey = isMap && left % 2 === 0;
     left -= 1;
     items += 1;
     if (items > bounds.maxItems) return "too-many-items";
+
     const head = readHead(view, at);
     if (typeof head === "string") return head;
     at = head.end;
+
     if (head.major === MAJOR_BYTES || head.major === MAJOR_TEXT) {
       if (head.argument > bytes.length - at) return "truncated";
       if (isKey && head.major === MAJOR_TEXT && isPrototypeName(bytes, at, head.argument)) return "not-plain";

@@ -60,12 +60,14 @@ export function createMessageCodec(): MessageCodec {
     const parsed = parseJson(bytes);
     return typeof parsed === "string" ? unusable(parsed) : codec.check(parsed.value);
   };
+
   return {
     decode,
     decodeAll(received) {
       const bytes = (received[0] ?? 0) >> 5 === BYTE_STRING ? decompress(received) : received;
       if (typeof bytes === "string") return [unusable(bytes)];
       if ((bytes[0] ?? 0) >> 5 !== ARRAY) return [decode(bytes)];
+
       const decoded = decodeCbor(bytes, BUNDLE_BOUNDS);
       if (typeof decoded === "string") return [unusable(decoded)];
       const parts = Array.isArray(decoded.value) ? decoded.value : [];

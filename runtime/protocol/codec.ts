@@ -35,22 +35,26 @@ export function createCodec<Value extends { readonly type: string }>(
 ): Codec<Value> {
   const known = new Map<string, TSchema>(schemas.map((schema) => [schema.properties.type.const, schema]));
   const checks = new Map<string, Check<Value>>();
+
   const checkFor = (type: string): Check<Value> | undefined => {
     const compiled = checks.get(type);
     if (compiled !== undefined) return compiled;
     const schema = known.get(type);
     if (schema === undefined) return undefined;
+
     const validator = Compile(schema);
     const check = (value: unknown): value is Value => validator.Check(value);
     checks.set(type, check);
     return check;
   };
+
   const check = (value: unknown): Decoded<Value> => {
     const type = typeOf(value);
     const fits = type === undefined ? undefined : checkFor(type);
     if (fits === undefined) return reject("unknown-type", `its type is unknown (${type})`);
     return fits(value) ? { value } : reject("invalid", `it is not a valid "${type}"`);
   };
+
   return {
     encode: encodeCbor,
     check,

@@ -63,6 +63,7 @@ export class Components {
     this.#lastCallId = isBugInjected(config, "late-answer-believed") ? 0 : firstCallId(incarnation);
     const nextCallId = () => this.nextCallId();
     const digest = cachingDigest(md5Hex);
+
     this.tickets = new Tickets(config);
     this.kernel = createKernel(
       {
@@ -76,10 +77,12 @@ export class Components {
       },
       initial,
     );
+
     const executorConfig = this.#executorConfig(digest);
     const recorded = isBugInjected(config, "records-not-reported") ? [] : config.recorded;
     this.executor = new Executor({ ...executorConfig, incarnation, recorded });
     this.connections = new Connections(executorConfig, this.kernel.cib);
+
     this.fenceRace = new FenceRace({ self, quorum, detectionTimeoutMs });
     this.fencer = new Fencer({
       self,
@@ -89,10 +92,12 @@ export class Components {
       injectedBug,
       raceDelays: (cib) => this.fenceRace.delays(cib, this.nowMs),
     });
+
     this.attributes = new Attributes({ self, nodes, runId, injectedBug });
     this.arbiter = new ArbiterMonitor({ self, nodes, runId, wanted: config.voters }, this.kernel.cib);
     const own = { self, name: this.#name, incarnation, nodes, runId, quorum, detectionTimeoutMs, injectedBug };
     this.watchdogs = new Watchdogs({ ...own, nextLinkId: () => this.connections.nextLinkId() }, this.kernel.cib);
+
     const timeZoneOffsetMinutes = config.timeZoneOffsetMinutes ?? 0;
     this.rules = new RuleClock(timeZoneOffsetMinutes, this.kernel.cib);
     this.alerts = new Alerts({
@@ -104,6 +109,7 @@ export class Components {
       isIdle: () => this.controller.transition === undefined,
       ...given({ cluster: config.cluster }),
     });
+
     const controllerConfig = {
       self,
       nodes,

@@ -38,6 +38,7 @@ export function viewEvents(
       ...given({ durationMs }),
     };
   });
+
   const here = view.members.map((member) => nameOf(member.id)).join(", ");
   const severity = gone.length > 0 ? "warning" : "info";
   return [...departed, { kind: "view", code: "view", text: `members are ${here}`, severity }];

@@ -62,6 +62,7 @@ class ClusterNode implements NodeMachine {
   constructor(config: NodeMachineConfig, initial: KernelInitial) {
     this.#config = config;
     this.#name = this.#nameOf(config.self);
+
     this.#router = new Router(config, initial, {
       emit: (effect) => this.#emit(effect),
       send: (to, message) => this.#send(to, message),
@@ -82,6 +83,7 @@ class ClusterNode implements NodeMachine {
         this.#stop({ code: 1, text, leavesCleanly: false }, lingerMs);
       },
     });
+
     this.#requests = new NodeRequests(config, this.#router, {
       emit: (effect) => this.#emit(effect),
       send: (to, message) => this.#send(to, message),
@@ -98,6 +100,7 @@ class ClusterNode implements NodeMachine {
       emit: (effect) => this.#emit(effect),
       injectedBug: config.injectedBug,
     });
+
     const options = () => ({
       nowEpochSeconds: Math.floor((this.#nowMs + (this.#epochOffsetMs ?? 0)) / 1000),
       md5Hex: config.md5Hex,
@@ -110,6 +113,7 @@ class ClusterNode implements NodeMachine {
       { name, runId, schedule, options, emit: (effect) => this.#emit(effect) },
       this.#router,
     );
+
     this.#messages = new ServiceMessages(config, this.#router, {
       survivor: this.#survivor,
       remoteCalls: this.#remoteCalls,

@@ -34,6 +34,7 @@ export class ServiceMessages {
   receive(from: NodeId, incarnation: Incarnation, message: ServiceMessage): void {
     const fromCoordinator =
       from === this.#router.kernel.standing?.coordinator || isBugInjected(this.#config, "stale-coordinator-goes-on");
+
     switch (message.type) {
       case "device-call":
         if (fromCoordinator) this.#deps.remoteCalls.begin(from, incarnation, message.call);

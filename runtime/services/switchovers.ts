@@ -42,20 +42,24 @@ export function switchoversOf(
 ): Switchover[] {
   // Nothing is promoted without quorum, and such a node must remain stoppable.
   if (!running.quorate) return [];
+
   return promoted.flatMap(({ resource, node }) => {
     const instancesIn = (all: readonly Placement[]) => all.filter((one) => baseId(one.resource) === resource);
     const promotedBefore = promotedNodes(instancesIn(running.placements));
     if (!promotedBefore.includes(node)) return [];
+
     const instances = instancesIn(changed.placements);
     const promotedAfter = promotedNodes(instances);
     const named = namedTarget && namedFor(cib, resource, namedTarget);
     // The constraint outlives the command: it would start the switchover later, unchecked, once the named node can be promoted.
     const postponed = named === undefined || named === node || promotedAfter.includes(named) ? undefined : named;
+
     if (promotedAfter.includes(node)) {
       const isRestarted = addedOn({ running, changed }, "demote", resource).includes(node);
       const target = postponed ?? (isRestarted ? node : undefined);
       return target === undefined ? [] : [{ resource, node, target }];
     }
+
     const runsElsewhere = instances.some((one) => one.node !== node && one.activeOn.some((on) => on === one.node));
     const successors = promotedAfter.filter((other) => !promotedBefore.includes(other));
     if (!runsElsewhere && successors.length === 0) return [];

@@ -63,6 +63,7 @@ export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastW
 /** Refreshes the vote count for display: it dates from view formation, and a new or replaced node gets its vote later. */
 export function recountVotes(quorumState: QuorumState, cib: Element, settings: VoteSettings): QuorumState {
   if (!quorumState.primary) return quorumState;
+
   // In a primary view, every member has the whole log.
   const whole = {
     promisedPrimary: quorumState.primaryNumber,
@@ -77,6 +78,7 @@ export function recountVotes(quorumState: QuorumState, cib: Element, settings: V
     fenced: [],
     startOverride: false,
   }));
+
   const { primary, votes, expectedVotes, reason } = evaluateQuorum(
     quorumUnder(cib, settings),
     quorumState.view,
@@ -207,20 +209,24 @@ function problemsOf(
   const configuration = childNamed(next, "configuration");
   if (configuration === undefined)
     return [{ code: "empty", text: "There is no <configuration> in it. Give a whole CIB." }];
+
   const tooMany = overCapacity(next, previous, settings.nodes.length) ?? excessParameters(next, previous);
   const problems = check(configuration, childNamed(previous, "configuration")).map((problem) => ({
     code: problem.code,
     text: problemText(problem),
   }));
   if (tooMany !== undefined) return [...problems, { code: "too-large", text: tooMany }];
+
   const agent = addedRefusedAgent(next, previous);
   if (agent !== undefined) return [...problems, { code: "invalid-value", text: agent }];
   const collision = addedNameCollision(next, previous, settings);
   if (collision !== undefined) return [...problems, { code: "invalid-value", text: collision }];
+
   const impossible = impossibleVotes(next, settings);
   if (impossible !== undefined) return [...problems, { code: "invalid-option", text: impossible }];
   const voters = refusedVoters(next, previous, settings) ?? refusedArbiter(next, previous, settings);
   if (voters !== undefined) return [...problems, { code: "config-voters", text: voters }];
+
   const lossy = refuseLossy(quorumUnder(next, settings, moment));
   // Leaving the unfenced mode without a fence device only ends failover.
   const unfenced = isUnfenced(previous) && isUnfenced(next);

@@ -167,6 +167,7 @@ export class RecordDisk implements Disk {
     const begin = { cib: initialCib, position, recentRequests: [], entries: [], history: [] };
     const read = this.#read ?? { log: new DurableLog(begin), count: 0 };
     const { log } = read;
+
     for (; read.count < this.#records.length; read.count += 1) {
       const record = this.#records[read.count];
       if (record === undefined) break;
@@ -183,6 +184,7 @@ export class RecordDisk implements Disk {
         log.advance({ record, after: patched.cib });
       }
     }
+
     // An empty disk is not cached, because its initial position may change.
     if (!empty && this.#records.length > 0) this.#read = read;
     return log;

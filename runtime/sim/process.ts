@@ -55,12 +55,14 @@ export class Process implements ProcessFacts {
     this.#computer = computer;
     this.incarnation = incarnation;
     this.#runningSinceMs = environment.queue.nowMs;
+
     const { dials, queue } = environment;
     this.networkThread = new Thread(queue, dials.threadDelayMs);
     this.mainThread = new Thread(queue, dials.threadDelayMs);
     this.#links = new OwnerLinks(environment.links, computer, (input) => this.input(input));
     const brain = environment.createNode(computer, incarnation, initial);
     this.brain = brain;
+
     const random = computer.random.fork(`timers-${incarnation}`);
     this.#worker = new Driver({
       machine: createMembershipWorker({
@@ -87,6 +89,7 @@ export class Process implements ProcessFacts {
       timers: timersOf(queue, computer.clock, random, this.networkThread),
       longestExcuseMs: dials.heartbeatIntervalMs,
     });
+
     const timers = timersOf(queue, computer.clock, random, this.mainThread);
     this.#main = new NodeDriver({
       machine: brain,

@@ -29,6 +29,7 @@ export function configuredUses(cib: Element, { kind, name }: Pick<Manifest, "kin
   const moment = momentNow();
   const configuration = configurationAt(cib, moment);
   const isUser = (element: Element): boolean => KINDS[kind].usedBy(element) === name;
+
   const resources = (resourcesOf(cib)?.children ?? [])
     .filter(isResource)
     .flatMap((top) => primitivesOf(readResource(configuration, top)))
@@ -43,6 +44,7 @@ export function configuredUses(cib: Element, { kind, name }: Pick<Manifest, "kin
       if (byNode === undefined) return [use(readParameters(resource, configuration.input))];
       return [...byNode].map(([node, values]) => ({ ...use(values), node }));
     });
+
   const alerts = childrenNamed(alertsSection(cib), "alert")
     .filter(isUser)
     .flatMap((alert) => {
@@ -53,6 +55,7 @@ export function configuredUses(cib: Element, { kind, name }: Pick<Manifest, "kin
         return { id: own.attributes["id"] ?? "", parameters: Object.fromEntries(values) };
       });
     });
+
   return [...resources, ...alerts];
 }
 

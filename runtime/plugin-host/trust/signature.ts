@@ -46,12 +46,14 @@ export function readTrustedKey(file: string): TrustedKey {
       `The public key ${file} cannot be read, so no plugin could be verified with it (${errorText(error)}). Check the path under "pluginSignatures".`,
     );
   }
+
   if (/PRIVATE KEY/.test(text)) {
     throw new SystoleError(
       "key-invalid",
       `${file} is a private key, and a node needs the public one: "openssl pkey -in ${file} -pubout". Keep the private key off the cluster.`,
     );
   }
+
   try {
     const key = createPublicKey(text);
     if (key.asymmetricKeyType !== "ed25519") throw new Error(`it is of type ${key.asymmetricKeyType ?? "unknown"}`);

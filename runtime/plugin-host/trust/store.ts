@@ -27,6 +27,7 @@ function fileName(sha512: string): string {
 
 export function openBundleStore(directory: string): BundleStore {
   const pathOf = (sha512: string): string => join(directory, fileName(sha512));
+
   return {
     pathOf,
     read(sha512) {
@@ -41,6 +42,7 @@ export function openBundleStore(directory: string): BundleStore {
         throw new PluginError("plugin-unreadable", `The bundle ${file} cannot be read: ${errorText(error)}.`);
       }
     },
+
     write(bytes) {
       const sha512 = digestOf(bytes);
       try {
@@ -51,6 +53,7 @@ export function openBundleStore(directory: string): BundleStore {
       }
       return sha512;
     },
+
     prune(named) {
       const wanted = new Set([...named].map(fileName));
       try {

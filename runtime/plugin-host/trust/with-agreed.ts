@@ -39,12 +39,14 @@ export function withAgreed(
       (await agreed.load(kind, name, lifetime)) ?? (await pool.load(kind, name, lifetime)),
     keepReady: (used) => pool.keepReady(used.filter((one) => !agreed.has(one))),
     configured: () => pool.configured(),
+
     status() {
       const { used, ...held } = pool.status();
       const first = agreed.used();
       const others = used.filter(({ plugin }) => !first.some((one) => one.plugin === plugin));
       return { ...held, used: [...first, ...others].sort((a, b) => (a.plugin < b.plugin ? -1 : 1)) };
     },
+
     async all(wanted = () => true) {
       const [first, others] = await Promise.all([agreed.all(wanted), pool.all(wanted)]);
       const rest = await Promise.all(
@@ -53,6 +55,7 @@ export function withAgreed(
           return agreed.has(named) && !(await agreed.yields(named)) ? superseded(one) : one;
         }),
       );
+
       const order = (one: FoundPlugin): string => `${one.kind ?? "~"} ${one.name} ${one.origin}`;
       return [...first, ...rest].sort((a, b) => (order(a) < order(b) ? -1 : 1));
     },

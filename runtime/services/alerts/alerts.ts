@@ -124,6 +124,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
 
   step(input: AlertsInput, nowMs: number): AlertsEffect[] {
     this.#effects = [];
+
     switch (input.type) {
       case "tick":
         break;
@@ -151,6 +152,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
         }
         break;
     }
+
     if (input.type === "cib" || input.type === "tick") this.#announceHealth(nowMs);
     if (input.type === "cib" || input.type === "tick" || input.type === "standing") this.#announceOutages(nowMs);
     for (const recipient of this.#recipients.values()) recipient.proceed(nowMs);
@@ -331,11 +333,13 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       this.#readSinks(nowMs);
       for (const sink of this.#sinks) this.#recipientOf(sink).configure(sink);
     }
+
     const name = event.kind === "attribute" ? event.name : undefined;
     const wanted = this.#sinks.filter(
       (sink) => isWanted(sink, event.kind, name) && (sink.failuresOnly ? isFailureAlert(event) : !isSummary),
     );
     if (wanted.length === 0) return;
+
     this.#sequence += 1;
     const epochMs = Math.max(0, Math.round(nowMs + this.#epochOffsetMs));
     const cluster = this.#clusterName(nowMs);

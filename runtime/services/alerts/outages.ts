@@ -99,6 +99,7 @@ function* outagesOf({ cib, standing, epochMs, zoneMinutes }: OutageInput): Steps
   const configuration = configurationAt(cib, momentAt(epochMs, zoneMinutes));
   const { maintenance, stopAll } = propertiesIn(configuration);
   if (maintenance || stopAll) return [];
+
   const { resources } = yield* statusSteps(cib, standing, { epochMs, zoneMinutes });
   const { primitives } = yield* Configured.of(configuration);
   return resources.flatMap((resource): Outage[] => {
@@ -110,11 +111,13 @@ function* outagesOf({ cib, standing, epochMs, zoneMinutes }: OutageInput): Steps
       if (resource.kind === "bundle") return primitive?.isManaged ?? (managed && !maintenance);
       return primitive?.isManaged === true && primitive.isProbed;
     });
+
     const down = wanted.find(({ activities }) => activities.every(({ role, failed }) => role === "Stopped" || failed));
     if (down !== undefined)
       return [
         { resource: resource.id, reason: down === resource ? "does not run" : `does not run: ${down.id} is down` },
       ];
+
     const promotable = wanted.filter(({ id }) => primitives.get(id)?.wantsPromotion === true);
     const isPromoted = promotable.some(({ activities }) => activities.some(({ role }) => role === "Promoted"));
     return promotable.length === 0 || isPromoted ? [] : [{ resource: resource.id, reason: "has no promoted instance" }];

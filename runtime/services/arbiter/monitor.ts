@@ -125,6 +125,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
 
   step(input: ArbiterMonitorInput, nowMs: number): ArbiterMonitorEffect[] {
     this.#effects = [];
+
     switch (input.type) {
       case "tick":
         if (this.#pending === undefined && this.#nextMs !== undefined && this.#nextMs <= nowMs) this.#check(nowMs);
@@ -148,6 +149,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
         this.#onResponse(input.requestId, input.outcome, nowMs);
         break;
     }
+
     if (this.#request === "due" && this.#pending === undefined) this.#check(nowMs);
     return this.#effects;
   }
@@ -277,6 +279,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     const { runId, wanted } = this.#config;
     const quorumState = this.#quorumState;
     if (wanted?.arbiter === undefined || quorumState === undefined) return;
+
     const { cluster } = wanted.arbiter;
     if (read !== undefined && this.#held?.cluster !== cluster) {
       this.#nextMs = nowMs + CHECK_INTERVAL_MS;
@@ -287,6 +290,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
       this.#emit("arbiter-foreign", text, "error");
       return;
     }
+
     this.#count += 1;
     const register = `${cluster}-${quorumState.primaryNumber}-${runId.slice(0, 8)}-${this.#count}`;
     const members = quorumState.view.members.map(({ id }) => id);
@@ -299,6 +303,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
       base: primaryNumber,
       claim: SET_UP,
     });
+
     const expected = read === undefined ? {} : { expectedTag: read.tag };
     const setUp = { register, replacement: { verb: "replace", ...expected, text } } as const;
     this.#pending = { kind: "set-up", id: this.#call(setUp.replacement), setUp };

@@ -105,6 +105,7 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
 
   step(input: AttributesInput, nowMs: number): AttributesEffect[] {
     this.#effects = [];
+
     switch (input.type) {
       case "tick":
         break;
@@ -141,6 +142,7 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
         this.#onResponse(input.requestId, input.outcome);
         break;
     }
+
     this.#write(nowMs);
     return this.#effects;
   }

@@ -38,6 +38,7 @@ export function cleanUp(
     respond({ outcome: "refused", code: "no-such-node", reason });
     return;
   }
+
   const wanted = request.resource === undefined ? undefined : primitivesOf(writer.working, request.resource);
   const parts = nodes.map((node) => cleanUpNode(node, wanted, request, context));
   const edits = parts.flatMap((part) => part.edits);
@@ -46,6 +47,7 @@ export function cleanUp(
     respond({ outcome: "refused", code: "no-such-resource", reason });
     return;
   }
+
   const where = request.node === undefined ? "" : ` on ${request.node}`;
   const skipped = parts.flatMap((part) => part.skipped);
   const done = request.release ? "Requested the release of" : "Cleared the failures of";
@@ -71,6 +73,7 @@ function cleanUpNode(
   const id = `${node.id}`;
   const isAway = context.incarnationOf(node.id) === undefined;
   const isWanted = (resource: string) => wanted === undefined || wanted.has(baseId(resource)) || wanted.has(resource);
+
   const running = activeResources(cib, id).filter(isWanted);
   const staying = new Set(isAway ? running : []);
   // A release also covers a record whose probe is still to come.
@@ -78,8 +81,10 @@ function cleanUpNode(
   const forgotten = [...resourcesIn(cib, id), ...unobserved].filter(
     (resource) => isWanted(resource) && !staying.has(resource),
   );
+
   for (const resource of isAway ? [] : forgotten)
     context.send(node.id, { type: "history-clear", resource, ...given({ release }) });
+
   const failed = wanted === undefined ? [undefined] : [...new Set([...wanted, ...forgotten])];
   // A released service that is still configured would otherwise count as stopped where probes are disabled.
   const isProbed = (resource: string) => !isAway && (!release || isConfigured(cib, resource));
@@ -94,6 +99,7 @@ function cleanUpNode(
     ...forgotten.filter((resource) => !isProbed(resource)).flatMap((resource) => withdrawalEdits(cib, id, resource)),
     ...failed.flatMap((resource) => clearFailureEdits(cib, id, resource, operation)),
   ];
+
   if (staying.size === 0) return { edits, skipped: [] };
   return {
     edits,

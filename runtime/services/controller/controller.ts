@@ -151,6 +151,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#effects = [];
     this.#nowMs = nowMs;
     if (INTERRUPTING.has(input.type)) this.#planning.interrupt();
+
     switch (input.type) {
       case "tick":
         this.#planning.tick(nowMs);
@@ -198,6 +199,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
         this.#request(input.from, input.request);
         break;
     }
+
     this.#advance(input.type === "tick");
     return this.#effects;
   }
@@ -227,6 +229,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const writer = this.#writer;
     const quorumState = this.#quorumState;
     if (writer === undefined || quorumState?.established !== true) return undefined;
+
     const context: ControllerContext = {
       config: this.#config,
       writer,
@@ -436,33 +439,40 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   #syncNodeStates(context: ControllerContext): void {
     const quorumState = this.#quorumState;
     if (quorumState === undefined) return;
+
     const released = abandonedLockEdits(context.writer.working);
     if (released.length > 0) {
       context.writer.write(released);
       this.#planning.atOnce("a shutdown lock has ended");
     }
+
     const missing = context.primary ? admissionEdits(context.writer.working, this.#config) : [];
     if (missing.length > 0) context.writer.write(missing);
     if (context.primary) reconcileVoters(this.#config, this.#cib, quorumState, context);
     if (context.primary) restartServicesIfDue(context);
     this.#fences.markCutOff(context);
+
     const moment = momentAt(context.epochMs, this.#config.timeZoneOffsetMinutes);
     if (context.primary)
       context.writer.write(lastBootEdits(context.writer.working, this.#config.nodes, quorumState.view, moment));
+
     for (const node of admittedNodes(context.writer.working, this.#config)) {
       const fenced = this.#fences.lastOff(node.id);
       const member = quorumState.view.members.find((candidate) => candidate.id === node.id);
       const recorded = nodeState(context.writer.working, `${node.id}`)?.attributes[INCARNATION];
       const unfenced = this.#unfencedIncarnation(node.id, member?.incarnation ?? Number(recorded ?? 0));
       const update = nodeStateUpdate(context.writer.working, node, quorumState, fenced, unfenced);
+
       const { became } = update;
       const skipsIncarnationCheck = isBugInjected(this.#config, "missing-incarnation-check");
       const edits = skipsIncarnationCheck ? update.edits.filter((edit) => edit.edit !== "delete") : update.edits;
       if (edits.length === 0) continue;
+
       if (update.fencedIncarnation !== undefined) this.#fences.inherit(node, update.fencedIncarnation, context);
       const before = context.writer.working;
       context.writer.write(edits);
       this.#planning.atOnce(`${node.name} is ${became ?? "different"}`);
+
       if (became !== undefined)
         context.report(
           nodeStateEvent(node, became, quorumState.view, context.writer.working, this.#options.fencingEnabled),

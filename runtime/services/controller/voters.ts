@@ -158,11 +158,13 @@ export function reconcileVoters(
   // Wait for the previous step to commit.
   if (wanted === undefined || votersText(context.writer.working) !== votersText(committedCib)) return;
   if (textsOf(context.writer.working)?.pair !== textsOf(committedCib)?.pair) return;
+
   const committed = committedVoters(committedCib);
   if (committed === undefined) {
     context.writer.write([votersEdit(wanted.votes), ...foundingActivations(context.writer.working)]);
     return;
   }
+
   const pair = textsOf(committedCib)?.pair;
   if (pair === undefined && votesBetween(committed, wanted.votes) === 0) return;
   const present = quorumState.view.members.map((member) => member.id);
@@ -170,8 +172,10 @@ export function reconcileVoters(
   const step = stepTowards(committed, next, pair, wanted.twoNode === true || isUnfenced(committedCib));
   const hasOlderMember = quorumState.view.members.some(({ featureLevel }) => featureLevel < FEATURES.twoNodeGrowth);
   if (step.pair !== undefined && hasOlderMember) return;
+
   const edits = [...(step.pair === pair ? [] : [pairEdit(step.pair)]), ...(step.votes ? [votersEdit(step.votes)] : [])];
   if (edits.length > 0) context.writer.write(edits);
+
   if (step.votes === undefined) return;
   const changed = [...step.votes].filter(([id, votes]) => votes !== (committed.get(id) ?? 0));
   const phrases = changed.map(([id, votes]) => `${nodeName(config, id)} has ${votes === 0 ? "no vote" : `${votes}`}`);

@@ -91,6 +91,7 @@ export class Requests {
     const { nodeName } = this.#deps;
     const managed = this.#instanceOf(request.resource);
     const isAction = request.verb === "action";
+
     if (request.parameters === undefined) {
       this.#refuse(pending, "not-here", `There is no service ${request.resource}.`);
     } else if (managed?.latest === undefined) {
@@ -101,6 +102,7 @@ export class Requests {
       const id = this.#deps.occupy(managed, deadlineMs + ABORT_GRACE_MS);
       pending.call = { id, managed };
       if (isAction) managed.observed = undefined;
+
       const { resource, meta, parameters } = managed.latest;
       const call: AgentCall = {
         id,

@@ -195,11 +195,13 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     const order = { ...received, action: requested ?? received.action };
     const { target, action } = order;
     const nowMs = this.#nowMs;
+
     const running = this.#fences.get(target);
     if (running !== undefined && tryMergeRequest(running, order)) {
       if (running.want === "off") this.#causes.announce(announcementOf(running), nowMs);
       return;
     }
+
     this.#preempt(target, running);
     const { levels, refusal } = this.#levelsFor(order);
     const fence = newFence(order, {
@@ -211,12 +213,14 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       startedMs: nowMs,
       epochMs: Math.round(nowMs + this.#epochOffsetMs),
     });
+
     if (action !== "on") this.#causes.announce(announcementOf(fence), nowMs);
     this.#effects.push({ type: "fence-begins", target, action, why: fence.cause.text });
     if (levels.length === 0 || this.#fences.size >= MAX_FENCES) {
       this.#fail(fence, levels.length === 0 ? refusal : `${MAX_FENCES} fences are under way already`);
       return;
     }
+
     this.#fences.set(target, fence);
     const delayMs = order.delayMs + this.#delayMs(fence, order.isDecided === true);
     if (delayMs > 0) {
@@ -299,6 +303,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     const { target, want, action } = fence;
     const device = taskOf(fence)?.device;
     if (device === undefined || this.#powerOns.isEnding(target)) return;
+
     const blockers = blockingUsers(this.#users, device, want);
     // A power-off preempts a power-on.
     const yielding =
@@ -310,8 +315,10 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       yielding.switching = undefined;
       if (yielding.phase !== undefined) yielding.phase = "queue";
     } else if (blockers.length > 0) return;
+
     fence.hasBegun ||= device.type !== WATCHDOG;
     fence.phase = "device";
+
     const isLast = fence.levelIndex >= fence.levels.length - 1;
     const order = {
       device,

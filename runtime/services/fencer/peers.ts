@@ -59,6 +59,7 @@ export class FencerPeers {
     } else {
       this.#sendConfirmations(coordinator, records);
     }
+
     if (coordinator === from) return [];
     const open = report.powerOns.filter(({ target, epochMs }) =>
       records.every((record) => record.target !== target || record.action === "on" || record.epochMs <= epochMs),
@@ -70,6 +71,7 @@ export class FencerPeers {
       }
       return [];
     }
+
     const earliestMs = this.#others.length === 0 ? nowMs : nowMs + CONFIRMATIONS_MS;
     this.#received = { from: 0, report: EMPTY_REPORT, atMs: nowMs };
     return (this.#isCoordinator ? open : []).flatMap(({ waitMs, ...powerOn }) => {

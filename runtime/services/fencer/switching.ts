@@ -124,11 +124,13 @@ export class Switching {
   #start(verb: "setPower" | "power", nowMs: number): void {
     const { device, target, want } = this.order;
     this.#wakeMs = undefined;
+
     const node = this.#callers.callerFor(device, target, want);
     if (node === undefined) {
       this.#fail(`no online node may use ${device.id} against ${target}`);
       return;
     }
+
     this.#verb = verb;
     this.by = this.#callers.nameOf(node);
     if (verb === "setPower") {
@@ -138,6 +140,7 @@ export class Switching {
     } else {
       this.incarnationAtReading = this.#callers.lastIncarnationOf(target);
     }
+
     const call = {
       device: { id: device.id, type: device.type, parameters: deviceOn(device, this.by).parameters },
       verb,

@@ -79,6 +79,7 @@ export function commandedChange(command: RosterCommand, situation: DecisionInput
     return {
       refused: "This token was revoked by a newer invitation or a new key. Make a new one: systole cluster invite.",
     };
+
   switch (command.command) {
     case "add":
       return add(command, roster, situation);
@@ -137,6 +138,7 @@ function add(
   const { name } = command.node;
   // An absent node could not talk to a new one that has only the new key.
   if (isUnderWay(keys.change)) return keyChangeUnderWay(keys.change);
+
   const present = roster.nodes.find((node) => node.name === name);
   const refusal = present ? undefined : refuseListChange(situation);
   const older =
@@ -144,8 +146,10 @@ function add(
       ? olderMembers(situation, FEATURES.liveRosterChanges)
       : [];
   if (older.length > 0) return olderRelease(older);
+
   const next = refusal ?? addNode(roster, command, facts);
   if ("refused" in next) return next;
+
   const why = `${name} is added to the cluster`;
   const isUnseen = present !== undefined && nodeState(facts.cib, `${present.id}`) === undefined;
   if (isUnseen && isBugInjected(situation, "unseen-node-taken-as-down"))

@@ -64,19 +64,23 @@ export function addNode(
       return { refused: `There is a node ${node.name} already, with another id or address.` };
     return commanded(withNodes(roster, mergeLists([added], roster.nodes), facts.cib), added.id);
   }
+
   const moved = roster.nodes.map((one) => ({ ...one, links: linksIn(roster.pendingLinks, one.id) ?? one.links }));
   const other = [...roster.nodes, ...moved].find((one) => collide(one, added));
   if (other !== undefined) return { refused: `${other.name} has the same id or address as ${node.name}.` };
+
   const remote = [...remoteNodes(facts.cib).values()].find(({ name }) => sameText(name, node.name));
   if (remote !== undefined)
     return { refused: `There is a ${remote.kind} node ${remote.name} already. Give the member another name.` };
   const twin = caseTwinOf([...roster.nodes, ...listedNames(facts.cib)], added);
   if (twin !== undefined)
     return { refused: `There is a node ${twin.name} already, and names must differ in more than case.` };
+
   if (isRetired(roster, added))
     return { refused: `The id ${added.id} belonged to another node. Ids are never reused.` };
   if (roster.nodes.length >= MAX_NODES) return { refused: `A cluster has at most ${MAX_NODES} nodes.` };
   if (!isNodeId(added.id)) return { refused: "The highest id is taken. Name a free one." };
+
   return commanded(withNodes(roster, mergeLists(roster.nodes, [added]), facts.cib), added.id);
 }
 

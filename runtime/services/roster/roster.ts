@@ -300,18 +300,22 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       for (const pending of this.#pending.splice(0)) this.#respond(pending, { outcome: "refused", code, reason });
       return;
     }
+
     const isLearning = keyStateOf(this.#cib).change?.phase === "learn";
     this.#learnUntilMs = isLearning ? (this.#learnUntilMs ?? this.#nowMs + LEARN_TIMEOUT_MS) : undefined;
+
     const { view } = quorumState;
     if (
       this.#isDecided ||
       view.members.some(({ id, featureLevel }) => featureLevel >= FEATURES.roster && !this.#files.has(id))
     )
       return;
+
     this.#isDecided = true;
     const decisionInput = this.#decisionInput(view, host);
     const automatic = this.#changeRetryMs === undefined ? automaticChange(decisionInput) : undefined;
     if (automatic !== undefined) this.#submit(automatic, `coordinator ${this.#nameOf(this.#config.self)}`);
+
     while (this.#change === undefined) {
       const pending = this.#pending.shift();
       if (pending === undefined) return;

@@ -57,6 +57,7 @@ export function genericAdapter({ name, parameters }: Manifest): AgentAdapter {
     const choices = type.includes("|") ? { choices: type.split("|") } : {};
     return { name: optionOf(option), type: kind, required, text: description, ...choices, ...(preset && { preset }) };
   });
+
   return {
     names: [`fence_${name.replaceAll("-", "_")}`],
     device: name,

@@ -98,6 +98,7 @@ async function withDevice(task: Task, plugin: LoadedDevice["plugin"], manifest: 
   const timings = timingsOf(values, manifest);
   const { parameters, targets = [] } = await adapter.toRequest(values, { useNetwork: action !== "validate-all" });
   const instance = await createInstance(manifest, name, parameters, instanceDeps(name, values.flag("verbose")));
+
   const call = async <Result>(
     signal: AbortSignal,
     perform: (context: InProcessContext) => Promise<Result> | Result,
@@ -109,6 +110,7 @@ async function withDevice(task: Task, plugin: LoadedDevice["plugin"], manifest: 
       lifetime.end(new Error("The call has ended."));
     }
   };
+
   const { spec } = plugin;
   const [target] = targets;
   const device: Device = {
@@ -118,6 +120,7 @@ async function withDevice(task: Task, plugin: LoadedDevice["plugin"], manifest: 
     list: async (signal) => (await call(signal, (context) => spec.list?.(context))) ?? [],
   };
   const warn = (text: string): void => void process.stderr.write(`${name}: ${instance.redact(text)}\n`);
+
   try {
     switch (action) {
       case "validate-all":
@@ -175,6 +178,7 @@ async function withTarget(
     await print(`Success: ${text}`).catch(() => undefined);
     return EXIT.ok;
   };
+
   if (["off", "reboot"].includes(action)) await wait(timings.delayMs);
   switch (action) {
     case "status": {

@@ -141,6 +141,7 @@ export function readArguments(args: readonly string[], options: readonly AgentOp
       type === "boolean" ? "1" : (attached ?? left.shift() ?? refuse(`The option ${shown} needs a value.`)),
     );
   };
+
   for (let word = left.shift(); word !== undefined; word = left.shift()) {
     if (word.startsWith("--") && word !== "--") {
       const [shown = "", ...value] = word.split("=");

@@ -46,12 +46,14 @@ export function isCalledByCluster(): boolean {
 export function clusterOfPacemaker(): PacemakerCluster {
   // Attributes that were set without a cluster, so that an agent can read back its own.
   const unsent = new Map<string, string | undefined>();
+
   return {
     nodes: () =>
       linesOf(toolOutput("crm_node", "--list")).flatMap((line) => {
         const [, name, state] = /^\d+ (\S+) ?(\S*)/.exec(line) ?? [];
         return name === undefined ? [] : [{ name, online: state !== "lost" }];
       }),
+
     instances: (resource) =>
       linesOf(toolOutput("crm_resource", "--locate", "--resource", baseId(resource))).flatMap(
         (line): RunningInstance[] => {
@@ -61,10 +63,12 @@ export function clusterOfPacemaker(): PacemakerCluster {
           return [{ instance: baseId(resource), node, role: isPromoted ? "promoted" : "running" }];
         },
       ),
+
     attribute: (node, name) =>
       unsent.has(name)
         ? unsent.get(name)
         : /value="(.*)"/.exec(toolOutput("attrd_updater", "--query", "--name", name, "--node", node))?.[1],
+
     setAttribute: (name, value, dampeningMs = 0) => {
       const change = value === null ? ["--delete"] : ["--update", value];
       const delay = dampeningMs > 0 ? ["--delay", `${dampeningMs}ms`] : [];

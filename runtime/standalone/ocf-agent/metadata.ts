@@ -23,6 +23,7 @@ export function metadataText(manifest: Manifest): string {
   const about = escapeXml(summary);
   const more = Object.entries(ACTIONS).flatMap(([needed, actions]) => (functions.includes(needed) ? actions : []));
   if (reloadable !== undefined) more.push("reload-agent");
+
   const action = (one: string, extra = ""): string =>
     `    <action name="${one}" timeout="${escapeXml(timeouts[one] ?? DEFAULT_TIMEOUT)}"${extra}/>`;
   const parameters = describeParameters(manifest.parameters).map((parameter, _, all) =>
@@ -31,6 +32,7 @@ export function metadataText(manifest: Manifest): string {
       reloadable?.includes(parameter.renamedTo ?? parameter.name) === true,
     ),
   );
+
   return `<?xml version="1.0"?>
 ${DOCUMENT_TYPE}
 <resource-agent name="${escapeXml(name)}">

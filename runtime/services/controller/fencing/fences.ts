@@ -279,6 +279,7 @@ function reportFence(record: FenceRecord, ok: boolean, context: ControllerContex
     });
     return;
   }
+
   const text = ok
     ? `${record.target} is off: ${record.device ?? "the device"} confirmed it after ${Math.round(tookMs)} ms${record.cause === undefined ? "" : ` (${record.cause.text})`}`
     : `fencing of ${record.target} failed (${record.text ?? "no reason given"}); its resources are not recovered until it is confirmed off. Repair the device, or power ${record.target} off and confirm it with "systole fence confirm ${record.target}"`;

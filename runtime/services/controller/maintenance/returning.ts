@@ -111,6 +111,7 @@ export function filterForReturningNodes(
   for (const node of context.config.nodes) {
     const kept = returnedWith(writer.lastCommitted, node, context);
     if (kept === undefined) continue;
+
     const id = `${node.id}`;
     const [committed, working] = [writer.lastCommitted, writer.working].map((cib) => nodeState(cib, id));
     const isIn =
@@ -119,6 +120,7 @@ export function filterForReturningNodes(
     if (isIn && context.primary && isRecorded())
       writer.write(nodeRecordEdits(writer.working, id, KEPT_STATE, undefined));
     if (isIn && isRecorded()) continue;
+
     // Otherwise an attribute that a probe removes could be restored afterwards.
     const holdsProbes = committed?.attributes[RESTORED] !== working?.attributes[RESTORED];
     const isRelated = relatedTo(kept.services, writer.working);
@@ -127,6 +129,7 @@ export function filterForReturningNodes(
       return isProbe(action) ? isThere && holdsProbes : isThere || isRelated(action.primitive?.id ?? "");
     });
   }
+
   return (action) => action.kind === "cluster" || !holds.some((isHeld) => isHeld(action));
 }
 

@@ -91,9 +91,11 @@ function differenceFrom(
   cib: Element,
 ): string | undefined {
   if (before.children.length === from && after.children.length === from) return undefined;
+
   const beforeChildren = indexed(before, from);
   const afterChildren = indexed(after, from);
   const expectedChildren = indexed(expected, from);
+
   for (const [key, child] of afterChildren) {
     const old = beforeChildren.get(key);
     const wanted = expectedChildren.get(key);
@@ -106,10 +108,12 @@ function differenceFrom(
       return `/${labelOf(child)}`;
     }
   }
+
   for (const [key, child] of beforeChildren) {
     if (after.name === PROPERTIES && isOwnProperty(child)) continue;
     if (!afterChildren.has(key) && expectedChildren.has(key)) return `/${labelOf(child)}`;
   }
+
   return undefined;
 }
 

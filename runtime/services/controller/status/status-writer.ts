@@ -149,12 +149,14 @@ export class StatusWriter {
     const batch = this.#batch;
     if (batch?.id !== id) return { written: "not-mine" };
     this.#batch = undefined;
+
     if (outcome.outcome === "refused" && batch.items.length > 1) {
       this.#attempts = 0;
       this.#sendSingly = batch.items.length;
       this.#waiting = [...batch.items, ...this.#waiting];
       return { written: "mine" };
     }
+
     if (outcome.outcome === "done") {
       this.#attempts = 0;
       this.#sendSingly = Math.max(0, this.#sendSingly - 1);
@@ -162,11 +164,13 @@ export class StatusWriter {
       while (this.#waiting[0]?.edits.length === 0) this.#waiting.shift()?.onCommit?.();
       return { written: "mine" };
     }
+
     if (batch.attempts < MAX_WRITE_ATTEMPTS) {
       this.#attempts = batch.attempts;
       this.#waiting = [...batch.items, ...this.#waiting];
       return { written: "mine" };
     }
+
     this.#attempts = 0;
     if (outcome.outcome === "refused")
       for (const { edits } of batch.items) if (edits.length > 0) this.#refused.add(JSON.stringify(edits));

@@ -19,6 +19,7 @@ export function clusterAction(
   const { writer } = context;
   const nodeId = node === undefined ? (action.nodeId ?? "") : `${node.id}`;
   const resource = action.primitive?.id;
+
   const edits: CibEdit[] = [];
   switch (action.operation) {
     case "clear_failcount":
@@ -48,6 +49,7 @@ export function clusterAction(
         severity: "warning",
       });
   }
+
   writer.write(edits);
 }
 

@@ -34,12 +34,14 @@ function wholeNumber(text: string | undefined): number {
 export function operationOf(action: GraphAction, transition: number, runId: string): Operation | undefined {
   const { primitive } = action;
   if (primitive === undefined) return undefined;
+
   const parameters: Record<string, string> = {};
   const meta: Record<string, string> = {};
   for (const [name, value] of Object.entries(attributesOnNode(action))) {
     if (name.startsWith(META)) meta[name.slice(META.length)] = value;
     else if (name !== FEATURE_SET) parameters[name] = value;
   }
+
   return {
     transitionKey: formatTransitionKey({
       action: action.id,

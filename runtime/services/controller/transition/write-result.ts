@@ -24,6 +24,7 @@ export function writeResult(
   const ignored = pending?.operation.meta["on_fail"] === "ignore" || result.operation.action === "notify";
   const failed = isFailure(result) && !ignored;
   const isProbed = result.operation.action === "monitor" && result.operation.intervalMs === 0;
+
   const before = writer.working;
   const history = historyEdits(writer.working, node, result, config.digest, configurationOf(context));
   const failure = failureEdits(writer.working, result, offsets, {
@@ -34,6 +35,7 @@ export function writeResult(
     nowEpochSeconds: Math.floor(context.epochMs / 1000),
   });
   writer.report([...history, ...failure], onCommit);
+
   const text = formatResult(result, node.name, failed);
   const { action, resource } = result.operation;
   const isBad = (failed && !isFoundActive(result)) || isSurvivedReload(result);
@@ -41,6 +43,7 @@ export function writeResult(
   const severity = isBad && !isProbed ? "warning" : "info";
   const about = { node: node.name, resource: resource.id, durationMs: result.execTimeMs };
   if (text !== undefined) context.reportOperation({ code, text, severity, ...about });
+
   context.onResult(result, severity === "warning", before);
   if (isConnection(resource)) recordConnectionResult(result, before, context);
   return failed;

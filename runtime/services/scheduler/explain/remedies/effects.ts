@@ -95,6 +95,7 @@ function ofPrimitive(resource: string, old: Outcomes, next: Outcomes): Effect[] 
   const was = (node: string) => old.runs.get(node) ?? "absent";
   const is = (node: string) => next.runs.get(node) ?? "absent";
   const runs = (outcome: Outcome) => outcome !== "gone" && outcome !== "absent";
+
   const gained = [...nodes].filter((node) => !runs(was(node)) && runs(is(node)));
   for (const node of nodes) {
     if (is(node) === "restarted" && was(node) === "kept") list.push({ effect: "restarts", resource, node });
@@ -106,6 +107,7 @@ function ofPrimitive(resource: string, old: Outcomes, next: Outcomes): Effect[] 
     } else list.push({ effect: to === undefined ? "stops" : "moves", resource, node, ...given({ to }) });
   }
   for (const node of gained) if (is(node) !== "kept") list.push({ effect: "starts", resource, node });
+
   const raised = [...next.promoted].filter((node) => !old.promoted.has(node));
   for (const node of old.promoted) {
     if (next.promoted.has(node)) continue;
@@ -116,6 +118,7 @@ function ofPrimitive(resource: string, old: Outcomes, next: Outcomes): Effect[] 
     if (to !== undefined) list.push({ effect: "promotes", resource, node: to });
   }
   for (const node of raised) list.push({ effect: "promotes", resource, node });
+
   return list;
 }
 

@@ -82,6 +82,7 @@ export function pingObstacle(
   const configuration = configurationAt(cib, lastWritten(cib));
   const place = findAnyNode(cib, node);
   if (deleted.length === 0 || "refused" in place) return undefined;
+
   const pings = pingResources(configuration);
   const values = nodeAttributes(configuration, place.id, childNamed(childNamed(cib, "status"), "node_state", place.id));
   for (const constraint of deleted) {
@@ -89,17 +90,20 @@ export function pingObstacle(
     const attribute = attributesIn(location).find((name) => pings.has(name));
     const ping = pings.get(attribute ?? "");
     if (attribute === undefined || ping === undefined) continue;
+
     const about = { constraint, node, resource: ping };
     const value = values.get(attribute);
     if (value !== undefined) {
       const text = `${resource} needs a better ping result on ${node} (${attribute} is ${value}). Check the network of ${node}.`;
       return { code: "ping-failed", text, ...about };
     }
+
     const placements = byPrimitive(plan).get(ping)?.placements ?? [];
     if (placements.some((one) => one.node === node)) {
       const text = `${resource} is waiting for the first ping result (${attribute}).`;
       return { code: "ping-pending", text, ...about };
     }
+
     const text = `${resource} needs a ping result (${attribute}), but ${ping} does not run on ${node}. See why: ${commandLine("resource", "why", ping)}`;
     return { code: "ping-stopped", text, ...about };
   }
