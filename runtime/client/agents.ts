@@ -61,8 +61,10 @@ export async function findDevice(
   const { type = "" } = attributes;
   const isPlugin = type.startsWith(PLUGIN_PREFIX);
   const found = { reference: `stonith:${type}`, attributes };
+
   // The nodes validate the options of fence agents, and implement the watchdog themselves.
   if (!isPlugin || type === WATCHDOG) return { ...found, timeouts: isPlugin ? {} : { monitor: "60s" } };
+
   try {
     const { timeouts, parameters } = await pluginNamed(
       connection,

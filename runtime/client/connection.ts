@@ -167,6 +167,7 @@ class SocketConnection implements Connection {
         this.close();
         reject(noResponseError(this.#path, timeoutMs));
       }, timeoutMs);
+
       this.#onHello = (hello) => {
         clearTimeout(timer);
         if (hello.api === API_VERSION) resolve(hello);
@@ -181,6 +182,7 @@ class SocketConnection implements Connection {
           );
         }
       };
+
       void this.closed.then((cause) => {
         clearTimeout(timer);
         reject(this.#closeError ?? new SystoleError("connection-lost", cause));
@@ -280,6 +282,7 @@ class SocketConnection implements Connection {
       this.#protocolError();
       return;
     }
+
     if (isLine("reply", message)) {
       const request = this.#pending.get(message.id);
       if (message.id === REFUSAL_ID && "error" in message) this.#refused(message.error);

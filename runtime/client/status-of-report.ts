@@ -47,6 +47,7 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
       ...pluginProblems(report),
     ],
   };
+
   const status = yield* statusSteps(report.cib, report.standing, extras);
   return {
     ...status,

@@ -21,15 +21,18 @@ export async function* watch(connection: Connection, options: WatchOptions): Asy
   const subscription = new AbortController();
   let pushed = new AbortController();
   const wake = (): void => pushed.abort();
+
   signal?.addEventListener("abort", wake);
   void connection.closed.then(wake);
   // A node that hangs must not block the caller here: the caller's own request reports the failure.
   connection.subscribe(0, wake, subscription.signal).catch(wake);
+
   try {
     for (;;) {
       const startedMs = performance.now();
       yield;
       if (signal?.aborted || performance.now() > untilMs) return;
+
       // Reading a large CIB costs the node CPU time, so pause at least as long as the last iteration took.
       await sleep(Math.max(throttleMs, performance.now() - startedMs));
       const delayMs = Math.min(untilMs, startedMs + recheckMs, dueAtMs?.() ?? untilMs) - performance.now();

@@ -66,12 +66,14 @@ function parse(text: string, bounds: XmlLimits, isFragment: boolean): Element {
   const fail = (code: XmlErrorCode, sentence: string): never => {
     throw new XmlError(code, `line ${parser.line}, column ${parser.column}: ${sentence}`, parser.line, parser.column);
   };
+
   if (text.length > bounds.maxCharacters) {
     fail(
       "xml-too-large",
       `The text has ${text.length} characters, more than ${bounds.maxCharacters}. ${TOO_LARGE_REMEDY}`,
     );
   }
+
   const open: OpenElement[] = [];
   let root: Element | undefined;
   let count = 0;
@@ -82,6 +84,7 @@ function parse(text: string, bounds: XmlLimits, isFragment: boolean): Element {
       "A document type declaration is not accepted, because it can define entities. Remove <!DOCTYPE …>.",
     ),
   );
+
   parser.on("comment", (comment) => {
     const parent = open[open.length - 1];
     const isKept = (isFragment && open[0]?.name !== "cib") || open.some(({ name }) => name === "configuration");
@@ -89,6 +92,7 @@ function parse(text: string, bounds: XmlLimits, isFragment: boolean): Element {
     parent.children ??= [];
     parent.children.push(commentElement(comment, parent.children));
   });
+
   parser.on("opentag", (tag) => {
     count += 1;
     if (count > bounds.maxElements)
@@ -101,6 +105,7 @@ function parse(text: string, bounds: XmlLimits, isFragment: boolean): Element {
       fail("xml-reserved-name", 'The attribute name "__proto__" is reserved.');
     open.push({ name: tag.name, attributes: { ...tag.attributes }, children: undefined });
   });
+
   parser.on("closetag", () => {
     const closed = open.pop();
     if (closed === undefined) return;
@@ -110,6 +115,7 @@ function parse(text: string, bounds: XmlLimits, isFragment: boolean): Element {
     else if (parent.children === undefined) parent.children = [completed];
     else parent.children.push(completed);
   });
+
   for (let start = 0; start < text.length; start += CHUNK_CHARACTERS) {
     parser.write(text.slice(start, start + CHUNK_CHARACTERS));
   }

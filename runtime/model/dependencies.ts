@@ -273,10 +273,12 @@ function colocations(colocation: Element, names: Names): Relation[] {
     const remark = attribute === "#uname" ? "" : `, by the node attribute ${attribute}`;
     return [{ constraint: idOf(colocation), kind, mandatory, primary, dependent, remark }];
   };
+
   if (rsc !== undefined) {
     const { "with-rsc": other, "with-rsc-role": otherRole, "rsc-role": role } = colocation.attributes;
     return relation({ ids: names.ids(other), part: otherRole }, { ids: names.ids(rsc), part: role });
   }
+
   const sets = names.sets(colocation).map((set) => ({ ...set, part: set.attributes["role"] }));
   const within = sets.filter(isSequential).flatMap((set) => {
     const { score = whole, ordering = "group" } = set.attributes;
@@ -285,6 +287,7 @@ function colocations(colocation: Element, names: Names): Relation[] {
       return members.flatMap((one, at) => relation({ ...set, ids: set.ids.slice(0, at) }, one, score));
     return neighbours(ordering === "group" ? members : members.toReversed()).flatMap(([a, b]) => relation(a, b, score));
   });
+
   // Within a set, each member follows the previous one, but a set follows the next set. A sequence takes part with one end.
   const end = (set: (typeof sets)[number], from: number, to?: number): Side =>
     isSequential(set) ? { ...set, ids: set.ids.slice(from, to) } : set;

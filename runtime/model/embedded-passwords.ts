@@ -78,18 +78,22 @@ function* logins(text: string): Generator<Found> {
 
 function* markedValues(text: string): Generator<Found> {
   if (!MARK.test(text)) return;
+
   const openQuoteAt = quoteTracker(text);
   let read = 0;
   for (const { 0: name, index } of text.matchAll(WORD)) {
     const end = index + name.length;
     // The last word of a value can mark the next: `--ask-pass --token x`.
     if (end < read || !MARK.test(name)) continue;
+
     const [separator = "", nameQuote, blanks, sign] = matchAt(SEPARATOR, text, end) ?? [];
     if (!marks(name, sign, blanks !== "")) continue;
+
     const start = end + separator.length;
     const isPassword = PASSWORD.test(name);
     const elsewhere = matchAt(ELSEWHERE, text, start);
     if (elsewhere !== null && !(isPassword && elsewhere[1] !== undefined)) continue;
+
     const before = text.slice(Math.max(read, index - LONGEST_NAME), index);
     const openQuote = sign === "=" && nameQuote === undefined ? QUOTE_BEFORE.exec(before)?.[1] : undefined;
     const outerQuote = openQuoteAt(start);
@@ -100,6 +104,7 @@ function* markedValues(text: string): Generator<Found> {
       outerQuote: outerQuote === openQuote ? undefined : outerQuote,
     });
     if (found.end <= found.start) continue;
+
     read = found.end;
     yield isPassword ? found : { ...found, readings: found.readings.filter((one) => !/^\d+$/.test(one)) };
   }

@@ -25,6 +25,7 @@ function* componentsOf(edges: readonly Edge[]): Steps<ReadonlyMap<Vertex, Vertex
     indexes.set(vertex, indexes.size);
     open.push(vertex);
   };
+
   for (const { from } of edges) {
     if (!indexes.has(from)) enter(from);
     for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
@@ -36,6 +37,7 @@ function* componentsOf(edges: readonly Edge[]): Steps<ReadonlyMap<Vertex, Vertex
         else if (!components.has(to)) top.low = Math.min(top.low, index);
         continue;
       }
+
       path.pop();
       const above = path.at(-1);
       if (above !== undefined) above.low = Math.min(above.low, top.low);
@@ -44,6 +46,7 @@ function* componentsOf(edges: readonly Edge[]): Steps<ReadonlyMap<Vertex, Vertex
       if (top.index % ITEMS_PER_STEP === 0) yield;
     }
   }
+
   return components;
 }
 

@@ -104,6 +104,7 @@ class Builder {
     const isSymmetrical = parseBoolean(symmetrical) ?? true;
     const isBinding = isMandatory(order.attributes);
     const sets = childrenNamed(order, "resource_set").flatMap((set) => this.#configuration.input.resolve(set) ?? []);
+
     if (sets.length === 0 && isBinding) {
       const { "first-action": action = "start" } = order.attributes;
       // With a tag or template, both sides are read as sets, each with its own default.
@@ -113,6 +114,7 @@ class Builder {
       this.#join(order, one, other);
       if (isSymmetrical) this.#join(order, inverted(other), inverted(one));
     }
+
     let previous: { readonly side: Side; readonly needsAll: boolean } | undefined;
     for (const set of sets) {
       const side = this.#side(childrenNamed(set, "resource_ref").map(idOf), set.attributes["action"] ?? "start");

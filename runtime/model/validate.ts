@@ -34,17 +34,20 @@ export function validateCib(cib: Element): Problem[] {
     );
     return problems.list();
   }
+
   for (const name in CIB_COUNTERS) {
     const kind = CIB_COUNTERS[name];
     const value = cib.attributes[name];
     if (kind === undefined || value === undefined || kind.accepts(value)) continue;
     problems.add("error", "invalid-value", place, invalidValueText(name, value, kind));
   }
+
   const schema = cib.attributes["validate-with"];
   if (schema !== undefined && !isKnownSchema(schema)) {
     const text = `validate-with="${schema.slice(0, 80)}" is an unknown schema, so the document may be misread. The newest known is pacemaker-${NEWEST_GENERATION}.0.`;
     problems.add("error", "unknown-schema", place, text);
   }
+
   const configurations = cib.children.filter((child) => child.name === "configuration");
   for (const child of cib.children) {
     if (child.name === "configuration" || child.name === "status") continue;
@@ -56,6 +59,7 @@ export function validateCib(cib: Element): Problem[] {
       text,
     );
   }
+
   const [configuration] = configurations;
   if (configuration === undefined) {
     problems.add("error", "empty", place, "There is no <configuration> in it. Give a whole CIB.");
@@ -67,6 +71,7 @@ export function validateCib(cib: Element): Problem[] {
       `<configuration> occurs ${configurations.length} times, but is allowed only once.`,
     );
   } else check(configuration, place, problems);
+
   return problems.list();
 }
 

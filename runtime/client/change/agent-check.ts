@@ -36,12 +36,14 @@ export async function refuseUnusable(
 ): Promise<string[]> {
   const found = await problemsOf(connection, next, plugins);
   if (found.length === 0) return [];
+
   const before = new Set((running === undefined ? [] : await problemsOf(connection, running)).map(problemText));
   const scope = { isTargeted, existingIds: new Set(running === undefined ? [] : resourceIds(running)) };
   const refused = found.filter((problem) => !force && !before.has(problemText(problem)) && isBlocking(problem, scope));
   if (refused.length === 0) {
     return found.filter((problem) => !isTargeted || !before.has(problemText(problem))).map(format);
   }
+
   // A misspelt name also leaves the right one missing, so the misspelling is the cause to report.
   const unknown = isTargeted ? refused.filter(({ code }) => code === "unknown-parameter") : [];
   if (unknown.length > 0) {
@@ -53,6 +55,7 @@ export async function refuseUnusable(
       refused.map((problem) => problem.text),
     );
   }
+
   const count = refused.length === 1 ? "an error" : `${refused.length} errors`;
   throw invalidData(
     { relayed: refused[0]?.code ?? "invalid" },

@@ -180,18 +180,22 @@ export class Change {
       const draft = await this.draft();
       await check?.(draft);
       if (draft.edits.length === 0) return this.#unchanged(draft);
+
       isWarned ||= await warnOfDangers(draft, options);
       await confirm?.(draft);
+
       // An operator may have taken minutes to confirm, and agents must be asked about the present state.
       const isFresh = confirm === undefined && base === undefined && !isWarned;
       const cib = isFresh ? draft.before : (await queryCib(this.#session)).cib;
       const edited = cib === draft.before ? ({ ok: true, cib: draft.after } as const) : applyEdits(cib, draft.edits);
       if (edited.ok) await checkVetoes(this.#session, cib, edited.cib, options, goal?.(draft.before));
+
       const tolerates = attempt > SERIAL_ATTEMPTS && check === undefined ? "all" : "agents";
       const outcome = edited.ok
         ? await commit(this.#session, draft, { ...options, force, tolerates })
         : ({ outcome: "refused", code: "stale", reason: edited.reason } as const);
       if (outcome.outcome === "done") return this.#applied(draft, outcome.version);
+
       const isStale = outcome.outcome === "refused" && outcome.code === "stale";
       if (!isStale || base !== undefined || attempt >= STALE_ATTEMPTS) throw commitError(outcome);
       // Random, so that the losers of a race do not collide again.

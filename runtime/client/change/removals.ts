@@ -21,6 +21,7 @@ const RISK =
 export function checkRemovals(before: Element, after: Element, force: boolean | undefined): string[] {
   const [old, next] = [resourcePlaces(before), resourcePlaces(after)];
   if (old === next) return [];
+
   const active = activeServices(before);
   const held = [...active.filter(({ offline }) => offline), ...leftRunning(before), ...leftRunning(after)];
   const heldWhere = (isMeant: (id: string, offline: boolean) => boolean): LeftRunning[] =>
@@ -28,17 +29,20 @@ export function checkRemovals(before: Element, after: Element, force: boolean | 
       const resources = all.filter((id) => isMeant(id, offline) && isLeftOn(held, id, node));
       return resources.length === 0 ? [] : [{ node, offline, resources }];
     });
+
   const renamed = heldWhere((id) => !next.has(id)).length === 0 ? new Set() : renamedIds(before, after);
   const isRemoved = (id: string): boolean => old.has(id) && !next.has(id);
   const isCloned = (places: typeof old, id: string) => places.get(id)?.parents.some(({ name }) => name !== "group");
   const runsTwice = (id: string): boolean => active.filter(({ resources }) => resources.includes(id)).length > 1;
   const isSurplus = (id: string) => isCloned(old, id) === true && isCloned(next, id) === false && runsTwice(id);
   const dangerous = heldWhere((id, offline) => renamed.has(id) || isSurplus(id) || (offline && isRemoved(id)));
+
   const [first] = dangerous;
   if (force || first === undefined) {
     const all = heldWhere((id) => renamed.has(id) || isSurplus(id) || isRemoved(id));
     return all.length === 0 ? [] : [`Still running: ${leftRunningText(all)}. ${RISK}`];
   }
+
   const cause = unmanagedIn(before, (id) => first.resources.includes(id))[0];
   const step = first.offline ? `Start ${first.node}` : (cause?.remedy ?? "Make the change without the maintenance");
   const remedy = `${step} first${force === undefined ? "" : ", or apply the change with --force"}.`;

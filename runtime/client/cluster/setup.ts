@@ -51,6 +51,7 @@ function newConfigPath(options: MachineOptions): string {
   const file = join(directory, "node.json");
   const chosen = options.settings?.findLast(({ path }) => path[0] === "stateDirectory")?.value;
   const data = resolve(directory, typeof chosen === "string" ? chosen : pathsOf(options).stateDirectory);
+
   if (existsSync(file)) {
     const remedy = `Its node is started with "systole node ${file}". If it has left that cluster, delete ${file}, ${join(directory, KEY)} and ${data} first`;
     throw refused(
@@ -58,6 +59,7 @@ function newConfigPath(options: MachineOptions): string {
       `${file} exists already: this machine belongs to a cluster. Nothing was changed. ${remedy}.`,
     );
   }
+
   const remoteFile = join(directory, "remote.json");
   if (existsSync(remoteFile)) {
     const remedy = `Remove it from its cluster with "systole remote remove", and delete the file`;
@@ -66,6 +68,7 @@ function newConfigPath(options: MachineOptions): string {
       `${remoteFile} exists: this machine is a remote node. Nothing was changed. ${remedy}.`,
     );
   }
+
   const left = [join(directory, KEY), join(data, STORE_DIRECTORY)].filter((path) => existsSync(path));
   if (left.length === 0) return file;
   const text = `An earlier cluster, or an attempt that was interrupted, has left ${left.join(" and ")} here. Nothing was changed. Delete this first.`;
@@ -158,10 +161,12 @@ export async function joinCluster(
   const token = readToken(tokenText);
   if (token === undefined)
     throw new SystoleError("usage", "This is not a token. Copy the whole token that the first node printed.");
+
   refuseClusterWide(settings);
   const file = newConfigPath(options);
   const node = nameOf(options);
   makeDirectory(dirname(file));
+
   const response = await requestJoin(token, { node, links: checkedLinks(options) });
   try {
     const { content, omitted } = inherit(parseConfigFile(response.config, file), pathsOf(options), settings);

@@ -50,11 +50,13 @@ export async function stopCluster(session: Session, options: StopOptions = {}): 
     throw new SystoleError("usage", `${text} Nothing was changed.`);
   }
   refuseOlderNodes(await levelOneMembers(session), "stop the whole cluster", "Upgrade all nodes first.");
+
   const { cib } = await queryCib(session);
   const left = leftRunning(cib);
   refuseUnmanaged(left, options);
   const { resources } = await readStatus(session);
   if (left.length > 0) refuseBlocked(cib, resources, left);
+
   const services = resources.filter((one) => hasToStop(one, left)).map(({ id }) => id);
   const otherwise = 'The nodes keep running. "systole cluster start" starts everything again.';
   const hold = new Change(session, {
@@ -65,6 +67,7 @@ export async function stopCluster(session: Session, options: StopOptions = {}): 
     },
     goal: () => ({ kind: "stopped", resources: services, left, otherwise }),
   });
+
   return {
     services,
     leftRunning: left,
@@ -75,6 +78,7 @@ export async function stopCluster(session: Session, options: StopOptions = {}): 
       const held = await hold.apply(forced);
       if (left.length === 0) onProgress?.({ kind: "step", text: held.summary });
       if (services.length > 0) await held.settled(applyOptions);
+
       const stopped = formatStopped(services, left);
       if (keepNodes) {
         const subject = left.length === 0 ? "They" : "Stopped services";

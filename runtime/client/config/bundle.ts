@@ -26,6 +26,7 @@ export interface BundledConfiguration {
 export async function bundleConfiguration(file: string): Promise<BundledConfiguration> {
   const path = resolve(file);
   if (!existsSync(path)) throw new ConfigurationFault(`${file} does not exist. Check the path.`);
+
   const real = realpathSync(path);
   const directory = dirname(real);
   const own = new Map([
@@ -35,6 +36,7 @@ export async function bundleConfiguration(file: string): Promise<BundledConfigur
   const entry = `import readConfiguration from "${READING}";
 const said = await readConfiguration(() => import(${JSON.stringify(`./${basename(real)}`)}));
 export default { kind: "configuration", api: 1, spec: said };`;
+
   const esbuild = await import("esbuild");
   const shown = (inside: string): string => join(dirname(file), inside);
   const result = await esbuild
@@ -62,12 +64,14 @@ export default { kind: "configuration", api: 1, spec: said };`;
       const where = place === undefined ? file : `${shown(place.file)}:${place.line}:${place.column}`;
       throw new ConfigurationFault(`${where}: ${text}`);
     });
+
   const [source = "", map = "{}"] = [".js", ".js.map"].map(
     (end) => result.outputFiles.find(({ path: made }) => made.endsWith(end))?.text,
   );
   const open = moduleProblem(source, file);
   if (open !== undefined)
     throw new ConfigurationFault(`${file} is refused: it ${open}. A configuration must be declarative.`);
+
   return { source, placeOf: placesIn(map, shown) };
 }
 

@@ -67,15 +67,18 @@ async function specOf(
   const used = [...agentsBelow(running), ...agentsOfParts(read.document.resources)];
   const agents = await knownAgents(session, used, candidates);
   const { configuration, notes } = wantedOf(read, cib, agents, file);
+
   const places = placesOf(read);
   const format = (problem: Problem<string>): string => {
     const id = /.*\/(?:primitive|group|clone|bundle|alert)\[@id='([^']+)'\]/.exec(problem.path)?.[1] ?? "";
     return `${places.get(id) ?? file}: ${id === "" ? problemText(problem) : `${id}: ${problem.text}`}`;
   };
+
   const next = { ...cib, children: cib.children.map((child) => (child === running ? configuration : child)) };
   const problems = validateChangedView(next, cib);
   const wrong = problems.filter(({ severity }) => severity === "error");
   if (wrong.length > 0) throw invalidData("invalid", `${file} cannot be applied to this cluster:`, wrong.map(format));
+
   const changes = diffElements(running, configuration);
   refuseRedacted(changes, file);
   const warnings = await refuseUnusable(session, configuration, running, {
@@ -83,11 +86,13 @@ async function specOf(
     format,
     plugins: candidates.map((one) => one.file),
   });
+
   // A pinned version may no longer call a parameter secret, and is not approved yet.
   const versions = candidates.length === 0 ? [agents] : [agents, await knownAgents(session, used)];
   const secrets = versions.flatMap((known) =>
     [running, configuration].flatMap((one) => withoutSecrets(one, known).secrets),
   );
+
   const cycles = problems.filter(({ code }) => code === "order-cycle").map(format);
   const edits = changes.length === 0 ? [] : [{ edit: "replace-configuration", element: configuration } as const];
   return {

@@ -38,6 +38,7 @@ export async function planFence(connection: Connection, name: string): Promise<F
       harms: [],
     };
   }
+
   const { losses } = await whatIf(connection, { node, readDevices: false });
   const input = await quorumInputOf(connection, await queryReport(connection));
   const dangers = input === undefined ? [] : departureDangers(input, node);
@@ -47,6 +48,7 @@ export async function planFence(connection: Connection, name: string): Promise<F
     ...(fencing.code === "ready" || fencing.code === "no-quorum" ? [] : [{ code: "unfenceable", text: fencing.text }]),
     ...outages(effects),
   ]);
+
   const effects = losses.flatMap((loss) => loss.effects);
   const harms = [
     ...risks.map(({ code, text }) => ({ key: code, text })),

@@ -22,6 +22,7 @@ export async function findPlugin(connection: Connection, name: string, kind?: st
     if (agent !== undefined && agent.problem?.code !== "not-installed") return agent;
     throw refused("not-found", agent?.problem?.text ?? `There is no agent "${name}".`);
   }
+
   const { plugins } = await connection.call("plugin-list", {}, { timeoutMs: DESCRIBE_TIMEOUT_MS });
   const bare = name.replace(/^(ocf|stonith):systole:|^systole:/, "");
   const usable = plugins.filter(
@@ -34,6 +35,7 @@ export async function findPlugin(connection: Connection, name: string, kind?: st
     (plugin) => plugin.kind === "unknown" && [name, bare].some((one) => isFileOf(plugin, one)),
   );
   const same = usable.length > 0 ? usable : unknown;
+
   const [first] = same;
   if (first === undefined) {
     const dropIn = await findDropIn(connection, bare, kind);
@@ -47,6 +49,7 @@ export async function findPlugin(connection: Connection, name: string, kind?: st
     const kinds = same.map((plugin) => plugin.kind).join(" and ");
     throw refused("ambiguous", `There are several plugins "${name}": ${kinds}. Choose one with --kind.`);
   }
+
   return first;
 }
 

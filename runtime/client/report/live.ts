@@ -24,11 +24,13 @@ export async function collectFromCluster(client: Connection, time: ReportTime): 
     client.call("checkup", {}, wait),
     eventsOf(client, time),
   ]);
+
   const given = nodes.flatMap(({ node, files }) => (files === undefined ? [] : [{ node, files }]));
   const responded = given.map(({ node }) => node);
   const silent = status.nodes
     .map(({ name }) => name)
     .filter((name) => !responded.includes(name) || past.silent.has(name));
+
   return {
     cluster: status.cluster,
     takenEpochMs: status.epochMs,

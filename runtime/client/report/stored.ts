@@ -39,10 +39,12 @@ export async function collectFromDisk(file: string, why: Error, time: ReportTime
   const sources: AgentSources = { lookup: bundledManifest, installed: (agent) => installed.lookup(agent) };
   const stored = snapshotOf((await recover(join(config.stateDirectory, STORE_DIRECTORY), realFiles)).log);
   const { cib } = stored;
+
   const secrets = new KnownSecrets();
   secrets.track({ cib, stored });
   const redactor = new Redactor({ secretNames: (configuration) => secretNames(configuration, sources) }, secrets);
   const clean = await redactor.historyRedactor(cib);
+
   const history = historyOf({ stored, cib }, HISTORY_ENTRIES).map((one) => ({ ...one, why: clean(one.why) }));
   const at = async (number: number): Promise<Element | undefined> => {
     try {
@@ -52,9 +54,11 @@ export async function collectFromDisk(file: string, why: Error, time: ReportTime
       throw error;
     }
   };
+
   const events = await findEvents(config.stateDirectory, { ...time, limit: MAX_EVENTS }, clean);
   const plugins = { shownArbiter: (setting: Parameters<typeof redactArbiter>[0]) => redactArbiter(setting, sources) };
   const about = { config, plugins, redactor, cib, plans: [], version: buildVersion(), unit: UNIT };
+
   return {
     cluster: config.cluster,
     takenEpochMs: Date.now(),

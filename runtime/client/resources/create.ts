@@ -55,6 +55,7 @@ function create(session: Session, options: CreateOptions, agent: Agent, defaultM
     const text = "A member of a group cannot be a clone of its own. Clone the whole group. Nothing was changed.";
     throw new SystoleError("usage", text);
   }
+
   const resource: NewResource = {
     id,
     agent: agent.attributes,
@@ -68,8 +69,10 @@ function create(session: Session, options: CreateOptions, agent: Agent, defaultM
     anyName: force,
     ...given({ monitor: monitor === false ? undefined : monitor, group, clone }),
   };
+
   if (!force) refuseMissing(agent, new Set(resource.params.map(([name]) => name)));
   if (!force && clone === "promotable") refusePromotion(agent);
+
   const otherwise = `"${id}" stays in the configuration.`;
   return new Change(session, {
     edit: (cib) => createEdits(cib, resource),

@@ -35,6 +35,7 @@ export async function deleteResources(
     editEach(now, { ids }, (cib, id) => refusedNode(cib, id) ?? deleteEdits(cib, id, options.force === true));
   const forceRemoval = options.force === true;
   if (options.stopFirst === false) return new Change(session, { edit, forceRemoval });
+
   // The scheduler is large.
   const { Snapshot } = await import("../wait/snapshot.ts");
   const snapshotOf = (cib: Element) => new Snapshot(cib, clusterStatus(cib, undefined, { epochMs: Date.now() }));
@@ -53,6 +54,7 @@ export async function deleteResources(
       otherwise: notDeletedText(snapshotOf(cib), ids),
     }),
   });
+
   return new Change(session, {
     edit,
     forceRemoval,

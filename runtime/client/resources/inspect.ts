@@ -111,10 +111,12 @@ async function configured(
   const cloned = details.kind === "group" ? undefined : members.find(({ kind }) => kind === "primitive");
   const agent = (cloned ?? details).agent;
   const plugin = agent === undefined ? undefined : primitives.flatMap(pluginOf)[0];
+
   const [operations, declared] = await Promise.all([
     timedOperations(connection, primitives, readings),
     agent === undefined ? [] : declaredParameters(connection, plugin ? referenceOf(plugin.kind, plugin.name) : agent),
   ]);
+
   return {
     ...given({ description: description && oneLine(description, MAX_LINE_LENGTH), plugin }),
     tags,

@@ -74,6 +74,7 @@ export function simulateDocument(
   if (options.setDatetime !== undefined) parseDate(options.setDatetime);
   const injections = injectionsOf(options);
   refuseUnknownNodes(cib, injections);
+
   const { showScores = false, showUtilization = false, saveGraph, saveDotfile, opFail = [] } = options;
   const wantsPlan = options.run === true || showScores || showUtilization;
   const result = simulate(cib, {
@@ -90,6 +91,7 @@ export function simulateDocument(
     details: { attributes: options.showAttrs === true, failCounts: options.showFailcounts === true },
     quiet: options.quiet === true,
   });
+
   return {
     result,
     problems: [...found, ...(result.schedule?.problems ?? [])],

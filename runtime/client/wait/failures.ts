@@ -32,6 +32,7 @@ export function failuresIn(snapshot: Snapshot): Failure[] {
       attempt: `${resource} ${node} ${operation} ${intervalMs} ${epochSeconds} ${execTimeMs}`,
     }),
   );
+
   const reloads = failedReloads(cib).map(
     ({ resource, node, reason, transitionKey }): Failure => ({
       resource: baseId(resource),
@@ -44,6 +45,7 @@ export function failuresIn(snapshot: Snapshot): Failure[] {
       keepsRunning: true,
     }),
   );
+
   return [...operations, ...reloads];
 }
 

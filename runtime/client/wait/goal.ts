@@ -123,6 +123,7 @@ export function reachedText(goal: Goal, now: Snapshot): string {
     now,
     namedBy(goal, now).flatMap((id) => now.running(id)),
   );
+
   switch (goal.kind) {
     case "settled":
     case "vacated":

@@ -17,12 +17,14 @@ export interface Scope {
 /** `before` and `after`: without and with the change, both before the cluster has acted on it. */
 export function scopeOf(goal: Goal, before: Snapshot, after: Snapshot): Scope {
   if (goal.kind === "shut-down") return { judged: [], watched: [], enabled: [] };
+
   const all = [...new Set([...before.primitives.keys(), ...after.primitives.keys()])];
   const related = new Related(after.cib);
   const relatedTo = (ids: readonly string[]): ReadonlySet<string> => {
     const sets = new Set(ids.map((id) => related.setOf(id)));
     return new Set(all.filter((id) => sets.has(related.setOf(id))));
   };
+
   const hasFailed = new Set(before.status.failedOperations.map(({ resource }) => before.primitiveOf(resource)));
   const nearDisabled = relatedTo(all.filter((id) => after.primitives.get(id)?.disabled));
   const enabled = all.filter((id) => {
@@ -30,9 +32,11 @@ export function scopeOf(goal: Goal, before: Snapshot, after: Snapshot): Scope {
     if (before.configured(id) === undefined || before.primitives.get(id)?.disabled) return true;
     return hasFailed.has(id) && hasNewParameters(before.cib, after.cib, id, after.moment);
   });
+
   const replanned = all.filter((id) => planText(before, id) !== planText(after, id));
   const affected = relatedTo([...namedBy(goal, after), ...replanned, ...enabled]);
   const direct = new Set([...namedBy(goal, after), ...replanned, ...enabled]);
+
   const nearFailure = relatedTo([...hasFailed]);
   const recovering = relatedTo([...hasFailed].filter((id) => isRecovering(before, id)));
   const watched = all.filter((id) => {
@@ -40,6 +44,7 @@ export function scopeOf(goal: Goal, before: Snapshot, after: Snapshot): Scope {
     if (recovering.has(id)) return affected.has(id) && !hasFailed.has(id) && !hasWork(before, id);
     return hasWork(before, id) || (affected.has(id) && !hasFailed.has(id));
   });
+
   if (goal.kind === "settled" || goal.kind === "vacated") return { judged: watched, watched, enabled };
   const judged = watched.filter((id) => (goal.kind === "stopped" ? direct : affected).has(id));
   return { judged, watched, enabled: [] };

@@ -81,27 +81,33 @@ export class Verdict {
   /** `pending`: a plan lacks the operations that began before the change. */
   observe(now: Snapshot, nowMs: number, pending?: StatusReport["pending"]): Result {
     if (this.#isBehind(now)) return waiting("");
+
     this.#last = now;
     this.#record(now);
     const final = this.#finalProblem(now);
     if (final !== undefined) return this.#failed([final]);
+
     const goal = this.#goal;
     if (goal.kind === "shut-down") return waiting(activeOnText(now, goal.node));
+
     const { judged, watched } = this.#scope;
     if (judged.some((id) => isActivating(now, id))) this.#observationMs = Math.max(this.#observationMs, STABLE_MS);
     const inFlight = new Set(pending?.resources.map((id) => now.primitiveOf(id)));
     const isBusy = (id: string) => pending?.complete === false || inFlight.has(id) || hasWork(now, id);
     if (judged.some(isBusy)) return this.#busy(pendingText(now, judged));
+
     const problems = this.#problems(now);
     if (problems.length > 0 && watched.some(isBusy)) return this.#busy(pendingText(now, watched));
     const hasFailed = problems.some(({ resource }) => this.#failures.of(resource).length > 0);
     const attribute = hasFailed ? undefined : this.#awaitedAttribute(now, problems.length > 0);
     if (attribute !== undefined) return this.#busy(attribute);
+
     const idleSinceMs = this.#idleSinceMs ?? nowMs;
     this.#idleSinceMs = idleSinceMs;
     const untilIdleFor = (durationMs: number, text = ""): Result | undefined =>
       nowMs - idleSinceMs < durationMs ? { state: "waiting", text, dueAtMs: idleSinceMs + durationMs } : undefined;
     if (problems.length === 0) return untilIdleFor(this.#observationMs) ?? this.#reached(now);
+
     const electing = hasFailed ? undefined : judged.find((id) => lacksPromotionScore(now, id));
     if (electing === undefined) return untilIdleFor(STABLE_MS) ?? this.#failed(problems);
     return untilIdleFor(ELECTION_MS, `Waiting for the promotion of ${electing}.`) ?? this.#failed(problems);

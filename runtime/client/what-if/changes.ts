@@ -50,6 +50,7 @@ export function serviceChanges(
     operations.set(id, own);
   }
   for (const node of lost) goneAtMs.set(node, 0);
+
   return [...services.values()].flatMap((service) => {
     const own = operations.get(service.id) ?? [];
     if (service.running.size === 0) return [];
@@ -87,6 +88,7 @@ function followRole(
     after.delete(node);
     if (before.has(node)) endedAtMs.set(node, Math.min(atMs, endedAtMs.get(node) ?? atMs));
   };
+
   for (const timed of operations) {
     const { operation = "", node = "" } = timed.action ?? {};
     if (ending.includes(operation)) end(node, timed.beginMs);
@@ -95,12 +97,14 @@ function followRole(
     arrivedAtMs.set(node, timed.beginMs);
     if (firstArrival === undefined || timed.endMs < firstArrival.endMs) firstArrival = timed;
   }
+
   for (const [node, atMs] of goneAtMs) {
     // A guest is usable again after its fence.
     const isBack = after.has(node) && (arrivedAtMs.get(node) ?? -1) >= atMs && restartable.has(node);
     end(node, atMs);
     if (isBack) after.add(node);
   }
+
   return { before, after, endedAtMs, firstArrival };
 }
 

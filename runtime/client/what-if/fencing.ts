@@ -52,15 +52,18 @@ export function deviceProspect(input: FenceInput, target: LostNode, survivors: S
   if (survivors.nodes.length === 0) return withoutDevices("no-caller", `No other node could fence ${target.name}.`);
   if (readDevices(cib, moment).length + readStoppedDevices(cib, moment).length === 0)
     return withoutDevices("no-device", 'There is no fence device. Add one with "systole fence-device create".');
+
   const callers = callersInOrder(survivors);
   const { levels, gap } = usableLevels(cib, moment, target.name, callers);
   if (gap !== undefined) return withoutDevices(gap.code, `${target.name} cannot be fenced. ${gap.text}`);
+
   const checks = levels.map((level) => level.map((device) => checkDevice(input, device, target, callers)));
   const failures = checks.map((level) => level.find(({ failure }) => failure !== undefined)?.failure);
   const at = failures.indexOf(undefined);
   const level = levels[at];
   if (level === undefined)
     return withoutDevices("device-failing", `${target.name} cannot be fenced. ${failures.join(" ")}`);
+
   const devices = level.map(({ id }) => id);
   const how = level.every(({ type }) => type === WATCHDOG)
     ? "its watchdog"
@@ -129,12 +132,15 @@ function checkDevice(
 ): { readonly failure?: string; readonly warning?: Finding; readonly doubt?: Finding } {
   const { report, board, observations = [] } = input;
   const { id } = device;
+
   const falseOffs = [...report.nodes, target].map(({ name }) => `${formatFalseOff(id, name)}.`);
   const problems = [report, ...observations].flatMap(({ fencingProblems = [] }) => fencingProblems);
   const distrust = falseOffs.find((text) => problems.includes(text));
   if (distrust !== undefined) return { failure: distrust };
+
   if (device.type === WATCHDOG && promiseByName(report.cib, target.name)?.disk === undefined) return {};
   if (board === undefined) return { doubt: { code: "device-unread", text: `${id} was not read.` } };
+
   const status = board.nodes.find(({ name }) => name === target.name)?.devices.find((one) => one.id === id);
   if (status?.machine === "other")
     return { failure: `${id} would switch another machine. Correct its pcmk_host_map, or its address.` };
@@ -143,6 +149,7 @@ function checkDevice(
   const readings = (status?.readings ?? [])
     .map((reading) => ({ ...reading, rating: rateReading(reading, isOn) }))
     .filter(({ rating }) => rating !== "skipped");
+
   const own = readings.find(({ from }) => from === caller);
   if (own?.rating === "wrongly-off")
     return { failure: `${id} reads "off" although ${target.name} runs. Check its pcmk_host_map.` };
@@ -156,6 +163,7 @@ function checkDevice(
     const text = `${id} was not read from ${caller}, so it is unknown whether it works. "systole fencing" reads it.`;
     return { warning: { code: "device-unread", text }, doubt: { code: "device-unread", text } };
   }
+
   const names = readings
     .filter(({ from, rating }) => rating !== "works" && others.includes(from))
     .map(({ from }) => from);

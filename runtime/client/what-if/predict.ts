@@ -77,6 +77,7 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
   const unfenced = [...cluster.distrusted.keys()].map(({ name }) => name).filter(hasFailed);
   const { graph } = scheduleCluster(cluster);
   yield;
+
   const origin = { beginMs: 0, endMs: 0, isLowerBound: false };
   const planned = layOut(graph, { origin, limit: 1, canRun: () => true, stepOf: () => undefined });
   const baseline: Baseline = {
@@ -92,10 +93,12 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
     replicated: replicatedServices(report.cib, services.values(), members),
     pending: new Map(serviceChanges(services, planned).map((change) => [change.service.id, change])),
   };
+
   const losses: NodeLoss[] = [];
   for (const node of only === undefined ? [...members, ...connectedRemotes(report.cib)] : [only]) {
     if (hasTime()) losses.push(yield* predictLoss(baseline, node));
   }
+
   return {
     epochMs: report.epochMs,
     verdict: overallVerdict(losses),
@@ -124,14 +127,17 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
   const blockers = canAct ? baseline.unfenced.filter((name) => name !== node.name) : [];
   const blockage = blockers.length === 0 ? undefined : `fencing of ${someNames(blockers)} keeps failing`;
   const canRecover = canAct && blockage === undefined;
+
   const orphaned = replicated.filter(({ primary }) => primary === node.name);
   const agentEdits = orphaned.flatMap((one) => scoreEdits(report.cib, one, survivors.nodes));
   const failover = yield* playFailover(baseline, { node, survivors, fence, canRecover, agentEdits });
+
   const caused = failover.changes.filter((change) => !isPending(baseline, change));
   const changes = caused
     .filter((change) => !endsDisabled(change))
     .map((change) => withStall(replicated, change))
     .sort((one, other) => SEVERITY.indexOf(one.kind) - SEVERITY.indexOf(other.kind));
+
   const reasonsOf = ({ service: { id }, kind }: ServiceChange): readonly Finding[] => {
     if (kind === "stalled") return [{ code: "no-standby", text: "too few replicas are left to confirm them" }];
     if (blockage !== undefined) return [{ code: "not-fenced", text: blockage }];
@@ -142,6 +148,7 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
     return refusal === undefined ? outageReasons(failover.explained.get(id) ?? [], node.name) : [refusal];
   };
   const effects = changes.map((change) => effectOf(change, node.name, isOutage(change) ? reasonsOf(change) : []));
+
   const outlooks = { quorum: survivors.outlook, fencing: fence.outlook, effects };
   const isSurvived = canRecover && !effects.some(isOutage);
   const doubts = isSurvived
@@ -154,6 +161,7 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
       ]
     : [];
   const isKnown = doubts.length === 0 && survivors.outlook.code !== "unknown";
+
   return {
     node: node.name,
     verdict: isKnown ? (isSurvived ? "survives" : "fails") : "unknown",

@@ -140,16 +140,19 @@ function describe(
   if (!report.standing.quorate) return { code: "already-lost", text: "The cluster has no quorum even now." };
   if (nodes.length === 0) return { code: "last-node", text: "No other node is online." };
   if (verdict.unfenced) return { code: "kept", text: `The unfenced mode continues with ${count}.` };
+
   if (quorate) {
     const isTie = votes < quorumVotes && report.standing.view.backendVotes?.device === undefined;
     const help = votes >= quorumVotes ? "" : `, with the ${isTie ? "tie breaker" : "quorum device"}`;
     const how = arbiter === "granted" ? ", with the arbiter" : report.quorum?.twoNode ? ", by the two-node rule" : help;
     return { code: "kept", text: `Quorum is kept: ${count}${how}.` };
   }
+
   if (dependsOnUnreportedRule(report, verdict)) {
     const text = `${count} remain. ${report.node.name} runs an older release, which does not report whether that is a quorum.`;
     return { code: "unknown", text };
   }
+
   const policy = propertiesOf(report.cib, moment).noQuorumPolicy;
   const loss = `Quorum is lost: ${count} remain, and ${quorumVotes} are needed (no-quorum-policy is ${policy}).`;
   return { code: "lost", text: `${loss} ${remedy(report, arbiter)}` };

@@ -42,18 +42,21 @@ export function layOut(graph: TransitionGraph, { origin, limit, canRun, stepOf }
   /** The last operation of each concurrent slot. */
   const slots: Timed[] = [];
   const done: Timed[] = [];
+
   while (ready.length + competing.length > 0) {
     const arrived = ready.pop();
     if (arrived?.part?.resource !== undefined) {
       competing.push(arrived);
       continue;
     }
+
     const next = arrived ?? takeEarliest(competing, ({ after }) => after.endMs);
     const {
       synapse: { action },
       part,
     } = next;
     if (!canRun(action)) continue;
+
     const needsSlot = arrived === undefined;
     const previous = needsSlot && slots.length >= limit ? takeEarliest(slots, ({ endMs }) => endMs) : origin;
     const after = previous.endMs > next.after.endMs ? previous : next.after;
@@ -63,6 +66,7 @@ export function layOut(graph: TransitionGraph, { origin, limit, canRun, stepOf }
     const timed = { action, step: part && { ...part, beginMs }, beginMs, endMs, after, isLowerBound };
     if (needsSlot) slots.push(timed);
     done.push(timed);
+
     for (const follower of next.followers) {
       // On a tie the later input wins, so that steps without a recorded duration stay in the chain.
       if (endMs >= follower.after.endMs) follower.after = timed;
@@ -71,6 +75,7 @@ export function layOut(graph: TransitionGraph, { origin, limit, canRun, stepOf }
       if (follower.inputsLeft === 0) ready.push(follower);
     }
   }
+
   return done;
 }
 

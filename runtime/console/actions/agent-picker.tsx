@@ -16,6 +16,7 @@ const WHOLE_NAMES: Readonly<Record<AgentKind, RegExp>> = {
 export function AgentPicker({ kind, onPick }: { kind: AgentKind; onPick(agent: string): void }) {
   const agents = useQuery("agents", { kind });
   const [search, setSearch] = useState("");
+
   const text = search.trim();
   const has = (value: string) => value.toLowerCase().includes(text.toLowerCase());
   const all = agents.data ?? [];
@@ -27,6 +28,7 @@ export function AgentPicker({ kind, onPick }: { kind: AgentKind; onPick(agent: s
     ...(typed ? [{ name: text, summary: "Use this name" }] : []),
   ];
   const [shown, more] = usePaged(found, 30);
+
   return (
     <Pane label="Agents" isForm buttons={<CloseButton />} onSubmit={() => found[0] && onPick(found[0].name)}>
       <SearchBox label="Search the agents" value={search} onInput={setSearch} />

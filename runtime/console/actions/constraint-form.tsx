@@ -44,15 +44,18 @@ export function EditConstraintForm({ id, onPreview, reloads }: FormProps & { id:
   const { base, keptId, constraint: present } = form.data ?? {};
   const constraint =
     present && edited?.subject === present.subject && edited.target === present.target ? edited : present;
+
   const submit = () => {
     if (base && constraint)
       onPreview({ action: { action: "add-constraint", constraint, ...(keptId && { id: keptId }) }, base });
   };
+
   const buttons = constraint ? (
     <PreviewButtons disabled={constraint === present || form.loading || form.failure !== undefined} />
   ) : (
     <CloseButton text="Close" />
   );
+
   return (
     <Pane label={constraint ? "Constraint" : "Loading"} isForm onSubmit={submit} buttons={buttons}>
       <ReloadNotice reloads={reloads} />
@@ -92,6 +95,7 @@ function ConstraintFields(props: FieldsProps) {
   const { nodes = [], resources } = snapshot.value?.status ?? {};
   const ids = allResources(resources).map(({ id }) => id);
   const verbs = Object.entries(VERBS).filter(([, one]) => !isFixed || one.kind === kind);
+
   const setVerb = (next: string) => {
     if (!isVerb(next)) return;
     const kept = VERBS[next].kind === kind ? { target, isTargetPromoted } : { target: "", isTargetPromoted: false };
@@ -107,6 +111,7 @@ function ConstraintFields(props: FieldsProps) {
     const { score: _, ...rest } = constraint;
     onChange(text === "" ? rest : { ...rest, score: text });
   };
+
   const onNode = kind === "Location";
   const targets = onNode
     ? choicesOf(
@@ -116,6 +121,7 @@ function ConstraintFields(props: FieldsProps) {
       )
     : choicesOf(ids, target, "Choose a resource");
   const fixed = { required: !isFixed, disabled: isFixed };
+
   return (
     <>
       <div class="action-grid">
@@ -161,6 +167,7 @@ function ConstraintOptions({ constraint, isFixed, onChange }: FieldsProps) {
   const all = allResources(snapshot.value?.status.resources);
   const isPromotable = (id: string) =>
     all.some((one) => one.kind === "promotable" && allResources([one]).some((part) => part.id === id));
+
   return (
     <>
       {isPromotable(subject) && (

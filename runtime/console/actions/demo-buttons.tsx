@@ -44,6 +44,7 @@ export function AllDemoButtons() {
 
 function Buttons({ node: { name, process, isCut }, caption }: { node: DemoNodeState; caption: string }) {
   const [failure, setFailure] = useState<ApiFailure>();
+
   const button = ({ action, label, hint }: Choice, isPossible: boolean) => {
     const perform = () => {
       setFailure(undefined);
@@ -62,6 +63,7 @@ function Buttons({ node: { name, process, isCut }, caption }: { node: DemoNodeSt
       </button>
     );
   };
+
   return (
     <div class="demo-buttons">
       <div class="row">

@@ -19,6 +19,7 @@ function Dialog({ task }: { task: Task }) {
     "action" in task ? { action: task.action } : undefined,
   );
   const [reloads, setReloads] = useState(0);
+
   useLayoutEffect(() => {
     const element = dialog.current;
     const opener = document.activeElement;
@@ -29,13 +30,16 @@ function Dialog({ task }: { task: Task }) {
       target?.focus({ preventScroll: true });
     };
   }, []);
+
   const back = (isStale: boolean) => {
     setRequest(undefined);
     if (isStale) setReloads(reloads + 1);
   };
+
   const isEditing = request === undefined;
   const form = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => form.current?.querySelector<HTMLElement>("input, select")?.focus(), [isEditing]);
+
   return (
     <dialog ref={dialog} class="action-dialog" aria-labelledby={titleId} onClose={closeDialog}>
       <header>

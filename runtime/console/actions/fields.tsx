@@ -142,12 +142,14 @@ export function Fields({ fields, edits, onEdit }: FieldsProps) {
   const [filter, setFilter] = useState("");
   const matches = ({ name, description }: Field) =>
     `${name} ${description}`.toLowerCase().includes(filter.toLowerCase());
+
   const edit = (name: string, value: string | undefined) => {
     const next = new Map(edits);
     if (value === undefined) next.delete(name);
     else next.set(name, value);
     onEdit(next);
   };
+
   return (
     <>
       {fields.length > MANY_FIELDS && <SearchBox label="Filter the parameters" value={filter} onInput={setFilter} />}
@@ -174,6 +176,7 @@ function SchemaField(props: { field: Field; edited: string | undefined; onEdit(v
   const isMultiline = /[\r\n]/.test(field.value ?? "");
   const input = { label: field.label ?? name, hint, value, required, disabled: isMultiline };
   const onInput = (text: string) => onEdit(text === (field.value ?? "") ? undefined : text);
+
   if (isHidden) {
     const removal = (
       <Checkbox
@@ -194,11 +197,13 @@ function SchemaField(props: { field: Field; edited: string | undefined; onEdit(v
       />
     );
   }
+
   if (choices !== undefined) {
     const unset: Choice = ["", field.default === undefined ? "Not set" : `Default (${field.default})`];
     const all = [...new Set([...choices, field.value || []].flat())].map((one): Choice => [one, one]);
     return <SelectField {...input} choices={[unset, ...all]} onInput={onInput} />;
   }
+
   const isSecret = type === "secret" && field.value === undefined;
   return (
     <TextField

@@ -41,6 +41,7 @@ export function MoreMenu({
 }) {
   const id = useId();
   const menu = useRef<HTMLDivElement>(null);
+
   const place = (event: { currentTarget: HTMLElement }) => {
     const { right, top, bottom } = event.currentTarget.getBoundingClientRect();
     const opensUp = bottom > innerHeight * 0.7;
@@ -51,6 +52,7 @@ export function MoreMenu({
       translate: opensUp ? "0 -100%" : "",
     });
   };
+
   return (
     <>
       <button

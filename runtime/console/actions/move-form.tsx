@@ -24,6 +24,7 @@ export function MoveForm({ resource, onPreview }: FormProps & { resource: Resour
   const [node, setNode] = useState("");
   const [promoted, setPromoted] = useState(resource.kind === "promotable");
   const [lifetime, setLifetime] = useState("");
+
   const activities = allResources([resource]).flatMap((one) => one.activities);
   const remarkOn = ({ name, state, standby, maintenance }: NodeStatus): string => {
     const role = activities.find((one) => one.node === name && one.role !== "Stopped")?.role;
@@ -34,12 +35,14 @@ export function MoveForm({ resource, onPreview }: FormProps & { resource: Resour
     return remarks.length === 0 ? name : `${name} (${remarks.join(", ")})`;
   };
   const nodes = (snapshot.value?.status.nodes ?? []).map((one): Choice => [one.name, remarkOn(one)]);
+
   const submit = () => {
     const target = direction === "to" ? { to: node } : { from: node };
     onPreview({
       action: { action: "move", resource: resource.id, ...target, promoted, ...(lifetime && { lifetime }) },
     });
   };
+
   return (
     <Pane label="Target" isForm onSubmit={submit} buttons={<PreviewButtons />}>
       <div class="action-grid">

@@ -33,6 +33,7 @@ export function OutcomePane({
   const { tone, title, advice } = STATES[state];
   const exists = action.action === "create" && (state === "done" || state === "failed");
   const isGone = action.action === "delete" && state === "done" && route.value.id === action.resource;
+
   const buttons = (
     <>
       <CloseButton text="Close" />
@@ -44,6 +45,7 @@ export function OutcomePane({
       )}
     </>
   );
+
   return (
     <Pane label="Result" buttons={buttons}>
       <div role="status" class="action-outcome" data-state={state}>

@@ -29,6 +29,7 @@ function useSettings(form: ResourceForm | undefined) {
   const [meta, setMeta] = useState<Edits>(new Map());
   const [monitor, setMonitor] = useState<Edits>(new Map());
   if (form === undefined) return undefined;
+
   const monitors = form.monitor === undefined ? [] : [form.monitor];
   return {
     parameters: changedValues([...form.hosts, ...form.parameters], parameters),
@@ -77,6 +78,7 @@ function AgentForm(props: Pick<FormProps, "onPreview"> & { kind: AgentKind; agen
   const [placement, setPlacement] = useState("");
   const [group, setGroup] = useState("");
   const [disabled, setDisabled] = useState(false);
+
   const submit = () => {
     if (settings === undefined) return;
     const { parameters, meta, monitor } = settings;
@@ -98,6 +100,7 @@ function AgentForm(props: Pick<FormProps, "onPreview"> & { kind: AgentKind; agen
       },
     });
   };
+
   const placements: Choice[] = [
     ["", "On one node"],
     ["group", "In a group"],
@@ -110,6 +113,7 @@ function AgentForm(props: Pick<FormProps, "onPreview"> & { kind: AgentKind; agen
       Choose another agent
     </button>
   );
+
   return (
     <Pane
       label={`Settings of ${agent}`}
@@ -154,6 +158,7 @@ export function EditForm({ kind, resource, onPreview, reloads }: FormProps & { k
   const [timeoutEdits, setTimeoutEdits] = useState<Edits>(new Map());
   const timeouts = changedValues(form.data?.timeouts ?? [], timeoutEdits);
   const isChanged = monitor !== undefined || Object.keys({ ...parameters, ...meta, ...timeouts }).length > 0;
+
   const submit = () => {
     if (form.data === undefined || !isChanged) return;
     const interval = monitor !== undefined && { monitor: monitor === "" ? (false as const) : monitor };
@@ -162,6 +167,7 @@ export function EditForm({ kind, resource, onPreview, reloads }: FormProps & { k
       base: form.data.base,
     });
   };
+
   return (
     <Pane
       label={settings ? "Settings" : "Loading"}

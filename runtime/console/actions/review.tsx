@@ -26,6 +26,7 @@ export function Review({ request, onChange, onBack }: ReviewProps) {
   const [loaded, setLoaded] = useState<{ of: PreviewRequest; preview?: PreviewResponse; failure?: ApiFailure }>();
   const [reason, setReason] = useState("");
   const [application, setApplication] = useState<ApplyRequest>();
+
   useEffect(() => {
     let isCurrent = true;
     void send<PreviewResponse>("action/preview", request)
@@ -38,6 +39,7 @@ export function Review({ request, onChange, onBack }: ReviewProps) {
       isCurrent = false;
     };
   }, [request]);
+
   const { preview, failure } = loaded?.of === request ? loaded : {};
   const { action } = request;
   const back = onBack && (
@@ -55,6 +57,7 @@ export function Review({ request, onChange, onBack }: ReviewProps) {
       {request.base ? "Reload the form" : "Preview again"}
     </button>
   );
+
   if (failure !== undefined) {
     const force = failure.code === "needed" && action.action === "delete" && (
       <button type="button" class="danger" onClick={() => onChange({ action: { ...action, force: true } })}>
@@ -75,6 +78,7 @@ export function Review({ request, onChange, onBack }: ReviewProps) {
       </Pane>
     );
   }
+
   if (application?.id === preview.id) return <Applying request={application} action={action} again={again} />;
   return (
     <Confirmation
@@ -107,10 +111,12 @@ function Confirmation({ preview, action, back, reason, onReason, onApply }: Conf
     action.action === "fence" ||
     risks.length > 0 ||
     steps.some(({ interrupts }) => interrupts);
+
   const apply = () => {
     if (isReady)
       onApply({ id, ...(reason.trim() && { reason: reason.trim() }), ...(confirmation && { confirmation: typed }) });
   };
+
   const buttons = (
     <>
       {back}
@@ -128,6 +134,7 @@ function Confirmation({ preview, action, back, reason, onReason, onApply }: Conf
       )}
     </>
   );
+
   return (
     <Pane label="Preview" buttons={buttons} onSubmit={apply}>
       <PreviewBody preview={preview} isPlanned={action.action !== "confirm-fence"} />

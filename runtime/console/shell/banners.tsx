@@ -25,6 +25,7 @@ function Banner() {
       </Callout>
     );
   }
+
   if (status === undefined) return null;
   if (current.state === "connecting") {
     return (
@@ -33,6 +34,7 @@ function Banner() {
       </Callout>
     );
   }
+
   if (status.quorum.quorate) return null;
   if (!status.quorum.established) {
     return (

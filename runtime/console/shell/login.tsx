@@ -14,6 +14,7 @@ export function LoginScreen({ reason, onLogin }: { reason: ApiFailure; onLogin: 
   const [refusal, setRefusal] = useState<ApiFailure>();
   const [busy, setBusy] = useState(false);
   useEffect(() => field.current?.focus(), []);
+
   const submit = async (event: Event) => {
     event.preventDefault();
     setBusy(true);
@@ -27,6 +28,7 @@ export function LoginScreen({ reason, onLogin }: { reason: ApiFailure; onLogin: 
       field.current?.select();
     }
   };
+
   const failure = refusal ?? reason;
   return (
     <Screen title="Log in to Systole">

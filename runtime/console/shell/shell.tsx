@@ -19,6 +19,7 @@ export function Shell() {
   const { section, id } = route.value;
   const path = href(section, id);
   const shownPath = useRef(path);
+
   useEffect(() => {
     if (shownPath.current === path) return;
     shownPath.current = path;
@@ -26,6 +27,7 @@ export function Shell() {
     main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [path]);
+
   return (
     <div class="shell">
       <header class="sidebar">

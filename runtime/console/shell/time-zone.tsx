@@ -8,6 +8,7 @@ export function TimeZonePicker() {
   // The list has hundreds of names, so it is made when it is about to open.
   const [names, setNames] = useState(chosen === undefined ? [] : [chosen]);
   const listAll = () => setNames(Intl.supportedValuesOf("timeZone"));
+
   return (
     <label class="time-zone">
       <span class="muted">Times in {offsetText(new Date())}</span>

@@ -18,6 +18,7 @@ export function Page({ title, parent, badges, subtitle, actions, children }: Pag
   useEffect(() => {
     document.title = `${title} · Systole`;
   }, [title]);
+
   return (
     <div class="page">
       <header class="page-header">

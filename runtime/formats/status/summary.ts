@@ -71,6 +71,7 @@ export function summarySection(view: View, wanted: ReadonlySet<string>, provenan
   const { total, disabled, blocked } = countInstances(cluster);
   const partition = `${provenance.isMixed ? "MIXED-VERSION " : ""}partition ${cluster.quorate ? "with" : "WITHOUT"} quorum`;
   const author = Object.entries({ by: user, via: client, on: origin }).filter(([, value]) => value !== undefined);
+
   const lines: Record<SummaryPart, string[]> = {
     stack: [`Stack: ${provenance.stack}`],
     dc: [
@@ -92,6 +93,7 @@ export function summarySection(view: View, wanted: ReadonlySet<string>, provenan
       `No quorum policy: ${POLICY_TEXTS[effectivePolicy(cluster)]}`,
     ],
   };
+
   return listOf(
     "Cluster Summary",
     shownParts(cluster, wanted).flatMap((part) => lines[part]),
@@ -119,6 +121,7 @@ export function summaryElements({ cluster }: View, wanted: ReadonlySet<string>, 
     with_quorum: `${cluster.quorate}`,
     mixed_version: `${provenance.isMixed}`,
   };
+
   const elements: Record<SummaryPart, Element[]> = {
     stack: [element("stack", { type: provenance.stack })],
     dc: [element("current_dc", { present: `${present !== undefined}`, ...present })],
@@ -142,6 +145,7 @@ export function summaryElements({ cluster }: View, wanted: ReadonlySet<string>, 
       }),
     ],
   };
+
   return parentOf(
     "summary",
     {},

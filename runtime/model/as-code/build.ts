@@ -79,16 +79,19 @@ function service(part: Service, agents: Agents, around: Collection["kind"] | und
       at,
     );
   }
+
   const agent = kind === "resource" ? parseAgentName(part.agent) : parseFenceAgentName(part.agent);
   const clone = around === "clone" || around === "promotable" ? around : undefined;
   const { timeouts: advice, defaultTimeout = () => undefined } = agents(agent);
   const timeouts = { timeouts: part.timeouts ?? {}, advised: calledTimeouts(advice, clone) };
   const newResource = { id, agent, ...timeouts, ...(clone && { clone }), ...(monitor !== false && { monitor }) };
   const usual = operationsOf(newResource, generatedId).map((one) => underDefaults(one, agent, defaultTimeout));
+
   const more = part.more.map((one) => inner(one, agents, id));
   const given = part.operations?.map((one) => operation(id, one));
   // Operations with nested options are given as raw elements.
   const operations = given ?? (more.some(({ name }) => name === "operations") ? [] : usual);
+
   return element("primitive", { id, ...agent, description }, [
     ...pairSet("instance_attributes", `${id}-instance_attributes`, pairsOf(part.parameters), generatedId),
     ...pairSet("meta_attributes", `${id}-meta_attributes`, pairsOf(part.meta), generatedId),
@@ -269,6 +272,7 @@ export function configurationOf(
   const raw = document.more.map((part) => elementOf(part, known));
   const agents = underOperationDefaults(known, raw);
   const running = childNamed(cib, "configuration") ?? element("configuration");
+
   const resources = element(
     "resources",
     {},
@@ -288,9 +292,11 @@ export function configurationOf(
     ["alerts", (document.alerts ?? []).map((part) => elementOf(part, agents))],
   ]);
   for (const { name, children } of raw) sections.set(name, [...(sections.get(name) ?? []), ...children]);
+
   const isThere = ([name, children]: readonly [string, readonly Element[]]): boolean =>
     children.length > 0 || childNamed(running, name) !== undefined;
   const wanted = [...sections].filter(isThere).map(([name, children]) => element(name, {}, children));
+
   const { element: complete, lost } = withKeptSecrets(element("configuration", {}, wanted), running, (owner) =>
     renamesOf(owner, cib, agents),
   );

@@ -179,6 +179,7 @@ class Exporter {
     const { id = "", description } = primitive.attributes;
     const agent = shortName(primitive.attributes);
     if (agent === undefined) return [];
+
     const kind = primitive.attributes["class"] === "stonith" ? "fence-device" : "resource";
     const known = this.#agents(primitive.attributes);
     const parameters = this.#firstPairs(primitive, "instance_attributes");
@@ -188,6 +189,7 @@ class Exporter {
     const rest = withoutComments(primitive.children).filter((child) => !given.includes(child) && child !== operations);
     const inPrimitive = [...RESOURCES, "primitive"];
     const more = rest.map((child) => this.raw(child, inPrimitive));
+
     const common: Omit<Service, "more"> = {
       kind,
       id,
@@ -196,6 +198,7 @@ class Exporter {
       ...(description !== undefined && { description }),
       ...options.values,
     };
+
     const attributes = withoutComments(operations?.children ?? []).map((one) => operationValues(one, this.#referenced));
     const elements = operations === undefined ? [] : [this.raw(operations, inPrimitive)];
     return [
@@ -258,15 +261,18 @@ class Exporter {
     const parameters = this.#firstPairs(element, "instance_attributes");
     const meta = this.#firstPairs(element, "meta_attributes");
     const { [FAILURES_ONLY]: filter, ...others } = meta.pairs;
+
     const selected = childNamed(element, "select");
     const about = (selected?.children ?? []).flatMap(({ name }) =>
       ALERT_KINDS.filter((kind) => name === `select_${kind}`),
     );
     const isSimple = selected?.children.every(({ children }) => children.length === 0) === true && about.length > 0;
+
     const recipients = childrenNamed(element, "recipient");
     const isAddress = (one: Element): boolean =>
       one.children.length === 0 && one.attributes["description"] === undefined && !this.#isReferenced(one);
     const addresses = recipients.every(isAddress) && recipients.filter(hasKeptSecret).length <= 1 ? recipients : [];
+
     const given = [parameters.set, meta.set, isSimple ? selected : undefined, ...addresses];
     const rest = withoutComments(element.children).filter((child) => !given.includes(child));
     const part: Alert = {
@@ -366,6 +372,7 @@ export function describeConfiguration(cib: Element, agents: Agents): ClusterDocu
   const { configuration } = withoutSecrets(intent, agents);
   const exporter = new Exporter(configuration, agents);
   const section = (name: string): Element => childNamed(configuration, name) ?? newElement(name);
+
   const properties = exporter.options(section("crm_config"), CLUSTER_PROPERTIES);
   const defaults = exporter.options(section("rsc_defaults"), RESOURCE_META);
   const nodes = nodeOptions(section("nodes"));
@@ -375,6 +382,7 @@ export function describeConfiguration(cib: Element, agents: Agents): ClusterDocu
     defaults.rest,
     ...configuration.children.filter(({ name }) => !TYPED_SECTIONS.has(name)),
   ];
+
   return {
     ...(hasMembers(properties.values) && { properties: properties.values }),
     ...(hasMembers(defaults.values) && { defaults: defaults.values }),

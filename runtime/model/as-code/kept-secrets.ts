@@ -133,6 +133,7 @@ export function withKeptSecrets(
   renamesOf: RenamesOf = () => new Map(),
 ): { readonly element: Element; readonly lost: readonly LostSecret[] } {
   if (!hasKeptSecret(wanted)) return { element: wanted, lost: [] };
+
   const sites = secretSitesIn(wanted, renamesOf);
   const kept = sites.filter(({ element }) => element.attributes["value"] === KEPT_SECRET);
   // A recipient that the file lists in plain text cannot be the hidden one.
@@ -149,6 +150,7 @@ export function withKeptSecrets(
     byKey(kept),
     byKey(secretSitesIn(running, renamesOf).filter((site) => !isSpelledOut(site))),
   ];
+
   const values = new Map<Element, string>();
   const lost: LostSecret[] = [];
   for (const { element, owner, keys } of kept) {
@@ -162,6 +164,7 @@ export function withKeptSecrets(
     if (value !== undefined && !isAmbiguous) values.set(element, value);
     else lost.push({ resource, parameter: element.attributes["name"] ?? "a recipient", isAmbiguous });
   }
+
   const filled = (element: Element): Element => {
     const value = values.get(element);
     return withChildren(

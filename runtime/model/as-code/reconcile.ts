@@ -205,12 +205,14 @@ class Reconciler {
       found.set(child, old);
       free.delete(old);
     };
+
     // A reference, such as <resource_ref>, may occur twice with one id.
     const byId = grouped(running, (child) => `${child.name} ${child.attributes["id"]}`);
     for (const child of wanted) {
       const key = `${child.name} ${child.attributes["id"]}`;
       if (!isGeneratedId(child.attributes["id"])) take(child, byId.get(key)?.shift() ?? this.#resources.get(key));
     }
+
     for (const pass of [0, 1] as const) {
       const candidates = [...free].filter((old) => old.name === "nvpair" || !this.#state.has(old));
       const open = grouped(candidates, (old) => `${old.name} ${matchKeys(old)[pass]}`);
@@ -220,9 +222,11 @@ class Reconciler {
         take(child, fitting?.shift());
       }
     }
+
     for (const child of wanted) {
       if (!found.has(child) && isGeneratedId(child.attributes["id"])) take(child, reusableSet(child, free));
     }
+
     return wanted.map((child) => ({ wanted: child, running: found.get(child) }));
   }
 }

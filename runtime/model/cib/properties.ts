@@ -139,6 +139,7 @@ export function readProperties(configuration: Element | undefined, input: RuleIn
   const fencingEnabled = !unfenced && reader.flag("fencing-enabled", true);
   const shutdownLock = reader.flag("shutdown-lock", false);
   const healthStrategy = reader.choice("node-health-strategy", HEALTH_STRATEGIES, "none");
+
   return {
     values,
     aclsEnforced: reader.flag("enable-acl", false),

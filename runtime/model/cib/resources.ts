@@ -163,10 +163,12 @@ export function readResource(
   const merged = template === undefined ? written : withTemplate(written, template);
   const foreignReferences: string[] = [];
   const config = hasReferences(merged) ? withoutForeignSets(merged, (id) => foreignReferences.push(id)) : merged;
+
   const { id = "", class: resourceClass, provider, type } = config.attributes;
   const meta = new Map<string, string>();
   const children: ConfiguredResource[] = [];
   const resource = { id, config, parent, meta, children, foreignReferences };
+
   const defaults = childNamed(configuration.element, "rsc_defaults");
   const { nowEpochSeconds, zoneMinutes, resolve, changesAt } = configuration.input;
   readMeta(resource, defaults, meta, {
@@ -178,6 +180,7 @@ export function readResource(
     provider,
     type,
   });
+
   for (const child of written.children) {
     if (isResource(child)) children.push(readResource(configuration, child, resource));
   }

@@ -52,6 +52,7 @@ export function addAlert(cib: Element, request: NewAlert): EditResult {
   if (refusal !== undefined) return refusal;
   if (failuresOnly && kinds.includes("attributes"))
     return { refused: "A change of an attribute is never a failure. Add a second alert for attributes." };
+
   const fresh = idMaker(cib);
   const meta = fresh(`${id}-meta_attributes`);
   const filter = element("nvpair", { id: fresh(`${meta}-${FAILURES_ONLY}`), name: FAILURES_ONLY, value: "true" });
@@ -71,6 +72,7 @@ export function addAlert(cib: Element, request: NewAlert): EditResult {
         ]),
     ...recipients.map((value) => element("recipient", { id: fresh(`${id}-recipient`), value })),
   ]);
+
   const next = `"systole alert test ${id}" sends a test.`;
   return plan([{ edit: "put", parent: ALERTS, element: created }], `The alert "${id}" is added.`, [next]);
 }

@@ -129,6 +129,7 @@ export function nodeAttributeEdits(
 ): EditResult {
   const node = findAnyNode(cib, name);
   if ("refused" in node) return node;
+
   const optionTarget = nodeTarget(node, kind);
   if (value !== undefined) {
     if (kind === "capacity" && !INTEGER.accepts(value)) {
@@ -138,6 +139,7 @@ export function nodeAttributeEdits(
     const done = edits.length === 0 ? "is already" : "is now";
     return plan(edits, `The ${kind} ${attribute} of ${node.name} ${done} "${value}".`);
   }
+
   const edits = deleteOption(optionTarget, attribute);
   if (edits.length > 0) return plan(edits, `The ${kind} ${attribute} of ${node.name} is deleted.`);
   const hint = didYouMean(attribute, Object.keys(readOptions(optionTarget)));

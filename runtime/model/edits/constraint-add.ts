@@ -62,12 +62,14 @@ export function addConstraint(cib: Element, tokens: readonly string[], ownId?: s
   const created = constraintOf(cib, tokens.join(" "));
   if ("refused" in created) return created;
   if (ownId !== undefined && !ID.accepts(ownId)) return { refused: `"${ownId}" is not ${ID.wanted}.`, code: "id" };
+
   const key = keyOf(cib, created);
   const old = key === undefined ? undefined : constraintsOf(cib).find((one) => keyOf(cib, one) === key);
   const text = constraintText(created);
   if (old !== undefined && constraintText(old) === text) {
     return plan([], `The constraint already exists: ${text} (${old.attributes["id"]}).`);
   }
+
   const wanted = ownId ?? created.attributes["id"] ?? "";
   // The id describes the constraint, so a changed constraint gets a new id.
   const isSame = old?.attributes["id"] === wanted;
@@ -76,6 +78,7 @@ export function addConstraint(cib: Element, tokens: readonly string[], ownId?: s
   const named = withAttributes(withFreshIds(created, fresh), { id });
   const refusal = checkNewConstraint(cib, named);
   if (refusal !== undefined) return refusal;
+
   const put = { edit: "put", parent: CONSTRAINTS, element: named } as const;
   const notes = cloneNotes(cib, tokens, created);
   const cautions = unknownNodeWarnings(cib, created);

@@ -66,6 +66,7 @@ export function orderOf(
     ...(!isUsual && { "first-action": first.action, "then-action": next.action }),
     ...(!isSymmetrical && { symmetrical: "false" }),
   });
+
   const runs = ({ attributes }: Element, from: Step, to: Step): boolean =>
     attributes["first"] === from.id && attributes["then"] === to.id;
   const opposite = others.find(
@@ -74,6 +75,7 @@ export function orderOf(
       formCycle(created, other),
   );
   if (opposite === undefined) return created;
+
   const { id } = opposite.attributes;
   const remedy = runs(opposite, next, first)
     ? "Remove that first"

@@ -276,16 +276,19 @@ function locationEdits(
       refused: `The members of the group "${group?.id}" run together, so --on cannot apply to just one of them.`,
     };
   }
+
   const names: string[] = [];
   for (const one of on) {
     const node = findAnyNode(cib, one);
     if ("refused" in node) return node;
     if (!names.includes(node.name)) names.push(node.name);
   }
+
   const edits: CibEdit[] = [putConstraint(onlyOn(whole, names, fresh))];
   const [first = "", ...others] = names;
   const list = names.join(", ");
   if (others.length === 0 || clone !== undefined) return { edits, notes: [`It runs only on ${list}.`] };
+
   const id = fresh(`${whole}-prefers-${first}`);
   edits.push(putConstraint(element("rsc_location", { id, rsc: whole, node: first, score: PREFERENCE })));
   return { edits, notes: [`It runs only on ${list}, and on ${first} whenever it can.`] };

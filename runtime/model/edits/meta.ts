@@ -41,6 +41,7 @@ export function metaEdits(
     // Apply the pairs one by one: two of them may need the same new set.
     const place = findResource(now, id);
     if ("refused" in place) return place;
+
     const optionTarget = metaTarget(place);
     const refused = value === "" ? undefined : refusedOption(RESOURCE_META, "meta attribute", [name, value], anyName);
     if (refused !== undefined) return refused;
@@ -48,6 +49,7 @@ export function metaEdits(
       const hint = didYouMean(name, Object.keys(readOptions(optionTarget)));
       return { refused: `"${id}" has no meta attribute "${name}", so there is nothing to delete.${hint}` };
     }
+
     const own = value === "" ? deleteOption(optionTarget, name) : setOption(now, optionTarget, name, value);
     const changed = applyEdits(now, own);
     if (!changed.ok) return { refused: changed.reason, code: changed.code };
@@ -56,6 +58,7 @@ export function metaEdits(
     if (own.length > 0)
       done.push(value === "" ? `${name} of "${id}" is deleted` : `${name} of "${id}" is now "${value}"`);
   }
+
   if (edits.length === 0) return plan([], `"${id}" already has these settings.`);
   return plan(edits, `${done.join(", ")}.`);
 }

@@ -72,16 +72,19 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
   if (options.to !== undefined && options.from !== undefined) {
     return { refused: "A move goes to one node or away from one, not both. Give one of the two." };
   }
+
   const own = moveConstraints(cib, resource);
   if (options.to !== undefined) {
     const node = findAnyNode(cib, options.to);
     if ("refused" in node) return node;
     if (needsMember(cib, place.element) && remoteNodes(cib).has(node.name))
       return { refused: `"${resource}" runs only on members, and ${node.name} is a remote node. Name a member.` };
+
     const obsolete = own.filter(
       (location) => location.attributes["id"] === `cli-prefer-${resource}` || nodeOf(location) === node.name,
     );
     const created = constraint(resource, node.name, "INFINITY", options);
+
     const status = clusterStatus(cib);
     const wait = unavailabilityNote(cib, status, node.name);
     const locks = lockingNodes(cib, place.element).filter((name) => name !== node.name);
@@ -92,6 +95,7 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
       ),
     ];
     const when = conditions.length === 0 ? "" : ` as soon as ${conditions.join(" and ")}`;
+
     return plan(
       [
         ...obsolete.filter((each) => each.attributes["id"] !== created.attributes["id"]).map(deletion),
@@ -101,9 +105,11 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
       [...(wait === undefined ? cloneNotes(status, place, node.name) : [wait]), stayNote(resource, options)],
     );
   }
+
   const from =
     options.from === undefined ? onlyNodeOf(cib, resource, options.promoted === true) : findAnyNode(cib, options.from);
   if ("refused" in from) return from;
+
   const created = constraint(resource, from.name, "-INFINITY", options);
   const preferred = own.filter(
     (location) => location.attributes["id"] === `cli-prefer-${resource}` && nodeOf(location) === from.name,

@@ -71,10 +71,12 @@ export function changeOperations(
     ...ordered.map((spec) => () => editor.set(spec)),
     ...add.map((spec) => () => editor.add(spec)),
   ];
+
   for (const step of steps) {
     const refusal = step();
     if (refusal !== undefined) return refusal;
   }
+
   const { operations, changed } = editor;
   const refusal = [...changed].map((one) => refusedOperation(one, operations, owner)).find((one) => one !== undefined);
   return (
@@ -116,6 +118,7 @@ class Editor {
   set(spec: OperationSpec): Refused | undefined {
     if (Object.keys(spec.options).length === 0)
       return refuse(`Specify what to set for ${spec.name}, as in "${spec.name} timeout=60s".`);
+
     this.#copyInherited(spec);
     const { interval, role } = spec.options;
     const all = matching(this.operations, spec);
@@ -126,6 +129,7 @@ class Editor {
       for (const one of exact) this.#change(one, spec.options);
       return undefined;
     }
+
     const open = all.filter((one) => !this.changed.has(one));
     if (open.length === 0) return this.add(spec);
     const promoted = open.filter(isForPromoted);
@@ -136,6 +140,7 @@ class Editor {
         `"${this.#owner.id}" has several monitors (every ${list}), and none with the interval ${interval}. Add one with --add-op, or replace one with --remove-op and --add-op.`,
       );
     }
+
     for (const [at, one] of [...promoted, ...others].entries()) this.#change(one, staggered(spec.options, at));
     return undefined;
   }
@@ -248,6 +253,7 @@ function refusedOperation(
       `"${id}" would have two monitors with the interval ${interval}, and neither would run. Give each its own interval.`,
     );
   }
+
   if (!isPromotable && role !== undefined && role.toLowerCase() !== "started") {
     return refuse(`"${id}" is not promotable, so a monitor for the role ${role} would never run.`);
   }

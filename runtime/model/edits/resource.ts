@@ -44,6 +44,7 @@ export function stopEdits(cib: Element, id: string): EditResult {
 export function manageEdits(cib: Element, id: string, wanted: boolean): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
+
   const optionTarget = metaTarget(place);
   if (!wanted) {
     const edits = setOption(cib, optionTarget, "is-managed", "false");
@@ -51,12 +52,14 @@ export function manageEdits(cib: Element, id: string, wanted: boolean): EditResu
     const notes = ["Its monitors keep running. The cluster neither starts nor stops it, even if it fails."];
     return plan(edits, `"${id}" is now unmanaged.`, notes);
   }
+
   const parent = place.parents.find(isUnmanaged)?.attributes["id"];
   if (parent !== undefined) {
     return {
       refused: `"${id}" is in "${parent}", which is unmanaged as a whole. Run "systole resource manage ${parent}".`,
     };
   }
+
   const isOtherwise = isFalse(readOption(defaultsTarget(cib), "is-managed"));
   const edits = isOtherwise
     ? setOption(cib, optionTarget, "is-managed", "true")

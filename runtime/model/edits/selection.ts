@@ -32,6 +32,7 @@ export function selectResources(cib: Element, wanted: Selection): readonly strin
   const isPlain = !ids.some((id) => id.includes("*"));
   const isFiltered = all === true || node !== undefined || type !== undefined || tag !== undefined;
   if (!isFiltered && isPlain) return [...new Set(ids)];
+
   const members = tag === undefined ? undefined : findTag(cib, tag);
   if (members !== undefined && "refused" in members) return members;
   const place = node === undefined ? undefined : findAnyNode(cib, node);
@@ -40,6 +41,7 @@ export function selectResources(cib: Element, wanted: Selection): readonly strin
     const found = id.includes("*") ? undefined : findResource(cib, id);
     if (found !== undefined && "refused" in found) return found;
   }
+
   const patterns = ids.map((id) => new RegExp(`^${id.split("*").map(escapeRegExp).join(".*")}$`));
   const found = flat(clusterStatus(cib).resources, tag !== undefined || ids.length > 0).filter(
     (one) =>
@@ -50,6 +52,7 @@ export function selectResources(cib: Element, wanted: Selection): readonly strin
       (place === undefined ||
         parts(one).some((part) => part.activities.some((at) => at.node === place.name && at.role !== "Stopped"))),
   );
+
   if (found.length > 0) return found.map(({ id }) => id);
   return { refused: 'No resource matches. "systole resource list" shows all.' };
 }
@@ -85,6 +88,7 @@ export function editEach(
   if ("refused" in ids) return ids;
   const [only = ""] = ids;
   if (ids.length === 1) return make(cib, only);
+
   const parts: EditPlan[] = [];
   let now = cib;
   const left = [...ids];
@@ -97,11 +101,13 @@ export function editEach(
       left.push(id);
       continue;
     }
+
     postponed = 0;
     const changed = applyEdits(now, created.edits);
     if (!changed.ok) return { refused: changed.reason, code: changed.code };
     now = changed.cib;
     parts.push(created);
   }
+
   return joinPlans(parts, parts.map(({ summary }) => summary).join("\n"));
 }

@@ -63,15 +63,18 @@ function refusedMember({ element: one, parents }: ResourcePlace, group: string):
 export function ungroupEdits(cib: Element, id: string): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
+
   const parent = place.parents.at(-1);
   const group = place.element.name === "group" ? place.element : parent;
   if (group?.name !== "group") return { refused: `"${id}" is not in a group.`, code: "no-group" };
+
   const isWhole = group === place.element;
   const around = isWhole ? parent : place.parents.at(-2);
   const name = group.attributes["id"] ?? "";
   if (around !== undefined) {
     return { refused: `The group "${name}" is cloned. Run "systole resource unclone ${name}" first.`, code: "cloned" };
   }
+
   const all = childrenNamed(group, "primitive");
   const members = isWhole ? all : [place.element];
   const puts = members.map((member): CibEdit => ({ edit: "put", parent: RESOURCES, element: member }));
@@ -82,6 +85,7 @@ export function ungroupEdits(cib: Element, id: string): EditResult {
     const text = `Constraints refer to the whole group "${name}" (${named.join(", ")}), so it was not dissolved. Remove them first.`;
     return { refused: text, code: "needed" };
   }
+
   const renames = isEmptied ? renameEdits(cib, name, only?.attributes["id"] ?? "") : [];
   const path = isEmptied && !isWhole ? place.path.slice(0, -1) : place.path;
   const summary = isEmptied ? `The group "${name}" is dissolved.` : `"${id}" is no longer in the group "${name}".`;
@@ -91,6 +95,7 @@ export function ungroupEdits(cib: Element, id: string): EditResult {
 export function cloneEdits(cib: Element, id: string, promotable: boolean, needed: CloneMeta = {}): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
+
   const clone = [place.element, ...place.parents].find(({ name }) => name === "clone");
   if (clone !== undefined) return promotionEdits(cib, clone, promotable);
   const parent = place.parents.at(-1);
@@ -101,12 +106,14 @@ export function cloneEdits(cib: Element, id: string, promotable: boolean, needed
       code: "member",
     };
   }
+
   const fresh = idMaker(cib);
   const whole = fresh(`${id}-clone`);
   const pairs = Object.entries({ ...needed, ...(promotable && { promotable: "true" }) });
   const meta = pairSet("meta_attributes", `${whole}-meta_attributes`, pairs, fresh);
   const own = promotable ? withPromotedMonitor(place.element, fresh) : place.element;
   const created = element("clone", { id: whole }, [...meta, own]);
+
   const edits: CibEdit[] = [
     { edit: "delete", path: place.path },
     { edit: "put", parent: RESOURCES, element: created },

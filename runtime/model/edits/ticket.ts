@@ -52,6 +52,7 @@ export function ticketsOf(cib: Element): readonly Ticket[] {
     ...states.map(({ attributes }) => attributes["id"] ?? ""),
     ...constraints.map(({ attributes }) => attributes["ticket"] ?? ""),
   ]);
+
   return [...names].sort().map((name) => {
     const {
       granted,

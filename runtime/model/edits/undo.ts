@@ -46,11 +46,13 @@ export function undoEdits(number: number, { before, after, now }: UndoTrees): Ed
       refused: `One of the documents around change ${number} has no configuration, so it cannot be undone.`,
     };
   }
+
   const merged = merge(created, was, runs, [stepOf(runs)], { conflicts });
   if (attributes["admin_epoch"] !== undefined) {
     return { refused: `Change ${number} has raised admin_epoch, which cannot be lowered. Nothing was changed.` };
   }
   if (conflicts.length > 0) return { refused: conflictText(number, conflicts), code: "overlap" };
+
   const edits: CibEdit[] = [];
   if (Object.keys(attributes).length > 0) edits.push({ edit: "set", path: [], attributes });
   const safe = keepSafetyState(withChildren(now, [merged]), now, isLock);
@@ -59,6 +61,7 @@ export function undoEdits(number: number, { before, after, now }: UndoTrees): Ed
   const [wanted = runs] = cib.children;
   if (diffElements(runs, wanted).length > 0)
     edits.push({ edit: "replace-configuration", element: wanted }, ...lockEdits(now, cib));
+
   if (edits.length > 0) return plan(edits, `Change ${number} is undone.`, disabledNotes(now, cib));
   if (kept.length === 0) return plan([], `Nothing of change ${number} is left to undo.`);
   return {

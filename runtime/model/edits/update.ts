@@ -101,6 +101,7 @@ function paramEdits(cib: Element, id: string, [name, value]: Pair): EditResult {
 function operationEdits(cib: Element, id: string, { monitor, operations = {}, advised = {} }: Update): EditResult {
   const place = primitiveOf(cib, id);
   if ("refused" in place) return place;
+
   const { element: primitive, path, parents } = place;
   const own = primitive.attributes["id"] ?? id;
   const section = childNamed(primitive, "operations") ?? element("operations");
@@ -111,6 +112,7 @@ function operationEdits(cib: Element, id: string, { monitor, operations = {}, ad
       code: "operation",
     };
   }
+
   const configuration = childNamed(cib, "configuration");
   const templates = childrenNamed(childNamed(configuration, "resources"), "template");
   const template = templates.find(({ attributes }) => attributes["id"] === primitive.attributes["template"]);
@@ -129,8 +131,10 @@ function operationEdits(cib: Element, id: string, { monitor, operations = {}, ad
     },
   );
   if ("refused" in changed) return changed;
+
   const [before, after] = [section.children, changed.operations];
   if (sameElements(before, after)) return plan([], "");
+
   const texts = (these: readonly Element[], others: readonly Element[]): string =>
     these
       .filter((one) => !others.some((other) => sameElement(one, other)))
@@ -143,6 +147,7 @@ function operationEdits(cib: Element, id: string, { monitor, operations = {}, ad
   ].join(" ");
   const isUnmonitored = before.some(isMonitor) && !after.some(isMonitor) && template === undefined;
   const notes = isUnmonitored ? [`"${own}" has no monitor any more: its failures will not be detected.`] : [];
+
   const edits: CibEdit[] = [{ edit: "put", parent: path, element: withChildren(section, after) }];
   return withCautions(plan(edits, summary, notes), changed.cautions);
 }

@@ -42,6 +42,7 @@ export function withoutDropped(configuration: Element): Element {
   }
   if (section !== undefined) collect(section, dropped);
   if (dropped.templates.size === 0 && dropped.resources.size === 0) return configuration;
+
   const has = (id: string | undefined) => id !== undefined && dropped.resources.has(id);
   return rewriteWithin(configuration, (child) => {
     const { id } = child.attributes;

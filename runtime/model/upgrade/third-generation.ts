@@ -230,6 +230,7 @@ function upgradeOperation(operation: Element): Element {
     });
     return keepFilled(child, withChildren(child, left));
   });
+
   const bare = withAttributes(kept, { requires: undefined });
   const metas = childrenNamed(bare, "meta_attributes").filter((set) => !hasRule(set));
   const added = moved.filter((pair, index) => {
@@ -240,6 +241,7 @@ function upgradeOperation(operation: Element): Element {
     );
   });
   if (added.length === 0) return bare;
+
   const id = `_2TO3_${operation.attributes["id"]}-meta`;
   return withChildren(bare, [...bare.children, element("meta_attributes", { id }, added)]);
 }

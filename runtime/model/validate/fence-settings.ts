@@ -57,6 +57,7 @@ function checkHostMap(found: Found, nodes: readonly string[], problems: Problems
     problems.add("error", "invalid-value", found.place, text);
   }
   if (!problems.wantsWarnings) return;
+
   const owners = new Map<string, string>();
   for (const [node, plug] of plugs) {
     checkNode(node, nodes, (text) => problems.add("warning", "unknown-node", found.place, text));
@@ -67,6 +68,7 @@ function checkHostMap(found: Found, nodes: readonly string[], problems: Problems
         problems.add("warning", "comma-between-nodes", found.place, text);
         continue;
       }
+
       const other = owners.get(one);
       if (other === undefined) owners.set(one, node);
       else {

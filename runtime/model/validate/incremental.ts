@@ -169,6 +169,7 @@ function addDifference(
     endBefore -= 1;
     endAfter -= 1;
   }
+
   const [old, fresh] = [before.slice(start, endBefore), after.slice(start, endAfter)];
   const [only, instead] = [old[0], fresh[0]];
   if (old.length === 1 && fresh.length === 1 && only !== undefined && instead !== undefined) {
@@ -177,6 +178,7 @@ function addDifference(
     difference.added.push({ section, element: more });
     return;
   }
+
   const [oldSet, freshSet] = [new Set(old), new Set(fresh)];
   for (const element of old) if (!freshSet.has(element)) difference.removed.push({ section, element });
   for (const element of fresh) if (!oldSet.has(element)) difference.added.push({ section, element });

@@ -55,6 +55,7 @@ function checkOperations(resource: Found, survey: Survey, problems: Problems): v
   const own = operationsOf(resource.element);
   const template = survey.byId.get(resource.element.attributes["template"] ?? "")?.element;
   const inherited = own.length === 0 ? [] : inheritedOperations(own, operationsOf(template));
+
   const seen = new Map<string, string>();
   for (const operation of [...inherited, ...own]) {
     const { id = "", name = "", interval } = operation.attributes;
@@ -64,12 +65,14 @@ function checkOperations(resource: Found, survey: Survey, problems: Problems): v
     if (other === undefined) seen.set(key, id);
     // Duplicates within the template are reported there.
     if (other === undefined || inherited.includes(operation)) continue;
+
     const place = { parent: { parent: resource.place, name: "operations", id: undefined }, name: "op", id };
     if (intervalMs === 0 || NOT_RECURRING.has(name)) {
       const text = `The operation "${other}" is also a "${name}" with this interval, so only one of them counts. Delete one.`;
       problems.add("warning", "duplicate-operation", place, text);
       continue;
     }
+
     const every = formatInterval(intervalMs);
     const owner = resource.element.attributes["id"] ?? "";
     const text = `"${other}" and "${id}" are both a ${name} every ${every}. Of two with the same interval neither runs, so nothing monitors ${owner}. Give each its own interval, such as ${every} and ${formatInterval(intervalMs + 1000)}.`;

@@ -180,6 +180,7 @@ export function checkOptions(survey: Survey, problems: Problems): void {
     for (const pair of set.element.children) {
       const { id, name, value } = pair.attributes;
       if (pair.name !== "nvpair" || name === undefined) continue;
+
       const place = { parent: set.place, name: "nvpair", id };
       // A long node record has several parts.
       if (seen.has(name) && safetyKindOf("node", name) === undefined) {
@@ -191,6 +192,7 @@ export function checkOptions(survey: Survey, problems: Problems): void {
         );
       }
       seen.add(name);
+
       if (known === undefined || value === undefined) continue;
       const kind = Object.hasOwn(known, name) ? known[name] : undefined;
       if (kind !== undefined) {

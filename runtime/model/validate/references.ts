@@ -80,6 +80,7 @@ function checkFencingLevels(survey: Survey, problems: Problems): void {
     foundNamed(survey, "primitive")
       .filter((primitive) => classOf(primitive, survey) === "stonith")
       .flatMap((primitive) => primitive.element.attributes["id"] ?? []);
+
   for (const level of foundNamed(survey, "fencing-level")) {
     const attributes = level.element.attributes;
     for (const device of (attributes["devices"] ?? "").split(",")) {
@@ -101,6 +102,7 @@ function checkFencingLevels(survey: Survey, problems: Problems): void {
         );
       }
     }
+
     const key = ["target", "target-pattern", "target-attribute", "target-value", "index"]
       .map((name) => attributes[name] ?? "")
       .join("\n");

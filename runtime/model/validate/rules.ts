@@ -73,9 +73,11 @@ function checkPrimitive(found: Found, problems: Problems): void {
     }
     return;
   }
+
   // Only a warning, so that a stored configuration stays valid. The node refuses to add or run such a resource.
   const problem = serviceNameProblem(found.element.attributes);
   if (problem !== undefined) problems.add("warning", "service-name", found.place, problem);
+
   if (agentClass === "ocf" && provider === undefined) {
     problems.add(
       "error",

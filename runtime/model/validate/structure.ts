@@ -61,12 +61,15 @@ function visit(
   const rule = GRAMMAR[ruleName];
   if (rule === undefined || survey.tooLarge) return;
   if (!withinLimits(element, place, depth, survey, problems)) return;
+
   const found: Found = { element, place, parent };
   const sameName = survey.byName.get(element.name);
   if (sameName === undefined) survey.byName.set(element.name, [found]);
   else sameName.push(found);
+
   checkOperationNames(found, problems);
   checkAttributes(found, rule, survey, problems);
+
   const counts: Record<string, number> = {};
   for (const child of element.children) {
     if (commentText(child) !== undefined) continue;
@@ -86,6 +89,7 @@ function withinLimits(element: Element, place: Place, depth: number, survey: Sur
     survey.tooLarge = true;
     return false;
   };
+
   if (survey.elements > CIB_LIMITS.elements) {
     return tooLarge(
       `The configuration has more than ${CIB_LIMITS.elements} elements, which is the limit. Check what generated it.`,
@@ -99,6 +103,7 @@ function withinLimits(element: Element, place: Place, depth: number, survey: Sur
       `It has ${attributes} attributes, more than the limit of ${CIB_LIMITS.attributes}. Check what generated it.`,
     );
   }
+
   for (const name in element.attributes) {
     const length = element.attributes[name]?.length ?? 0;
     const limit = name === "id" || name === "name" ? CIB_LIMITS.idCharacters : CIB_LIMITS.attributeCharacters;
@@ -112,6 +117,7 @@ function withinLimits(element: Element, place: Place, depth: number, survey: Sur
       return false;
     }
   }
+
   return true;
 }
 
@@ -156,6 +162,7 @@ function checkAttributes(found: Found, rule: ElementRule, survey: Survey, proble
       );
     }
   }
+
   for (const group of rule.oneAttributeOf ?? []) {
     if (group.every((name) => element.attributes[name] === undefined)) {
       problems.add("error", "missing-attribute", place, `One of the attributes ${group.join(", ")} is required.`);
@@ -165,6 +172,7 @@ function checkAttributes(found: Found, rule: ElementRule, survey: Survey, proble
     const text = `Use id or id-ref, not both.`;
     problems.add("error", "id-and-reference", place, text);
   }
+
   for (const name in element.attributes) {
     const kind = kindOf(rule, name);
     const value = element.attributes[name];
@@ -206,9 +214,11 @@ function checkValue(
     problems.add("error", "invalid-value", place, problems.full ? "" : invalidValueText(name, value, kind));
     return;
   }
+
   if (kind.refersTo !== undefined) {
     survey.references.push({ place, attribute: name, value, targets: kind.refersTo });
   }
+
   if (kind !== ID) return;
   const first = survey.byId.get(value);
   if (first === undefined) survey.byId.set(value, found);

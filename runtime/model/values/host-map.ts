@@ -25,6 +25,7 @@ export function readHostMap(text: string): HostMap {
   const nodes = new Map<string, string>();
   const faults: string[] = [];
   const doubtful = new Set<string>();
+
   for (const [part] of text.matchAll(PARTS)) {
     const entries = [...part.matchAll(ENTRIES)].map(([entry]) => ({ entry, match: NODE_AND_PLUG.exec(entry) }));
     const wrong = entries.find(({ match }) => match === null);
@@ -35,6 +36,7 @@ export function readHostMap(text: string): HostMap {
       for (const { match } of entries) doubtful.add(unescaped(match?.[1] ?? "").toLowerCase());
       continue;
     }
+
     for (const { match } of entries) {
       const [node, plug] = [unescaped(match?.[1] ?? ""), unescaped(match?.[2] ?? "")];
       const other = plugs.get(node.toLowerCase());
@@ -48,6 +50,7 @@ export function readHostMap(text: string): HostMap {
       );
     }
   }
+
   for (const node of doubtful) plugs.delete(node);
   return { plugs, nodes, doubtful, faults };
 }

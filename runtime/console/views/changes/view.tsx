@@ -31,6 +31,7 @@ export function ChangesView({ route }: ViewProps) {
       </Page>
     );
   }
+
   const all = history.data ?? [];
   const at = all.findIndex(({ number }) => `${number}` === route.id);
   const change = all[at];
@@ -41,6 +42,7 @@ export function ChangesView({ route }: ViewProps) {
       {!change.byCluster && <UndoButton number={change.number} />}
     </>
   );
+
   return (
     <Page title={`Change ${route.id}`} parent={{ title: "Changes", href: href("changes") }} actions={actions}>
       <Loaded of={history}>
@@ -64,6 +66,7 @@ function History({ all, filters }: { all: readonly PastChange[]; filters: URLSea
   const matching = found.filter(AUTHORS.find(({ value }) => value === by)?.has ?? Boolean);
   const [changes, more] = usePaged(matching, 50);
   const choices = AUTHORS.map(({ value, label, has }) => ({ value, label, count: found.filter(has).length }));
+
   if (all.length === 0) return <Empty icon="changes" title="The configuration was never changed." />;
   return (
     <>

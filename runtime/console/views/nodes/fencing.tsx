@@ -49,6 +49,7 @@ function Levels({ levels }: { levels: Topology["levels"] }) {
   const [shown, more] = usePaged(levels, PAGE);
   if (levels.length === 0)
     return <p class="nodes-note muted small-text">No fencing levels: any device that serves a node may fence it.</p>;
+
   return (
     <div class="nodes-levels">
       <Table label="Table of fencing levels" columns={["Target", "Level", "Devices, all of which must succeed"]}>
@@ -122,6 +123,7 @@ function FenceItem({ record, count }: Attempts) {
   ];
   // The text of a failed record is the failure; that of the others is the cause.
   const causeText = cause?.text ?? (state === "failed" ? undefined : text);
+
   return (
     <li>
       <div class="row">

@@ -26,6 +26,7 @@ const UNKNOWN = {
 export function LinksCard({ version, only }: { version: string; only?: string }) {
   const links = useQuery("links", {}, version);
   usePolling(links);
+
   return (
     <Card
       title="Links"
@@ -196,8 +197,10 @@ function Faults({ nodes, only }: { nodes: readonly Listener[]; only: string | un
         }),
       ),
   );
+
   const [shown, more] = usePaged([...new Set(faults)], FAULTS_PAGE);
   if (shown.length === 0) return null;
+
   return (
     <>
       <div class="nodes-note">

@@ -30,12 +30,14 @@ export function NodePage({ name, snapshot }: { name: string; snapshot: Snapshot 
       </Page>
     );
   }
+
   const facts = [
     node.coordinator ? "Coordinator" : KINDS[node.kind],
     node.connection === undefined && `id ${node.id}`,
     node.version && `Systole ${node.version}`,
     node.local && "the console is connected to this node",
   ];
+
   return (
     <Page
       title={name}
@@ -88,6 +90,7 @@ function Resources({ name, snapshot }: { name: string; snapshot: Snapshot }) {
     PAGE,
   );
   const canSearch = all.length > PAGE || search !== "";
+
   return (
     <Card
       title="Resources"

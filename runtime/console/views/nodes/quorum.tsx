@@ -21,6 +21,7 @@ export function QuorumCard({ status, topology }: { status: ClusterStatus; topolo
     ["Arbiter", arbiter === undefined ? "None" : <Arbiter key="arbiter" arbiter={arbiter} />],
   ];
   if (acceptsLoss) facts.push(["acceptLoss", "Set: acknowledged changes may be lost"]);
+
   return (
     <Card title="Quorum" aside={<QuorumState quorum={status.quorum} />}>
       <div class="stack">

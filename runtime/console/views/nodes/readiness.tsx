@@ -20,6 +20,7 @@ export function ReadinessCard({ snapshot }: { snapshot: Snapshot }) {
   const { data, failure } = board;
   const version = membershipVersion(snapshot);
   const isOutdated = useMemo(() => version, [data]) !== version;
+
   return (
     <Card title="Fencing readiness" aside={<CheckAgain board={board} />} flush>
       {failure !== undefined && <Failure failure={failure} />}

@@ -14,10 +14,12 @@ export function HealthSummary({ snapshot: { status, health } }: { snapshot: Snap
   const remotes = status.nodes.filter(({ connection }) => connection !== undefined);
   const connected = remotes.filter(({ state }) => state === "online").length;
   const online = nodes.filter(({ state }) => state === "online").length;
+
   const total = health.resources.reduce((sum, { count }) => sum + count, 0);
   const running = health.resources.find(({ word }) => word === "running")?.count ?? 0;
   const others = health.resources.filter(({ word }) => word !== "running");
   const unfenceable = status.nodes.filter((node) => node.unfenceable !== undefined).length;
+
   return (
     <section class={`card overview-health tone-${health.tone}`} aria-label="Health">
       <div class="overview-headline" role="status">

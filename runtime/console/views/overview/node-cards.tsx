@@ -50,6 +50,7 @@ function NodeCard({ node, states, instances, dense }: NodeCardProps) {
   const isUnknown = node.state === "unclean" || node.state === "pending";
   const isSummary = dense || instances.length > MAX_ROWS;
   const rows = isSummary ? instances.filter(({ isFine }) => !isFine).slice(0, MAX_SUMMARY_ROWS) : instances;
+
   return (
     <article class={`card overview-node tone-${tone}`} aria-label={`Node ${node.name}`}>
       <div class="overview-node-name">

@@ -42,6 +42,7 @@ export function Problems({ problems, omitted = 0 }: { problems: readonly Problem
 function ProblemItem({ problem }: { problem: Problem }) {
   const { code, level, title, cause, epochMs, fix, command, node, resource, needsCleanup } = problem;
   const target = resource === undefined ? node && href("nodes", node) : href("resources", resource);
+
   return (
     <li class="problem">
       <div class="problem-title">

@@ -20,11 +20,13 @@ export function OverviewView({ snapshot }: ViewProps) {
   // The first step of a new cluster says the same.
   const shown = snapshot.problems.filter(({ code }) => !isNew || code !== "no-fence-device");
   const problems = <Problems problems={shown} omitted={health.problems - snapshot.problems.length} />;
+
   // A few cards stay in place while problems come and go. Many would push the problems off the screen.
   const hasProblemsFirst = isDense(status) || isNarrow.value;
   // Balances the two columns.
   const isCrowded = (hasProblemsFirst ? 0 : shown.length) + status.leftBehind.length > 1;
   const replication = <ReplicationCard snapshot={snapshot} />;
+
   return (
     <Page
       title="Overview"

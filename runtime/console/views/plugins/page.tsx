@@ -47,6 +47,7 @@ export function PluginPage({ name, search, inventory, status }: Props) {
   const ofKind = named.filter(({ kind }) => kind === (search.get("kind") ?? kind));
   const plugin = ofKind.find(({ origin }) => origin === search.get("origin")) ?? ofKind[0];
   const namesakes = named.filter((one) => one !== plugin);
+
   return (
     <Page
       title={name}

@@ -24,6 +24,7 @@ interface Received {
 function useTrace(kind: string, name: string, isOn: boolean) {
   const [calls, setCalls] = useState<readonly Received[]>([]);
   const [state, setState] = useState<{ readonly node?: string; readonly failure?: ApiFailure }>({});
+
   useEffect(() => {
     let isOver = !isOn;
     const follow = async (): Promise<void> => {
@@ -40,12 +41,14 @@ function useTrace(kind: string, name: string, isOn: boolean) {
         await new Promise((resolve) => setTimeout(resolve, "calls" in result ? POLL_PAUSE_MS : RETRY_MS));
       }
     };
+
     setState({});
     void follow();
     return () => {
       isOver = true;
     };
   }, [kind, name, isOn]);
+
   return { calls, ...state };
 }
 
@@ -53,6 +56,7 @@ export function Trace({ kind, name, node }: { kind: string; name: string; node: 
   const [isOn, setOn] = useState(false);
   const trace = useTrace(kind, name, isOn);
   if (freshness.value.state === "report") return null;
+
   const controls = isAdministrator.value && (
     <>
       {trace.node && <Badge tone="busy">recording on {trace.node}</Badge>}
@@ -61,6 +65,7 @@ export function Trace({ kind, name, node }: { kind: string; name: string; node: 
       </button>
     </>
   );
+
   return (
     <Card title="Live trace" aside={controls} flush>
       {trace.failure && <Failure failure={trace.failure} />}
@@ -106,6 +111,7 @@ function Call({ received: { node, epochMs, call } }: { received: Received }) {
     ...(more > 0 ? [{ note: "", text: `and ${more} more`, tone: "muted" }] : []),
     ...(reason === undefined ? [] : [{ note: "reason", text: reason, tone: "" }]),
   ];
+
   return (
     <details class="plugin-call">
       <summary>

@@ -57,6 +57,7 @@ function Lists({ inventory, status, filters }: { inventory: Inventory; status: S
   const choices = Object.entries({ "": "All", ...KINDS })
     .map(([value, label]) => ({ value, label, count: ofKind(value).length }))
     .filter(({ value, count }) => count > 0 || value === kind || value === "");
+
   const sections = Map.groupBy(ofKind(kind), (one) => {
     if (one.origin === "drop-in") return "Drop-ins";
     return one.users.length > 0 || processOf(one, status) !== undefined ? "In use" : "Installed";
@@ -65,6 +66,7 @@ function Lists({ inventory, status, filters }: { inventory: Inventory; status: S
   const section = (title: "Drop-ins" | "In use" | "Installed") => (
     <Plugins title={title} plugins={sections.get(title) ?? []} status={status} />
   );
+
   return (
     <>
       <div class="filters">

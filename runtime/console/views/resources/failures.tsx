@@ -39,6 +39,7 @@ function FailureList({ resource, status, failed }: Props & { failed: FailedOpera
   const places = Map.groupBy([...operations, ...counts], (one) => `${one.resource} ${one.node}`);
   const [shown, more] = usePaged([...places], 5);
   if (shown.length === 0) return null;
+
   return (
     <Card title="Failures" aside={<CleanupButton resource={resource.id} />} flush>
       <ul class="list">

@@ -51,8 +51,10 @@ export function layOut<Of extends Link>(boxes: readonly Box[], links: readonly O
     join(left, right);
     return { link, reversed, left, right };
   });
+
   const all = [...slots.values()];
   assignColumns(all);
+
   for (const one of all) one.left.length = one.right.length = 0;
   const routed = directed.map(({ link, reversed, left, right }) => {
     const lanes = Array.from({ length: right.column - left.column - 1 }, (_, at) =>
@@ -61,6 +63,7 @@ export function layOut<Of extends Link>(boxes: readonly Box[], links: readonly O
     [...lanes, right].reduce(join, left);
     return { link, reversed, lanes };
   });
+
   const columns = Math.max(0, ...all.map(({ column }) => column)) + 1;
   const height = assignRows([...all, ...routed.flatMap(({ lanes }) => lanes)], columns);
   return {

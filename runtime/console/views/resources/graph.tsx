@@ -41,12 +41,14 @@ export function Dependencies({ id, graph, rows, states }: Props) {
   const boxes = graph.resources.flatMap((top) => boxOf(rows.get(top), named));
   const sizes = boxes.map((box) => `${box.id} ${box.height}`).join();
   const layout = useMemo(() => layOut(boxes, arrowsOf(graph, rows)), [graph, sizes]);
+
   const own = useRef<HTMLDivElement>(null);
   useEffect(() => {
     const scroller = own.current?.closest(".scroller");
     const x = layout.corners.get(graph.resources[0] ?? "")?.x ?? 0;
     scroller?.scrollTo({ left: x + BOX_WIDTH / 2 - scroller.clientWidth / 2 });
   }, [layout.width]);
+
   if (graph.dependencies.length === 0 && boxes.every(({ members }) => members.length < 2)) return null;
   return (
     <Card title="Dependencies" flush>
@@ -98,6 +100,7 @@ function Arrows({ layout, boxes }: { layout: Layout<Arrow>; boxes: readonly Reso
     const at = boxes.find((box) => box.id === boxId)?.members.findIndex(({ resource }) => resource.id === id) ?? -1;
     return { x, y: y + (at < 0 ? HEAD_HEIGHT / 2 : HEAD_HEIGHT + MEMBER_HEIGHT * (at + 0.5)) };
   };
+
   const labels: Point[] = [];
   const drawn = layout.routes.map(({ link: { from, to, dependencies }, reversed, lanes }) => {
     const [primary, dependent] = [anchor(from, dependencies[0].primary), anchor(to, dependencies[0].dependent)];
@@ -110,6 +113,7 @@ function Arrows({ layout, boxes }: { layout: Layout<Arrow>; boxes: readonly Reso
     });
     return { path: pathThrough(start, [next, ...rest]), reversed, texts, dependencies };
   });
+
   return (
     <svg width={layout.width} height={layout.height} aria-hidden="true">
       <marker

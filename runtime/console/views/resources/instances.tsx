@@ -30,6 +30,7 @@ export function Instances({ resource, snapshot: { states } }: { resource: Resour
   const hasReports = all.some(({ activity }) => reportOf(activity) !== "");
   const columns = [...(hasMembers ? ["Member"] : []), "Node", "State", ...(hasReports ? ["Agent's report"] : [])];
   const { tone, meaning } = states.legend.resources[resourceWord(states, resource.id)];
+
   return (
     <Card title="Where" flush>
       <Table label="Instances" columns={columns}>

@@ -24,6 +24,7 @@ export function ResourceList({ route, snapshot }: ViewProps) {
   const [search = "", state = "", node = ""] = ["q", "state", "node"].map((name) => route.search.get(name) ?? "");
   const all = useMemo(() => treeRows(status.resources), [status.resources]);
   const failing = new Set([...status.failures, ...status.failedOperations].map((one) => withoutInstance(one.resource)));
+
   const found = all.filter(
     ({ resource, parents }) =>
       resource.members.length === 0 &&
@@ -34,6 +35,7 @@ export function ResourceList({ route, snapshot }: ViewProps) {
     found.filter(({ resource: { id } }) =>
       value === WITH_FAILURES ? failing.has(id) : value === "" || resourceWord(states, id) === value,
     );
+
   const choices: Choice[] = [
     { value: "", label: "All" },
     ...Object.entries(states.legend.resources).map(([value, { tone }]) => ({ value, label: value, tone })),
@@ -41,6 +43,7 @@ export function ResourceList({ route, snapshot }: ViewProps) {
   ].map((choice) => ({ ...choice, count: having(choice.value).length }));
   const matching = new Set(having(state));
   const offered = choices.filter(({ value, count }) => count > 0 || value === state || value === "");
+
   return (
     <Page title="Resources" actions={<CreateResourceButton />}>
       {all.length > 0 && (
@@ -99,6 +102,7 @@ function Tree(props: { rows: readonly TreeRow[]; failing: ReadonlySet<string>; s
     setCollapsed(collapsed.includes(id) ? collapsed.filter((one) => one !== id) : [...collapsed, id]);
   const visible = props.rows.filter(({ parents }) => parents.every(({ id }) => !collapsed.includes(id)));
   const [rows, more] = usePaged(visible, PAGE_ROWS);
+
   return (
     <div class="resource-tree">
       <Table label="Resources" columns={["Name", "State", "Nodes", "Type"]}>

@@ -35,6 +35,7 @@ function Row({ operation, showsResource }: { operation: TimedOperation; showsRes
     role?.toLowerCase(),
     ...Object.entries(options).map((pair) => pair.join("=")),
   ];
+
   return (
     <tr>
       <th scope="row" class="resource-operation resource-text">

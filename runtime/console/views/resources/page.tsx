@@ -44,6 +44,7 @@ function Known({ row, rows, snapshot }: { row: TreeRow; rows: ReadonlyMap<string
   nodesKey.current = settledNodesKey(status) ?? nodesKey.current;
   const inspection = useQuery("resource", { id: resource.id }, resourceKey(status, resource) + nodesKey.current);
   const configured = inspection.data?.configured;
+
   return (
     <Page
       title={resource.id}

@@ -27,6 +27,7 @@ export function SettingsCards({ id, settings }: { id: string; settings: readonly
 function SettingsCard({ title, settings }: { title: string; settings: readonly Setting[] }) {
   const [showsUnset, setShowsUnset] = useState(false);
   if (settings.length === 0) return null;
+
   const unset = settings.filter(({ state }) => state === "unset").length;
   const shown = settings.filter(({ state }) => showsUnset || state !== "unset");
   const toggle = unset > 0 && (
@@ -34,6 +35,7 @@ function SettingsCard({ title, settings }: { title: string; settings: readonly S
       {showsUnset ? "Hide" : "Show"} {counted(unset, "unset parameter")}
     </button>
   );
+
   return (
     <Card title={title} aside={toggle} flush>
       {shown.length === 0 ? (

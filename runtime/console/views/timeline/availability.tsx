@@ -18,6 +18,7 @@ const DEFAULT_DAYS = 30;
 export function Availability({ search }: { search: URLSearchParams }) {
   const days = AVAILABILITY_DAYS.find((one) => `${one}` === search.get("days")) ?? DEFAULT_DAYS;
   const report = useQuery("availability", { days }, useHistoryVersion());
+
   const aside = (
     <>
       {report.data && (
@@ -38,6 +39,7 @@ export function Availability({ search }: { search: URLSearchParams }) {
       </select>
     </>
   );
+
   return (
     <Card title="Availability" aside={aside} flush>
       <Loaded of={report}>

@@ -36,14 +36,17 @@ export function Events({ search, status }: { search: URLSearchParams; status: Cl
   const filter: Filter = Object.fromEntries(
     FIELDS.flatMap((name) => (search.get(name) ? [[name, search.get(name)]] : [])),
   );
+
   const [text, setText] = useState(filter.text);
   useEffect(() => {
     const timer = setTimeout(() => setText(filter.text), TYPING_MS);
     return () => clearTimeout(timer);
   }, [filter.text]);
+
   const params = paramsOf(filter, text);
   const version = useHistoryVersion();
   const page = useQuery("events", params, params.untilEpochMs === undefined ? version : 0);
+
   return (
     <Card title="Events" aside={<Filters filter={filter} status={status} />} flush>
       {params.untilEpochMs !== undefined && (
@@ -86,6 +89,7 @@ function Filters({ filter, status }: { filter: Filter; status: ClusterStatus }) 
       </select>
     );
   };
+
   return (
     <div class="event-filters">
       <SearchBox label="Search events" value={filter.text ?? ""} onInput={(text) => setFilters({ text })} />
@@ -112,12 +116,14 @@ function Filters({ filter, status }: { filter: Filter; status: ClusterStatus }) 
 function EventPage({ page, onOlder }: { page: QueryResult<"events">; onOlder: (untilEpochMs: number) => void }) {
   const { events, gap, olderEpochMs } = page;
   const [shown, more] = usePaged(events, 100);
+
   const dayFormat = new Intl.DateTimeFormat("en", { dateStyle: "full", timeZone: timeZone.value });
   const days = new Map<string, HistoryEvent[]>();
   for (const event of shown) {
     const day = dayFormat.format(event.epochMs);
     days.set(day, [...(days.get(day) ?? []), event]);
   }
+
   return (
     <>
       {gap !== undefined && (

@@ -23,6 +23,7 @@ export function IncidentList() {
       )}
     </span>
   );
+
   return (
     <Card title="Incidents" aside={range} flush>
       <Loaded of={list}>
@@ -43,6 +44,7 @@ export function IncidentList() {
 function Rows({ incidents }: { incidents: readonly ShownSummary[] }) {
   const open = incidents.filter(({ state }) => state === "open");
   const [shown, more] = usePaged([...open, ...incidents.filter(({ state }) => state !== "open")], 5);
+
   return (
     <>
       <ul class="list incident-list">

@@ -26,9 +26,11 @@ export function IncidentView({ id: wanted }: { id: string }) {
       </Page>
     );
   }
+
   const incident = found.data;
   const { id, title, state, startEpochMs, durationMs, notes } = incident;
   const until = state === "open" ? undefined : { until: `${startEpochMs + durationMs + AFTERMATH_MS}` };
+
   return (
     <Page
       title={title}
@@ -73,6 +75,7 @@ function Figures({ incident: { downtime, downtimeText, resources, steps, outcome
     none: "No resource lost its last instance",
     unknown: outcome === "recovering" ? "The cluster is still reacting" : "Not recorded in the history",
   }[downtime.kind === "none" ? "none" : "unknown"];
+
   const figure = (name: string, value: ComponentChildren, hint: string) => (
     <div class="card">
       <dt>{name}</dt>
@@ -80,6 +83,7 @@ function Figures({ incident: { downtime, downtimeText, resources, steps, outcome
       <dd class="muted small-text">{hint}</dd>
     </div>
   );
+
   return (
     <dl class="incident-figures">
       {figure("Downtime", downtimeText, "durationMs" in downtime ? "With at least one resource down" : downtimeHint)}

@@ -49,6 +49,7 @@ export function Waterfall({ incident }: { incident: Incident }) {
     if (phase === undefined) return <StepRow key={index} step={step} axis={axis} />;
     return firsts.has(step) && <FoldedRows key={phase.kind} phase={phase} incident={incident} axis={axis} />;
   });
+
   return (
     <Card title="Recovery" aside={<Legend phases={phases} />} flush>
       {steps.length === 0 ? (
@@ -181,12 +182,14 @@ function FoldedRows({
   const steps = incident.steps.filter((step) => step.kind === kind);
   const slowest = steps.reduce((best, step) => ((step.durationMs ?? 0) > (best.durationMs ?? 0) ? step : best));
   const notable = new Set([slowest, ...steps.filter(({ outcome }) => outcome !== "done").slice(0, 3)]);
+
   const title = (
     <button type="button" class="waterfall-toggle" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
       <Icon name="down" />
       {name} <span class="muted">× {steps.length}</span>
     </button>
   );
+
   return (
     <>
       <Row title={title} took={duration(durationMs)} kind={kind} bars={periods} axis={axis} />

@@ -24,6 +24,7 @@ export function Effects({ title, rows }: { title: string; rows: readonly EffectR
   const matching = rows.filter(({ effect }) => `${effect.resource} ${effect.text}`.toLowerCase().includes(wanted));
   const [shown, more] = usePaged(matching, PAGE_SIZE);
   const aside = rows.length >= MIN_FILTERED && <SearchBox label="Filter services" value={filter} onInput={setFilter} />;
+
   return (
     <Card title={title} aside={aside} flush>
       {rows.length === 0 && <Empty icon="info" title="No running service is interrupted" />}

@@ -58,6 +58,7 @@ function checksOf({ quorum, fencing, effects, summary, isSurvived, verdict }: No
         ? "none interrupted"
         : "none could be recovered"
       : counted(recovered, "recovers", "recover");
+
   return [
     {
       name: "Quorum",

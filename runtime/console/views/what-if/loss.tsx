@@ -44,6 +44,7 @@ function Chain({ downtime }: { downtime: Downtime }) {
   const totalMs = Math.max(1, ...steps.map(({ beginMs, durationMs }) => beginMs + durationMs));
   const percent = (ms: number): string => `${(100 * ms) / totalMs}%`;
   const [shown, more] = usePaged(steps, STEPS_PAGE_SIZE);
+
   return (
     <Card title={`Longest downtime: ${resource}`} aside={<strong class="number">{text}</strong>} flush>
       <ol class="whatif-chain">

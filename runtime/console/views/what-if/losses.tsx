@@ -48,6 +48,7 @@ function LossCard({ loss, longestMs }: { loss: NodeLoss; longestMs: number }) {
   const { node, isSurvived, downtime, summary, effects } = loss;
   const outage = effects.length === 0 ? "no new outage" : "until repaired";
   const share = isSurvived ? (downtime?.durationMs ?? 0) / longestMs : 1;
+
   return (
     <section class={`card whatif-card tone-${isSurvived ? "info" : "bad"}`} aria-labelledby={id}>
       <div class="whatif-card-title">

@@ -24,6 +24,7 @@ export function WhatIfView({ route: { id: node }, snapshot }: ViewProps) {
       Predicted at <Time epochMs={report.epochMs} /> by the cluster's own scheduler. Nothing is changed.
     </>
   );
+
   return (
     <Page
       title={node === undefined ? "What if" : `If ${node} fails`}

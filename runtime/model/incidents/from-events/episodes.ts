@@ -195,6 +195,7 @@ class Sorter {
       const step = { kind: "detection", title: `Detect the loss of ${node}`, node, outcome: "done" } as const;
       if (heardMs < epochMs) loss.episode.steps.push({ ...step, startEpochMs: heardMs, durationMs: epochMs - heardMs });
     }
+
     loss.departedMs = epochMs;
     for (const { pending } of this.episodes) {
       for (const [title, step] of pending) {
@@ -289,6 +290,7 @@ class Sorter {
     const [kind, verb] = OPERATIONS.get(operation) ?? [];
     // Probes have the severity `info`.
     if (kind === undefined || resource === undefined || (kind === "detection" && severity === "info")) return;
+
     const outage = this.#outageOf(resource, epochMs);
     const title = `${verb} ${resource} on ${node}`;
     const isAwaited = (one: Episode): boolean => result !== undefined && one.pending.has(title);
@@ -300,18 +302,21 @@ class Sorter {
       episode = this.#fault(fault, outage?.episode ?? this.episodes.findLast(isAwaited));
     }
     if (episode === undefined) return;
+
     const ends = kind === (outage?.role === "promoted" ? "demote" : "stop");
     // A stop that no failure explains: the resource of a lost node ran again without a recorded start.
     if (ends && outage?.loss !== undefined && !isOpen(episode)) {
       this.#end(resource, { outcome: "unknown", atMs: epochMs });
       return;
     }
+
     const begun = episode.pending.get(title) ?? (result === undefined ? undefined : resumed(episode, title));
     const startEpochMs = result === undefined ? epochMs : epochMs - Math.round(durationMs);
     const step: OpenStep = begun ?? { kind, title, node, resource, startEpochMs, outcome: "pending" };
     if (begun === undefined) episode.steps.push(step);
     episode.lastMs = epochMs;
     if (result === undefined) return void episode.pending.set(title, step);
+
     episode.pending.delete(title);
     finish(step, result === "done" ? "done" : "failed", epochMs);
     // The node was only cut off, and ran the resource until it stopped it for lack of quorum.
@@ -319,6 +324,7 @@ class Sorter {
       outage.since = { sinceMs: step.startEpochMs };
       outage.loss = undefined;
     }
+
     const restores = outage?.role === "promoted" ? ["promote"] : ["start", "migrate_from"];
     if (result === "done" && restores.includes(operation))
       this.#end(resource, { outcome: "recovered", atMs: epochMs, node });

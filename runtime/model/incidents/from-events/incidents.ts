@@ -50,12 +50,14 @@ function incidentOf(episode: Episode, present: Present): Incident | undefined {
   const { faults, losses } = episode;
   const [cause] = faults;
   if (cause === undefined) return undefined;
+
   const unfenced = losses.filter((loss) => loss.state === "lost" && present.unclean.has(loss.node));
   const lacksQuorum = episode.noQuorum !== undefined && !present.isQuorate;
   const isWorking = isReacting(episode, present.epochMs);
   const resources = [...groupBy(episode.outages, ({ resource }) => resource).values()]
     .flatMap((outages) => resourceOf(outages, present, isWorking) ?? [])
     .sort(bySeverity);
+
   const isComplete = episode.isRecorded && episode.hasGap !== true && losses.every(({ isAssessed }) => isAssessed);
   const isBlocked =
     lacksQuorum ||
@@ -65,6 +67,7 @@ function incidentOf(episode: Episode, present: Present): Incident | undefined {
   const isRecovering = isWorking || unfenced.some(awaitsFence);
   const outcome = isBlocked ? "blocked" : isRecovering ? "recovering" : outcomeOf(resources, isComplete);
   const isOpen = isBlocked || isRecovering || outcome === "down";
+
   const lasts = ({ kind, node }: Step): boolean =>
     kind === "no-quorum" ? lacksQuorum : kind === "fence" ? isWorking || present.unclean.has(node ?? "") : isOpen;
   const periods = resources.flatMap((resource) => resource.periods);
@@ -72,9 +75,11 @@ function incidentOf(episode: Episode, present: Present): Incident | undefined {
     relatedSteps(episode, cause).map((step) => stepAt(step, lasts(step), present.epochMs)),
     periods,
   );
+
   const all: readonly Period[] = [{ startEpochMs: cause.epochMs }, ...steps, ...periods];
   const startEpochMs = all.reduce((first, one) => Math.min(first, one.startEpochMs), cause.epochMs);
   const endMs = all.reduce((last, one) => Math.max(last, endOf(one)), isOpen ? present.epochMs : 0);
+
   return {
     id: incidentId(cause),
     title: titleOf(faults),

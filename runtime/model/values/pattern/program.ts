@@ -49,11 +49,13 @@ function longestFrom(
   let best: readonly number[] | undefined;
   let end = -1;
   const threads: Thread[] = [{ at: 0, position: start, captures: [start] }];
+
   for (let thread = threads.pop(); thread !== undefined; thread = threads.pop()) {
     const { at, position, captures } = thread;
     const key = position * (steps.length + 1) + at;
     if (tried[key] === 1) continue;
     tried[key] = 1;
+
     const step = steps[at];
     if (step === undefined) {
       if (position > end) best = withCapture(captures, 1, position);
@@ -72,6 +74,7 @@ function longestFrom(
         threads.push({ at: at + 1, position: position + 1, captures });
     }
   }
+
   return best;
 }
 
