@@ -404,9 +404,11 @@ export function openDaemons(deps: DaemonDeps): Daemons {
         `${before.ended}; it left pids ${before.leftBehind.join(", ")} behind: a stop is needed before the next start.`,
       );
     }
+
     if (call.forResource !== undefined) await yieldToEventLoop();
     lifetime.throwIfOver();
     if (launches.has(state)) return await start(program, args, options, call);
+
     const launched = launch(program, args, options, deps, call)
       .then(({ child, identity }) => {
         exits.set(instance, child);

@@ -45,9 +45,11 @@ export const apcSnmp: AgentAdapter = {
     // Chained devices use SWITCH:OUTLET.
     const plugs = values.text("plug")?.split(values.text("plug_separator") ?? ",");
     const targets = plugs && [plugs.map((plug) => plug.replace(/^\d+:(?=\d+$)/, "")).join(",")];
+
     const version = values.text("snmp_version")?.toLowerCase();
     if (version !== "3")
       return { parameters: present({ ...reach, version, community: values.text("community") }), targets };
+
     const level = values.text("snmp_sec_level")?.toLowerCase();
     const isOpen = level === "noauthnopriv";
     // The default of net-snmp.
