@@ -1,22 +1,12 @@
-// The optional status sections (node attributes, fail counts, failed operations), as data and in crm_simulate's format.
+// The optional status sections (node attributes, fail counts, failed operations), as data for `--json`.
 
 import { given } from "../../kernel/objects.ts";
 import { leadingInteger } from "../../model/values/score.ts";
 import type { Cluster } from "../../services/scheduler/mod.ts";
-import { attributesOf, attributeText, type ShownAttribute } from "../status/attributes.ts";
+import { attributesOf, type ShownAttribute } from "../status/attributes.ts";
+import { isOnline } from "../status/conditions.ts";
 import { shownFailures } from "../status/failures.ts";
-import { failCountsOf, recordedNodes } from "../status/history.ts";
-import { clockText } from "../status/results.ts";
-import { Lines } from "./lines.ts";
-import { exitText, statusText } from "./result-text.ts";
-
-export interface ShownFailCount {
-  readonly resource: string;
-  readonly failCount: number;
-  readonly migrationThreshold: number;
-  /** Epoch seconds; 0 when not recorded. */
-  readonly lastFailure: number;
-}
+import { type FailCount, failCountsOf, recordedNodes } from "../status/history.ts";
 
 /** A failed operation, with the history's own texts. */
 export interface ShownFailure {
@@ -41,7 +31,7 @@ interface OfNode<Entry> {
 export interface Details {
   readonly nodeAttributes?: readonly OfNode<ShownAttribute>[];
   /** Undefined also when there is no status. */
-  readonly failCounts?: readonly OfNode<ShownFailCount>[];
+  readonly failCounts?: readonly OfNode<FailCount>[];
   readonly failures?: readonly ShownFailure[];
 }
 
@@ -65,8 +55,8 @@ function shownAttributes(cluster: Cluster): OfNode<ShownAttribute>[] {
 }
 
 /** The online nodes, in the order of the status section. */
-function shownFailCounts(cluster: Cluster): OfNode<ShownFailCount>[] | undefined {
-  const online = recordedNodes(cluster).filter(({ presence }) => presence === "online");
+function shownFailCounts(cluster: Cluster): OfNode<FailCount>[] | undefined {
+  const online = recordedNodes(cluster).filter(isOnline);
   if (online.length === 0) return undefined;
   return online.map((node) => ({ node: node.name, entries: failCountsOf(cluster, node) }));
 }
@@ -83,54 +73,4 @@ function failedOperations(cluster: Cluster): ShownFailure[] {
     });
     return { operationKey: key, node: node.name, result, status, ...recorded };
   });
-}
-
-export function detailLines(details: Details): string[] {
-  const out = new Lines();
-  const { nodeAttributes = [], failCounts, failures = [] } = details;
-  if (nodeAttributes.length > 0) {
-    out.gap();
-    out.list("Node Attributes", () => {
-      for (const { node, entries } of nodeAttributes) {
-        out.list(`Node: ${node}`, () => {
-          for (const entry of entries) out.item(attributeText(entry));
-        });
-      }
-    });
-  }
-  if (failCounts !== undefined) {
-    out.gap();
-    out.list("Migration Summary", () => {
-      for (const { node, entries } of failCounts) {
-        if (entries.length === 0) continue;
-        out.list(`Node: ${node}`, () => {
-          for (const entry of entries) out.item(failCountText(entry));
-        });
-      }
-    });
-  }
-  if (failures.length > 0) {
-    out.gap();
-    out.list("Failed Resource Actions", () => {
-      for (const failure of failures) out.item(failureText(failure));
-    });
-  }
-  return out.lines;
-}
-
-function failCountText({ resource, failCount, migrationThreshold, lastFailure }: ShownFailCount): string {
-  const when = lastFailure > 0 ? ` last-failure='${clockText(lastFailure)}'` : "";
-  return `${resource}: migration-threshold=${migrationThreshold} fail-count=${failCount}${when}`;
-}
-
-function failureText(failure: ShownFailure): string {
-  const { operationKey, node, result, status, callId, exitReason, lastChange, queueTimeMs, execTimeMs } = failure;
-  return [
-    `${operationKey} on ${node} '${exitText(result)}' (${result}): call=${callId ?? "unknown"}`,
-    `status='${statusText(status)}'`,
-    ...(exitReason === undefined ? [] : [`exitreason='${exitReason}'`]),
-    ...(lastChange === undefined ? [] : [`last-rc-change='${clockText(lastChange)}'`]),
-    ...(queueTimeMs === undefined ? [] : [`queued=${queueTimeMs}ms`]),
-    ...(execTimeMs === undefined ? [] : [`exec=${execTimeMs}ms`]),
-  ].join(", ");
 }

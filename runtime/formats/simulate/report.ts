@@ -16,7 +16,7 @@ import { countInstances } from "../status/resources.ts";
 import { transitionElement } from "../transition-xml.ts";
 import { formatXml } from "../xml.ts";
 import { assignmentHeader, assignmentText } from "./assignment-text.ts";
-import { type DetailOptions, type Details, detailLines, detailsOf } from "./details.ts";
+import { type DetailOptions, type Details, detailsOf } from "./details.ts";
 import { dotText } from "./dot.ts";
 import { newestChange } from "./history-edit.ts";
 import { hasInjections, type Injections, inject, type OperationSpec } from "./inject.ts";
@@ -194,8 +194,7 @@ class Simulator {
     const cluster = this.#read(cib);
     const details = detailsOf(cluster, this.details);
     if (!this.options.quiet) {
-      this.#print(...preamble(cluster), "Current cluster status:", ...statusLines(cluster, true));
-      this.#print(...detailLines(details));
+      this.#print(...preamble(cluster), "Current cluster status:", ...statusLines(cluster, this.details, true));
       this.#printed = true;
     }
     return { cluster, details };
@@ -242,9 +241,8 @@ class Simulator {
 
   end(cib: Element): Details {
     const cluster = this.#read(cib);
-    const details = detailsOf(cluster, this.details);
-    this.#print("", "Revised Cluster Status:", ...statusLines(cluster, false), ...detailLines(details));
-    return details;
+    this.#print("", "Revised Cluster Status:", ...statusLines(cluster, this.details, false));
+    return detailsOf(cluster, this.details);
   }
 }
 

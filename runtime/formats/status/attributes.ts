@@ -45,7 +45,7 @@ function pingTargets(cluster: Observation, node: Node): Map<string, number> {
   return new Map(targets.reverse());
 }
 
-export function attributeText({ name, value, expected }: ShownAttribute): string {
+function attributeText({ name, value, expected }: ShownAttribute): string {
   const text = `${name.padEnd(32)}\t: ${value.padEnd(10)}`;
   if (expected === undefined) return text;
   const reached = leadingInteger(value) ?? 0;

@@ -10,7 +10,7 @@ import { recordedNodes } from "./history.ts";
 import { type List, listOf } from "./outline.ts";
 import { parentOf } from "./resource-xml.ts";
 import { type Resource, treeOf } from "./resources.ts";
-import { clockText, durationText, resultName, statusName, zonedText } from "./results.ts";
+import { clockText, durationText, type Release, resultName, statusName, zonedText } from "./results.ts";
 import { showsNode, type View } from "./view.ts";
 
 interface ShownFailure {
@@ -67,12 +67,13 @@ function sentence({ key, node, entry }: ShownFailure): string {
   ].join(" ");
 }
 
-function technicalText({ key, node, entry }: ShownFailure): string {
+function technicalText({ key, node, entry }: ShownFailure, release: Release): string {
   const { callId, result, status, epochSeconds } = entry;
   const { "exit-reason": reason, "queue-time": queueTime, "exec-time": execTime } = entry.element.attributes;
+  const call = release === "3.0" && !entry.element.attributes["call-id"] ? "unknown" : callId;
   return [
-    `${key} on ${node.name} '${resultName(result)}' (${result}): call=${callId}`,
-    `status='${statusName(status)}'`,
+    `${key} on ${node.name} '${resultName(result, release)}' (${result}): call=${call}`,
+    `status='${statusName(status, release)}'`,
     ...(reason ? [`exitreason='${reason}'`] : []),
     ...(epochSeconds > 0 ? [`last-rc-change='${clockText(epochSeconds)}'`] : []),
     ...(queueTime ? [`queued=${queueTime}ms`] : []),
@@ -81,7 +82,11 @@ function technicalText({ key, node, entry }: ShownFailure): string {
 }
 
 export function failureSection(view: View): List[] {
-  return listOf("Failed Resource Actions", failuresIn(view).map(view.detail ? technicalText : sentence));
+  const { detail, release } = view;
+  const items = failuresIn(view).map((failure) =>
+    detail || release === "3.0" ? technicalText(failure, release) : sentence(failure),
+  );
+  return listOf("Failed Resource Actions", items);
 }
 
 export function failureElements(view: View): Element[] {

@@ -20,7 +20,7 @@ interface HistoryOptions {
   readonly timing: boolean;
 }
 
-interface FailCount {
+export interface FailCount {
   readonly resource: string;
   readonly failCount: number;
   readonly migrationThreshold: number;

@@ -2,7 +2,6 @@
 
 import type { Instance, Node } from "../../services/scheduler/mod.ts";
 import { copiesOf, roleOf } from "../../services/scheduler/read.ts";
-import { exitText } from "../simulate/result-text.ts";
 import {
   agentText,
   hasFailed,
@@ -58,7 +57,7 @@ function conditionText(view: View, instance: Instance): string {
 
 export function probeText(view: View, instances: readonly Instance[], node: Node | undefined): string | undefined {
   const result = unusableResult(instances, node);
-  return result === undefined ? undefined : (view.release === "3.0" ? exitText : resultName)(result);
+  return result === undefined ? undefined : resultName(result, view.release);
 }
 
 function primitiveRemarks(view: View, resource: Resource, instance: Instance, node: Node | undefined): string {

@@ -1,5 +1,8 @@
 // Names of agent results and execution statuses, and the formats of times.
-// Source of the texts: the output of crm_mon 2.1.5.
+// Source of the texts: the output of crm_mon 2.1.5, and of crm_simulate and crm_error 3.0.
+
+/** The release of Pacemaker whose wording is used: the tools emulate 2.1, `systole simulate` 3.0. */
+export type Release = "2.1" | "3.0";
 
 const RESULTS: Readonly<Record<number, string>> = {
   0: "ok",
@@ -16,8 +19,60 @@ const RESULTS: Readonly<Record<number, string>> = {
   191: "promoted (degraded)",
 };
 
+/** 3.0 names a result as it names the exit code of a program. */
+const RESULTS_3_0: Readonly<Record<number, string>> = {
+  0: "OK",
+  1: "Error occurred",
+  2: "Invalid parameter",
+  3: "Unimplemented",
+  4: "Insufficient privileges",
+  5: "Not installed",
+  6: "Not configured",
+  7: "Not running",
+  8: "Promoted",
+  9: "Failed in promoted role",
+  64: "Incorrect usage",
+  65: "Invalid data given",
+  66: "Input file not available",
+  67: "User does not exist",
+  68: "Host does not exist",
+  69: "Necessary service unavailable",
+  70: "Internal software bug",
+  71: "Operating system error occurred",
+  72: "System file not available",
+  73: "Cannot create output file",
+  74: "I/O error occurred",
+  75: "Temporary failure, try again",
+  76: "Protocol violated",
+  77: "Insufficient privileges",
+  78: "Invalid configuration",
+  100: "Fatal error occurred, will not respawn",
+  101: "System panic required",
+  102: "Not connected",
+  103: "Update was older than existing configuration",
+  104: "Digest mismatch",
+  105: "No such object",
+  106: "Quorum required",
+  107: "Operation not safe",
+  108: "Requested item already exists",
+  109: "Multiple items match request",
+  110: "Requested item has expired",
+  111: "Requested item is not yet in effect",
+  112: "Could not determine status",
+  113: "Not applicable under current conditions",
+  114: "DC is not yet elected",
+  124: "Timeout occurred",
+  190: "Service is active but might fail soon",
+  191: "Service is promoted but might fail soon",
+  193: "No exit status available",
+  255: "Error occurred",
+};
+
 /** For `rc-code`. */
-export const resultName = (code: number): string => RESULTS[code] ?? "unknown";
+export function resultName(code: number, release: Release = "2.1"): string {
+  if (release === "2.1") return RESULTS[code] ?? "unknown";
+  return RESULTS_3_0[code] ?? (code > 128 && code < 255 ? "Interrupted by signal" : "Unknown exit status");
+}
 
 const STATUSES: Readonly<Record<number, string>> = {
   [-1]: "pending",
@@ -35,8 +90,12 @@ const STATUSES: Readonly<Record<number, string>> = {
   11: "CIB secrets unavailable",
 };
 
+const STATUSES_3_0: typeof STATUSES = { ...STATUSES, [-1]: "Pending", 0: "Done", 2: "Timed out", 3: "Unsupported" };
+
 /** For `op-status`. */
-export const statusName = (status: number): string => STATUSES[status] ?? "UNKNOWN!";
+export function statusName(status: number, release: Release = "2.1"): string {
+  return release === "2.1" ? (STATUSES[status] ?? "UNKNOWN!") : (STATUSES_3_0[status] ?? "Unrecognized status (bug?)");
+}
 
 const DAYS = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];

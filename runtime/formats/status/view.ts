@@ -3,11 +3,11 @@
 import type { Cluster, Instance, Node, Row, Values } from "../../services/scheduler/mod.ts";
 import { isActive, isRemoved, isUncertain, nodesOf } from "./conditions.ts";
 import { isBlocked, type Resource, rootOf, shownId, treeOf } from "./resources.ts";
+import type { Release } from "./results.ts";
 
 export interface View {
   readonly cluster: Cluster;
-  /** The release whose wording is used: the tools emulate 2.1, `systole simulate` 3.0. */
-  readonly release: "2.1" | "3.0";
+  readonly release: Release;
   readonly inactive: boolean;
   /** "Starting" instead of "Started" while the operation runs. */
   readonly pending: boolean;
