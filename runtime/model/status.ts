@@ -24,7 +24,7 @@ import { type NodeFacts, RELEASE, readNodes } from "./status/nodes.ts";
 import { withRemoteStates } from "./status/remote-nodes.ts";
 import { withReports } from "./status/reports.ts";
 import { resourceTree } from "./status/resources.ts";
-import { nodeRisks } from "./status/risks.ts";
+import { lowDiskMessage, unfenceableMessage } from "./status/risks.ts";
 import type {
   ClusterStatus,
   Failure,
@@ -109,7 +109,6 @@ export function* statusSteps(
   const tree = (yield* resourceTree(configured.tree, shown, remotes)).filter(
     ({ orphan }) => !(orphan && remoteContext.isPartial),
   );
-  const risks = nodeRisks(statuses, devices > 0).map(({ text }) => text);
   return {
     cluster: properties.clusterName ?? extras.cluster ?? "",
     epochMs: extras.epochMs ?? 0,
@@ -145,7 +144,9 @@ export function* statusSteps(
       ...cycles,
       ...statefulWarnings(cib),
       ...cloneMetaProblems(configuration, cloneNeeds(extras.plugins)),
-      ...risks,
+      // Without any fence device, the cluster as a whole is reported.
+      ...(devices > 0 ? statuses.flatMap(unfenceableMessage) : []),
+      ...statuses.flatMap(lowDiskMessage),
       ...pendingRosterChanges(cib),
       ...(extras.problems ?? []),
     ],

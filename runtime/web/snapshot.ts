@@ -19,7 +19,8 @@ export async function readSnapshot(cluster: Cluster): Promise<Snapshot> {
 export function snapshotOf(read: ClusterStatus): Snapshot {
   const status = { ...read, nodes: read.nodes.map(withRedactedAttributes) };
   const states = statesOf(status);
-  const problems = problemsOf(status, states);
+  // The console lists overrides apart, as left behind.
+  const problems = problemsOf(status).filter(({ code }) => code !== "override");
   return {
     status,
     states,

@@ -23,9 +23,9 @@ test("problems are reported with the command that fixes them", { skip }, async (
     const { code, out, err } = await cluster.systole(one, "doctor", "--json", "--config", one.configPath);
     const found: Found = JSON.parse(out);
     assert.equal(code, found.ok ? 0 : 1, err);
-    // This machine may be low on disk space, or deny real-time priority.
+    // This machine may be low on disk space, or deny real-time priority. The cluster has no fence device.
     return found.findings
-      .filter(({ topic, command }) => topic !== "space" && command !== "systole status")
+      .filter(({ topic, command }) => topic !== "space" && !/^systole (status|fence-device create)$/.test(command))
       .map(({ node, topic, command }) => [node, topic, command].join(": "));
   };
   assert.deepEqual(await runDoctor(), []);

@@ -3,7 +3,6 @@
 import { attributeRows } from "../../model/status/attributes.ts";
 import {
   clockTime,
-  clusterRemarks,
   eventTone,
   failedOperationTexts,
   failureText,
@@ -20,6 +19,7 @@ import {
   transitionText,
 } from "../../model/status/format.ts";
 import { isConnection, isRemote } from "../../model/status/kinds.ts";
+import { clusterRemarks } from "../../model/status/problems/cluster.ts";
 import { readinessLines } from "../../model/status/readiness.ts";
 import { degradations, degradationText, instanceText } from "../../model/status/reports.ts";
 import type { ClusterStatus, NodeStatus, ResourceStatus } from "../../model/status/schema.ts";

@@ -2,13 +2,10 @@
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
-import { findingsOf, outageFindings } from "../../model/status/check.ts";
-import { isRemote } from "../../model/status/kinds.ts";
-import { nodeProblems } from "../../model/status/problems/nodes.ts";
-import type { Fault, Readiness } from "../../model/status/readiness-schema.ts";
-import { degradations, degradationText } from "../../model/status/reports.ts";
-import { nodeRisks } from "../../model/status/risks.ts";
-import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
+import { findingsOf } from "../../model/status/check.ts";
+import type { Problem, ProblemCode } from "../../model/status/problems/problem.ts";
+import { problemsOf } from "../../model/status/problems/problems.ts";
+import type { Readiness } from "../../model/status/readiness-schema.ts";
 import { settingsWithoutEffect } from "../../model/status/unused.ts";
 import { loadConfig } from "../../node/config/config.ts";
 import { readKeyFile } from "../../node/config/key.ts";
@@ -17,7 +14,7 @@ import { SystoleError } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
-import { problemsOf } from "../change/agent-check.ts";
+import { problemsOf as agentProblems } from "../change/agent-check.ts";
 import type { Connection } from "../connection.ts";
 import { readStatus, withAssessment } from "../read-status.ts";
 import { statusOfReport } from "../status-of-report.ts";
@@ -25,7 +22,14 @@ import { CHECKUP_TIMEOUT_MS } from "../timeouts.ts";
 import { clockFaults } from "../what-if/clocks.ts";
 import { mixedBuilds } from "./mixed-builds.ts";
 
-const MAX_NAMED = 10;
+const ABSENCES: ReadonlySet<ProblemCode> = new Set(["node-offline", "node-left-running"]);
+const OUTAGES: ReadonlySet<ProblemCode> = new Set([
+  "resource-failed",
+  "resource-stopped",
+  "resources-waiting",
+  "resources-unprobed",
+  "no-primary",
+]);
 
 type HealthReports = ApiResult<"checkup">["nodes"];
 
@@ -67,7 +71,7 @@ export async function checkup(connection: Connection): Promise<Checkup> {
 async function deprecationsIn(connection: Connection, cib: Element): Promise<string[]> {
   const configuration = childNamed(cib, "configuration");
   try {
-    const problems = configuration === undefined ? [] : await problemsOf(connection, configuration);
+    const problems = configuration === undefined ? [] : await agentProblems(connection, configuration);
     return problems.filter(({ code }) => code === "deprecated-parameter").map(({ text }) => text);
   } catch (error) {
     if (!(error instanceof SystoleError)) throw error;
@@ -76,95 +80,27 @@ async function deprecationsIn(connection: Connection, cib: Element): Promise<str
 }
 
 export function healthFindings(status: StatusReport, reports: HealthReports): readonly NodeFinding[] {
-  const cluster = statusOfReport(status);
+  const absent = absentNodes(status);
   const reported = reports.flatMap((report) => nodeFindings(report, status));
-  const risks = nodeRisks(cluster.nodes, cluster.fencing.devices > 0);
-  // A node's own finding about its disk is more detailed than the status.
-  const located = risks
-    .filter((risk) => !reported.some(({ node, topic }) => node === risk.node && topic === risk.topic))
-    .map(
-      ({ node, topic, text }): NodeFinding =>
-        topic === "space"
-          ? { node, topic, text, command: "df -h" }
-          : { node, topic: "cluster", text, command: "systole fencing" },
-    );
-  const faults = cluster.readiness?.faults ?? [];
-  const covered = [...risks, ...faults, ...reported.filter(({ node }) => node === status.node.name)];
-  const others = [
-    ...stoppedServices(cluster),
-    ...missingFenceDevices(cluster),
-    ...cluster.problems.filter((text) => covered.every((finding) => finding.text !== text)),
-  ];
-  const general = others.map(
-    (text): NodeFinding => ({ node: status.node.name, topic: "cluster", text, command: "systole status" }),
-  );
-  return [
-    ...absentNodes(status),
-    ...absentRemoteNodes(cluster),
-    ...uncleanServices(cluster),
-    ...degradedServices(cluster),
-    ...mixedBuilds(status, reports),
-    ...reported,
-    ...located,
-    // The clocks have just been measured again, and those of older nodes too.
-    ...faults.filter(({ code }) => code !== "clock-skew").map((fault) => faultFinding(fault, status)),
-    ...general,
-  ];
+
+  // The checks of the machines are more recent than the status, and say more.
+  const isCovered = ({ code, node, topic, message }: Problem): boolean =>
+    topic === "clock" ||
+    (ABSENCES.has(code) && absent.some((finding) => finding.node === node)) ||
+    reported.some((finding) => finding.text === message || (finding.node === node && finding.topic === topic));
+  // Before the assessment is current, the cluster has not settled, and a service may be about to start.
+  const isSettled = status.readiness?.isCurrent === true;
+  const faults = problemsOf(statusOfReport(status))
+    .filter((problem) => !problem.isBenign && !isCovered(problem) && (isSettled || !OUTAGES.has(problem.code)))
+    .map((problem) => findingOf(problem, status.node.name));
+
+  return [...absent, ...mixedBuilds(status, reports), ...reported, ...faults];
 }
 
-function absentRemoteNodes(cluster: ClusterStatus): NodeFinding[] {
-  const absent = new Set(
-    cluster.nodes.filter((node) => isRemote(node) && node.state !== "online").map(({ name }) => name),
-  );
-  return nodeProblems(cluster).flatMap(({ code, node = "", title, cause, fix, command = "systole status" }) => {
-    const text = [`${title}.`, cause, fix].filter((part) => part !== undefined).join(" ");
-    return absent.has(node) && code !== "unfenceable" ? { node, topic: "cluster", text, command } : [];
-  });
-}
-
-function faultFinding({ code, node, text, command }: Fault, status: StatusReport): NodeFinding {
-  return { node: node ?? status.node.name, topic: code === "clock-skew" ? "clock" : "cluster", text, command };
-}
-
-function missingFenceDevices({ fencing, nodes }: ClusterStatus): string[] {
-  const names = nodes.filter(({ unfenceable }) => unfenceable !== undefined).map(({ name }) => name);
-  if (fencing.devices > 0 || names.length === 0) return [];
-  return [
-    `No device can fence ${names.join(", ")}: fencing is enabled, but there is no fence device. Add one with "systole fence-device create".`,
-  ];
-}
-
-/** A cluster with a current assessment has settled, so these are not about to start. An unclean service has a finding that says more. */
-function stoppedServices(cluster: ClusterStatus): string[] {
-  if (cluster.readiness?.isCurrent !== true || uncleanServices(cluster).length > 0) return [];
-  const outages = outageFindings(cluster).map(({ text }) => text);
-  return outages.length === 0 ? [] : [`${firstFew(outages, "; ")}. "systole resource why ID" gives the reason.`];
-}
-
-function firstFew(items: readonly string[], separator: string): string {
-  const rest = items.length > MAX_NAMED ? ` and ${items.length - MAX_NAMED} more` : "";
-  return items.slice(0, MAX_NAMED).join(separator) + rest;
-}
-
-function uncleanServices({ nodes, resources }: ClusterStatus): NodeFinding[] {
-  const idsOn = (node: string, { id, activities, members }: ResourceStatus): string[] => [
-    ...(activities.some((activity) => activity.unclean && !activity.leftRunning && activity.node === node) ? [id] : []),
-    ...members.flatMap((member) => idsOn(node, member)),
-  ];
-  return nodes.flatMap(({ name: node }): NodeFinding[] => {
-    const ids = resources.flatMap((resource) => idsOn(node, resource));
-    const text = `These services are UNCLEAN, and are not recovered until ${node} is fenced: ${firstFew(ids, ", ")}.`;
-    return ids.length === 0 ? [] : [{ node, topic: "cluster", text, command: "systole status" }];
-  });
-}
-
-function degradedServices({ resources }: ClusterStatus): NodeFinding[] {
-  return degradations(resources).map((one) => ({
-    node: one.node,
-    topic: "cluster",
-    text: degradationText(one),
-    command: "systole status",
-  }));
+function findingOf(problem: Problem, localNode: string): NodeFinding {
+  const { node = localNode, topic = "cluster", title, cause, fix, message, command = "systole status" } = problem;
+  const text = message ?? [`${title}.`, cause, fix].filter((part) => part !== undefined).join(" ");
+  return { node, topic, text, command };
 }
 
 function absentNodes({ nodes, standing, transport }: StatusReport): NodeFinding[] {
@@ -188,7 +124,9 @@ function nodeFindings({ node, answer }: HealthReports[number], status: StatusRep
   const { clockAheadMs, findings } = answer;
   return [
     ...findings.map(({ topic, text, command }) => ({ node, topic, text, command })),
-    ...clockFaults(node, clockAheadMs, status.node.name).map((fault) => faultFinding(fault, status)),
+    ...clockFaults(node, clockAheadMs, status.node.name).map(
+      ({ text, command }): NodeFinding => ({ node, topic: "clock", text, command }),
+    ),
   ];
 }
 

@@ -1,7 +1,6 @@
 // Formats the parts of a cluster status as text, for both the terminal and a web page. Layout and colours are left to them.
 
 import { commandLine } from "../command-line.ts";
-import { UNFENCED_PAIR, UNFENCED_REMARK } from "../two-nodes.ts";
 import { formatRoughDuration } from "../values/duration.ts";
 import { formatInstant } from "../values/iso8601.ts";
 import { INFINITY } from "../values/score.ts";
@@ -58,36 +57,6 @@ export function formatQuorum({ quorum }: ClusterStatus): StyledText {
 export function quorumReason({ quorum: { reason, waitingFor }, localNode = "This node" }: ClusterStatus): string {
   if (waitingFor === undefined) return reason;
   return `${localNode} started and is waiting for ${waitingFor.join(", ")}. "systole status --full" has the details.`;
-}
-
-/** Without fencing, only a majority takes a lost node to be off, and one of two is none. */
-export function isPairWithoutFailover({ quorum, fencing }: ClusterStatus): boolean {
-  const isPair = quorum.expectedVotes === 2 && quorum.arbiter === undefined && !quorum.acceptsLoss;
-  return isPair && !fencing.enabled && fencing.unfenced !== true;
-}
-
-export function clusterRemarks(status: ClusterStatus, isFull = false): StyledText[] {
-  const { quorum, maintenance, fencing } = status;
-  const remarks: StyledText[] = [];
-  const add = (text: string, tone: Tone = "warn"): void => void remarks.push({ text, tone });
-  if (!quorum.quorate || !quorum.primary || !quorum.established) add(isFull ? quorum.reason : quorumReason(status));
-  if (maintenance) add("Maintenance mode: nothing is started, stopped or monitored.");
-  // The mode is a choice, not a fault.
-  if (fencing.unfenced) add(UNFENCED_REMARK, "dim");
-  else if (isPairWithoutFailover(status)) add(UNFENCED_PAIR);
-  else if (!fencing.enabled)
-    add("Fencing is disabled: a lost node counts as off, although it may still run and damage data.");
-  else if (fencing.devices === 0) add(NO_FENCE_DEVICE, "bad");
-  if (quorum.arbiter !== undefined) remarks.push(formatArbiter(quorum.arbiter));
-  if (quorum.acceptsLoss) add("acceptLoss is set: acknowledged changes may be lost.");
-  return remarks;
-}
-
-function formatArbiter({ text, given, reachable, votes }: NonNullable<ClusterStatus["quorum"]["arbiter"]>): StyledText {
-  const last =
-    given === undefined ? "" : `; last given to ${given.nodes.join(", ")}, in primary view ${given.primaryNumber}`;
-  const sentence = `${text.charAt(0).toUpperCase()}${text.slice(1)}${last}.`.replace(/\.\.$/, ".");
-  return { text: sentence, tone: votes && reachable !== false ? "dim" : "warn" };
 }
 
 /** "online, coordinator, standby (this node)" */

@@ -21,3 +21,14 @@ export function isDisabledNode({ connection }: NodeStatus): boolean {
 export function isLeaf({ kind, members }: Pick<ResourceStatus, "kind" | "members">): boolean {
   return kind === "primitive" || (kind === "bundle" && members.length === 0);
 }
+
+export function promotablePrimitives(resources: readonly ResourceStatus[], isPromotable = false): ResourceStatus[] {
+  return resources.flatMap((resource) => {
+    const { kind, members } = resource;
+    if (kind === "primitive") return isPromotable ? [resource] : [];
+    const hasRoles = members.some(({ activities }) =>
+      activities.some(({ role }) => role === "Promoted" || role === "Unpromoted"),
+    );
+    return promotablePrimitives(members, isPromotable || kind === "promotable" || (kind === "bundle" && hasRoles));
+  });
+}

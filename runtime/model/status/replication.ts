@@ -1,7 +1,7 @@
 // The replication state of promotable resources: each instance with the report of its latest monitor.
 
 import { given } from "../../kernel/objects.ts";
-import { promotablePrimitives } from "./check.ts";
+import { promotablePrimitives } from "./kinds.ts";
 import { figureText } from "./reports.ts";
 import type { ClusterStatus } from "./schema.ts";
 import type { ResourceWord, States } from "./states.ts";

@@ -54,8 +54,8 @@ test("services on an unclean node are not shown or counted as running", async (t
   assert.match(status, /basket .* UNCLEAN n2\n/);
   assert.match(status, /database .* Promoted n1; UNCLEAN n2\n/);
   assert.equal(check.level, 2);
-  assert.ok(check.texts.some((text) => /^basket .*UNCLEAN.* n2/.test(text)));
-  assert.ok(findings.some(({ node, text }) => node === "n2" && /UNCLEAN.*basket/.test(text)));
+  assert.ok(check.texts.some((text) => /^n2 is not fenced.*basket/.test(text)));
+  assert.ok(findings.some(({ node, text }) => node === "n2" && /not fenced.*basket/.test(text)));
   assert.match(metrics, /^systole_resource_running\{resource="basket"\} 0$/m);
   assert.match(metrics, /^systole_resource_unclean\{resource="basket"\} 1$/m);
 });

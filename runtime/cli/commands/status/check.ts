@@ -1,6 +1,6 @@
 // `systole status --check`: one line and an exit code, in the format of Nagios plugins.
 
-import { checkStatus, type StatusCheck } from "../../../client/diagnostics/status.ts";
+import { checkStatus, type StatusCheck } from "../../../client/diagnostics/check.ts";
 import { countOnline, countRunning, LEVELS, type Level } from "../../../model/status/check.ts";
 import { CommandExit, reportOf } from "../../failure.ts";
 import type { CliIo } from "../../io.ts";

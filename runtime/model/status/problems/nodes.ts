@@ -1,18 +1,33 @@
-// The problems of nodes: lost, not fenced, offline, or impossible to fence.
+// The problems of nodes: lost, not fenced, offline, impossible to fence, or short of disk space.
 
 import { given } from "../../../kernel/objects.ts";
 import { commandLine } from "../../command-line.ts";
 import { leftRunningText, pendingWord } from "../format.ts";
 import { needsFence } from "../nodes.ts";
+import { failedFence, lowDiskMessage } from "../risks.ts";
 import type { ClusterStatus, FenceAdvice, NodeStatus, ResourceStatus } from "../schema.ts";
-import { named, type Problem, sentence } from "./problem.ts";
+import { lacksQuorum } from "./cluster.ts";
+import { fromMessage, named, type Problem, sentence } from "./problem.ts";
 import { disconnectionProblems, START_DAEMON } from "./remote-nodes.ts";
 
 const START_NODE = "systemctl start systole";
 
 export function nodeProblems(status: ClusterStatus): Problem[] {
   const nodes = status.nodes.filter(({ kind }) => kind !== "ping");
-  return [...nodes.flatMap((node) => stateProblems(status, node)), ...unfenceableProblems(status)];
+  return [
+    ...nodes.flatMap((node) => stateProblems(status, node)),
+    ...unfenceableProblems(status),
+    ...nodes.flatMap(diskProblems),
+  ];
+}
+
+function diskProblems(node: NodeStatus): Problem[] {
+  return lowDiskMessage(node).map((message) => ({
+    ...fromMessage("other", message),
+    topic: "space",
+    command: "df -h",
+    node: node.name,
+  }));
 }
 
 function stateProblems(status: ClusterStatus, node: NodeStatus): Problem[] {
@@ -27,14 +42,14 @@ function stateProblems(status: ClusterStatus, node: NodeStatus): Problem[] {
     return [{ code: "node-left-running", level: 1, title, fix, command, node: name }];
   }
   if (state === "online") return restrictions(status, node);
-  if (state === "pending" && needsFence(node) && status.quorum.quorate) return [uncleanProblem(status, node)];
+  if (state === "pending" && needsFence(node) && !lacksQuorum(status)) return [uncleanProblem(status, node)];
   if (state === "pending" || state === "shutting-down") {
     const title = `${name} is ${state === "pending" ? pendingWord(node) : "shutting down"}`;
     const cause = reason && `It is not online yet, because ${reason}.`;
-    return [{ code: "node-changing", level: 1, title, ...given({ cause }), node: name }];
+    return [{ code: "node-changing", level: 1, isBenign: true, title, ...given({ cause }), node: name }];
   }
   // The problem of the quorum names the missing nodes, and nobody here can fence them.
-  if (!status.quorum.quorate && status.quorum.established) return [];
+  if (lacksQuorum(status)) return [];
   if (state === "unclean") return [connection?.host === undefined ? uncleanProblem(status, node) : guestProblem(node)];
   return connection === undefined ? [offlineProblem(status, node)] : disconnectionProblems(status, node, connection);
 }
@@ -50,19 +65,15 @@ function guestProblem({ name, reason, connection }: NodeStatus): Problem {
   };
 }
 
-/** A standby or maintenance that lasts until a restart is not in the configuration, so it is not listed as left behind. */
 function restrictions({ leftBehind, maintenance }: ClusterStatus, node: NodeStatus): Problem[] {
   const modes = [...(node.standby ? ["standby"] : []), ...(node.maintenance && !maintenance ? ["maintenance"] : [])];
-  return modes
-    .map((mode) => `${node.name} is in ${mode}`)
-    .filter((title) => leftBehind.every(({ text }) => text !== title))
-    .map((title) => ({
-      code: "node-restricted",
-      level: 1,
-      title,
-      cause: "A transient node attribute sets it. It ends when the node restarts.",
-      node: node.name,
-    }));
+  return modes.map((mode) => {
+    const problem = { level: 1, isBenign: true, title: `${node.name} is in ${mode}`, node: node.name } as const;
+    if (leftBehind.some(({ text }) => text === problem.title)) return { ...problem, code: "override" };
+
+    const cause = "A transient node attribute sets it. It ends when the node restarts.";
+    return { ...problem, code: "node-restricted", cause };
+  });
 }
 
 function offlineProblem({ fencingHistory }: ClusterStatus, { name }: NodeStatus): Problem {
@@ -84,8 +95,8 @@ function uncleanProblem(status: ClusterStatus, { name, state, reason, fenceAdvic
   const waiting = ids.length === 0 ? "" : ` Waiting: ${named(ids)}.`;
   const held =
     state === "pending" ? ` ${name} is a member again, but nothing is started until it is fenced.${waiting}` : listed;
-  const last = status.fencingHistory.findLast((one) => one.target === name && one.state !== "pending");
-  if (last?.state !== "failed" && gap === undefined) {
+  const last = failedFence(status, name);
+  if (last === undefined && gap === undefined) {
     return {
       code: "node-unclean",
       level: 2,
@@ -120,11 +131,11 @@ function waitingFor(resources: readonly ResourceStatus[], node: string): string[
 }
 
 /** Nodes with the same gap share a problem. Without any device, the cluster as a whole is reported. */
-function unfenceableProblems({ nodes, fencing, quorum }: ClusterStatus): Problem[] {
+function unfenceableProblems(status: ClusterStatus): Problem[] {
   const byGap = new Map<string, { readonly advice: FenceAdvice; readonly names: readonly string[] }>();
-  for (const node of fencing.devices === 0 ? [] : nodes) {
+  for (const node of status.fencing.devices === 0 ? [] : status.nodes) {
     const { name, fenceAdvice: advice } = node;
-    if (advice === undefined || (needsFence(node) && quorum.quorate)) continue;
+    if (advice === undefined || (needsFence(node) && !lacksQuorum(status))) continue;
     const key = JSON.stringify(advice);
     byGap.set(key, { advice, names: [...(byGap.get(key)?.names ?? []), name] });
   }

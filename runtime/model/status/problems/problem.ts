@@ -22,6 +22,8 @@ export type ProblemCode =
   | "no-primary"
   | "resource-degraded"
   | "resource-failures"
+  | "role-changing"
+  | "override"
   | "other";
 
 export interface Problem {
@@ -29,6 +31,12 @@ export interface Problem {
   /** As in `systole status --check`: 1 is a warning, 2 is critical. */
   readonly level: 1 | 2;
   readonly title: string;
+  /** Its wording where it takes one line, if that is not composed of the other members. */
+  readonly message?: string;
+  /** It is intended, past or about to pass, so `doctor` only notes it. */
+  readonly isBenign?: true;
+  /** The health check of a node's machine looks for it, too. */
+  readonly topic?: "space" | "clock";
   /** Absent if the status does not tell. For `resource-stopped`, the scheduler does. */
   readonly cause?: string;
   /** When the cause occurred. */
@@ -55,8 +63,9 @@ export function sentence(text: string): string {
   return /[.!?]$/.test(text) ? text : `${text}.`;
 }
 
-/** Messages say what happened first, and then what to do. */
-export function splitMessage(text: string): { readonly first: string; readonly rest?: string } {
-  const end = text.indexOf(". ");
-  return end < 0 ? { first: text.replace(/\.$/, "") } : { first: text.slice(0, end), rest: text.slice(end + 2) };
+/** A warning from a message, which says what happened first, and then what to do. */
+export function fromMessage(code: ProblemCode, message: string): Problem & { readonly message: string } {
+  const end = message.indexOf(". ");
+  if (end < 0) return { code, level: 1, message, title: message.replace(/\.$/, "") };
+  return { code, level: 1, message, title: message.slice(0, end), fix: message.slice(end + 2) };
 }

@@ -4,13 +4,12 @@ import { given } from "../../../kernel/objects.ts";
 import { baseId } from "../../cib/resources.ts";
 import { commandLine } from "../../command-line.ts";
 import { INFINITY } from "../../values/score.ts";
-import { lacksPromotedInstance } from "../check.ts";
 import { failCountText, failedOperationTexts } from "../format.ts";
-import { isConnection, isLeaf } from "../kinds.ts";
+import { isConnection, isLeaf, promotablePrimitives } from "../kinds.ts";
 import { needsFence } from "../nodes.ts";
-import { degradations } from "../reports.ts";
+import { degradations, degradationText } from "../reports.ts";
 import type { ClusterStatus, FailedOperation, Failure, ResourceStatus } from "../schema.ts";
-import type { States } from "../states.ts";
+import { lacksQuorum } from "./cluster.ts";
 import { named, type Problem, sentence } from "./problem.ts";
 
 /** More stopped resources than this probably have a common cause, and are one problem. */
@@ -25,9 +24,9 @@ interface Primitive {
   readonly top: string;
 }
 
-export function resourceProblems(status: ClusterStatus, states: States): Problem[] {
-  // Without quorum, another partition may run what is stopped here.
-  if (!status.quorum.quorate) return [];
+export function resourceProblems(status: ClusterStatus): Problem[] {
+  if (lacksQuorum(status)) return [];
+
   const primitives = status.resources.flatMap((resource) => primitivesOf(resource, resource.id, false));
   const failures = byResource(status.failures);
   // The problem of a node that is not connected includes the failures of its connection.
@@ -36,6 +35,7 @@ export function resourceProblems(status: ClusterStatus, states: States): Problem
   const unfenced = status.nodes
     .filter((node) => node.kind !== "guest" && node.leftRunning === undefined && needsFence(node))
     .map(({ name }) => name);
+
   const found: Problem[] = [];
   const stopped: Primitive[] = [];
   for (const primitive of primitives) {
@@ -51,8 +51,9 @@ export function resourceProblems(status: ClusterStatus, states: States): Problem
   for (const [id, own] of failures) found.push(failCountProblem(id, own, operations.get(id) ?? []));
   return [
     ...found,
-    ...stoppedProblems(status, states, stopped),
+    ...stoppedProblems(status, stopped),
     ...promotionProblems(status),
+    ...roleChanges(status),
     ...degradedProblems(status),
   ];
 }
@@ -81,7 +82,8 @@ function failureProblem(
   failures: readonly Failure[],
   operations: readonly FailedOperation[],
 ): Problem {
-  const problem = failCountProblem(id, failures, operations);
+  const counted = failCountProblem(id, failures, operations);
+  const { isBenign: _, ...problem } = counted;
   const blocked = activities.find((one) => one.blocked)?.node;
   if (blocked !== undefined) {
     const title = `${id} could not be stopped on ${blocked}, and recovery is blocked`;
@@ -89,9 +91,9 @@ function failureProblem(
     return { ...problem, code: "resource-blocked", level: 2, title, fix, node: blocked };
   }
   const failedOn = activities.filter(({ failed }) => failed).map(({ node }) => node);
-  if (!isDown && failedOn.length === 0) return problem;
+  if (!isDown && failedOn.length === 0) return counted;
   const title = failedOn.length === 0 ? `${id} has failed and does not run` : `${id} has failed on ${named(failedOn)}`;
-  return { ...problem, code: "resource-failed", level: isDown ? 2 : 1, title };
+  return { ...(isDown ? { ...problem, level: 2 } : counted), code: "resource-failed", title };
 }
 
 /** The status does not show a start that is under way, so only the bans tell whether the cluster still tries. */
@@ -139,6 +141,7 @@ function failCountProblem(id: string, failures: readonly Failure[], operations: 
   return {
     code: "resource-failures",
     level: 1,
+    isBenign: true,
     title,
     ...given({
       cause: cause === "" ? undefined : cause,
@@ -152,7 +155,7 @@ function failCountProblem(id: string, failures: readonly Failure[], operations: 
   };
 }
 
-function stoppedProblems(status: ClusterStatus, states: States, all: readonly Primitive[]): Problem[] {
+function stoppedProblems(status: ClusterStatus, all: readonly Primitive[]): Problem[] {
   const unprobed = all.filter(({ resource }) => resource.unprobedOn !== undefined);
   const stopped = all.filter(({ resource }) => resource.unprobedOn === undefined);
   const found: Problem[] = [];
@@ -169,17 +172,15 @@ function stoppedProblems(status: ClusterStatus, states: States, all: readonly Pr
   const tops = [...new Set(stopped.map(({ top }) => top))];
   const groups =
     tops.length > MAX_SINGLE_STOPPED ? [stopped] : tops.map((id) => stopped.filter(({ top }) => top === id));
-  return [...found, ...groups.map((group) => stoppedProblem(group, states))];
+  return [...found, ...groups.map(stoppedProblem)];
 }
 
-function stoppedProblem(group: readonly Primitive[], states: States): Problem {
-  const resource = group[0]?.resource.id ?? "";
-  const word = states.resources[resource];
-  const isLeftAlone = word === "maintenance" || word === "unmanaged";
+function stoppedProblem(group: readonly Primitive[]): Problem {
+  const { id: resource = "", maintenance = false, managed = true } = group[0]?.resource ?? {};
   return {
     code: "resource-stopped",
     ...notRunning(group),
-    ...(isLeftAlone ? { cause: `${resource} is ${word === "unmanaged" ? "not managed" : "in maintenance"}.` } : {}),
+    ...((maintenance || !managed) && { cause: `${resource} is ${maintenance ? "in maintenance" : "not managed"}.` }),
     fix: `This command searches for the smallest change that lets ${resource} run.`,
     command: commandLine("resource", "why", resource),
     resource,
@@ -220,11 +221,32 @@ function promotionProblems({ resources, maintenance }: ClusterStatus): Problem[]
   }));
 }
 
+/** True for a promotable clone that runs and should have a promoted instance, but neither has one nor is getting one. */
+function lacksPromotedInstance(resource: ResourceStatus): boolean {
+  const instances = promotablePrimitives([resource])
+    .filter((one) => one.managed && !one.maintenance && !one.disabled && !one.keptUnpromoted)
+    .flatMap(({ activities }) => activities);
+  const runs = instances.some(({ role, failed }) => role !== "Stopped" && !failed);
+  return runs && !instances.some(({ role, pending }) => role === "Promoted" || pending === "promoting");
+}
+
+/** Replication is incomplete while an instance starts, stops or changes its role. */
+function roleChanges({ resources }: ClusterStatus): Problem[] {
+  return promotablePrimitives(resources).flatMap(({ id, activities }) =>
+    activities.flatMap(({ node, pending }) => {
+      if (pending === undefined) return [];
+      const title = `${id} is ${pending} on ${node}`;
+      return { code: "role-changing", level: 1, isBenign: true, title, resource: id, node };
+    }),
+  );
+}
+
 function degradedProblems({ resources }: ClusterStatus): Problem[] {
   return degradations(resources).map(({ resource, node, reason, isOutage }) => ({
     code: "resource-degraded",
     level: isOutage ? 2 : 1,
     title: `${resource} ${isOutage ? "does not serve" : "is degraded"} on ${node}`,
+    message: degradationText({ resource, node, reason }),
     ...(reason === "" ? {} : { cause: sentence(`Its agent reports: ${reason}`) }),
     resource: baseId(resource),
     node,

@@ -34,8 +34,8 @@ describe("the overall state", () => {
 
   test("a service that is down ranks before a node that is offline", () => {
     const probed = state(1, true, ran("web", "7").replace('"start"', '"monitor"'));
-    assert.deepEqual(texts(status(probed + state(2, false))), ["2 web does not run", "1 node n2 is offline"]);
-    assert.equal(texts(status(state(1, true) + state(2, false)))[0], "2 web is not probed on n1 yet");
+    assert.deepEqual(texts(status(probed + state(2, false))), ["2 web does not run", "1 n2 is offline"]);
+    assert.match(texts(status(state(1, true) + state(2, false)))[0] ?? "", /^2 web is not probed on n1 yet/);
   });
 
   test("without quorum, the reason comes first, and once", () => {
@@ -61,7 +61,7 @@ describe("a promotable clone", () => {
   };
 
   test("is critical while it runs without a promoted instance", () => {
-    assert.deepEqual(texts(clone(unpromoted)), ["2 c has no promoted instance"]);
+    assert.match(texts(clone(unpromoted)).join("\n"), /^2 c has no primary.*$/);
     assert.deepEqual(texts(clone(promoted)), []);
   });
 

@@ -1,21 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { findingsOf } from "../../../../runtime/model/status/check.ts";
-import { healthOf } from "../../../../runtime/model/status/health.ts";
-import { problemsOf } from "../../../../runtime/model/status/problems/problems.ts";
-import { failedFences, nodeRisks } from "../../../../runtime/model/status/risks.ts";
+import { failedFences, lowDiskMessage, unfenceableMessage } from "../../../../runtime/model/status/risks.ts";
 import type { ClusterStatus } from "../../../../runtime/model/status/schema.ts";
-import { statesOf } from "../../../../runtime/model/status/states.ts";
+import { snapshotOf } from "../../../../runtime/web/snapshot.ts";
 import { NO_QUORUM, nodes, on, parent, primitive, QUORATE, statusWith } from "./statuses.ts";
 
 /** With the messages that a node adds to its status. */
 function examine(changes: Partial<ClusterStatus>) {
   const base = statusWith(changes);
-  const risks = nodeRisks(base.nodes, base.fencing.devices > 0).map(({ text }) => text);
+  const risks = base.nodes.flatMap((node) => [...unfenceableMessage(node), ...lowDiskMessage(node)]);
   const status = { ...base, problems: [...base.problems, ...risks, ...failedFences(base)] };
-  const states = statesOf(status);
-  const problems = problemsOf(status, states);
-  return { status, problems, health: healthOf(status, states, problems) };
+  return snapshotOf(status);
 }
 
 const STOPPED_DEVICE = {
@@ -63,6 +59,19 @@ const CASES: Readonly<Record<string, [Partial<ClusterStatus>, codes: string[]]>>
   "a failed fence": [{ ...lost, ...failedFence("timed out") }, ["fence-failed"]],
   "a stopped device": [{ nodes: nodes({ n1: STOPPED_DEVICE, n2: STOPPED_DEVICE }) }, ["unfenceable"]],
   "no quorum": [{ ...lost, quorum: NO_QUORUM }, ["no-quorum"]],
+  "a member that awaits its fence": [
+    { nodes: nodes({ n2: { state: "pending", restartedUnclean: true } }) },
+    ["node-unclean"],
+  ],
+  "an earlier release's unfenceable node": [{ nodes: nodes({ n2: { unfenceable: "Add a device." } }) }, ["other"]],
+  "an outage in the unfenced mode, without a majority": [
+    { quorum: { ...NO_QUORUM, unfenced: true }, resources: stopped(1) },
+    ["resource-stopped", "not-primary"],
+  ],
+  "a promotion": [
+    { resources: [parent("dbs", "promotable", primitive("db", [on("n1", { pending: "promoting" })]))] },
+    ["role-changing"],
+  ],
   "no primary view": [{ quorum: { ...QUORATE, primary: false } }, ["not-primary"]],
   "no device": [
     { fencing: { enabled: true, devices: 0 }, resources: stopped(2) },

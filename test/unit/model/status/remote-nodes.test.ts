@@ -17,7 +17,7 @@ function examine(parts: Parts, name = "r1") {
   const status = clusterStatus(cib, undefined, { unfenceable });
   const node = status.nodes.find((one) => one.name === name);
   const states = statesOf(status);
-  const problems = problemsOf(status, states).map((one) => `${one.code} ${one.node ?? one.resource}`);
+  const problems = problemsOf(status).map((one) => `${one.code} ${one.node ?? one.resource}`);
   return { status, node, states, problems, state: [node?.state, node?.connection?.state] };
 }
 
@@ -64,13 +64,13 @@ test("a remote node whose first connection fails has never connected, and needs 
 });
 
 test("a remote node without a key needs an invitation", () => {
-  const { status, states, state } = examine({
+  const { status, state } = examine({
     properties: { "systole-voters": "1 2 3" },
     states: [member(1, ["web"]), ...OTHERS],
   });
   assert.deepEqual(state, ["offline", "not-joined"]);
   assert.deepEqual(
-    problemsOf(status, states).map(({ command }) => command),
+    problemsOf(status).map(({ command }) => command),
     ["systole remote invite r1"],
   );
 });

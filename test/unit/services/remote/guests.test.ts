@@ -5,7 +5,8 @@ import { describe, test } from "node:test";
 import { mayWriteOnHost } from "../../../../runtime/api/remote/host-attributes.ts";
 import { leftRunning } from "../../../../runtime/client/left-running.ts";
 import { type Element, withAttributes, withChildren } from "../../../../runtime/kernel/cib/element.ts";
-import { countRunning, outageFindings } from "../../../../runtime/model/status/check.ts";
+import { countRunning } from "../../../../runtime/model/status/check.ts";
+import { resourceProblems } from "../../../../runtime/model/status/problems/resources.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { reachableEndpoint } from "../../../../runtime/services/remote/endpoint.ts";
@@ -197,7 +198,7 @@ test("a bundle that does not serve is critical, and one that does counts once", 
   const statusOf = (bundle: string, states: readonly string[]) =>
     clusterStatus(remoteCib({ resources: [bundle], constraints: "", states }));
   const outages = (bundle: string, states: readonly string[]) =>
-    outageFindings(statusOf(bundle, states)).map(({ level }) => level);
+    resourceProblems(statusOf(bundle, states)).map(({ level }) => level);
 
   assert.deepEqual(
     [outages(empty, [member(1)]), outages(BUNDLE, [member(1)]), outages(promotable, up)],

@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { reportAttribute } from "../../../../runtime/model/records/resource-report.ts";
 import { problemsOf } from "../../../../runtime/model/status/problems/problems.ts";
-import { statesOf } from "../../../../runtime/model/status/states.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { configuration, DETECTION_MS, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
 
@@ -31,7 +30,7 @@ function phases(cluster: RemoteCluster, durationMs: number): string[] {
 
 function problems(cluster: RemoteCluster): string[] {
   const status = statusOf(cluster);
-  return problemsOf(status, statesOf(status)).map(({ code, node }) => `${code} ${node}`);
+  return problemsOf(status).map(({ code, node }) => `${code} ${node}`);
 }
 
 test("a lost remote node is unclean, then fenced, and online when its daemon is back", () => {
