@@ -81,15 +81,18 @@ export function* statusSteps(
 ): Steps<ClusterStatus> {
   const ineffective = yield* ineffectiveSettings(childNamed(cib, "configuration") ?? cib);
   const cycles = yield* cycleWarnings(childNamed(cib, "configuration") ?? cib);
+
   const moment = extras.epochMs === undefined ? lastWritten(cib) : momentAt(extras.epochMs, extras.zoneMinutes);
   const configuration = configurationAt(cib, moment);
   const properties = propertiesIn(configuration);
   const fencing = properties.fencingEnabled;
+
   const found = readNodes(cib, extras.nodes ?? [], { quorumState, configuration });
   const configured = yield* Configured.of(configuration);
   const read = yield* readHistories(found, configured, { epochMs: extras.epochMs ?? 0, fencing });
   const left = found.map((node) => withLeftRunning(node, read, configured, properties.maintenance));
   const members = markUncleanNodes(left, read, fencing);
+
   const remotes = remoteNodesIn(configuration);
   const remoteContext = {
     remotes,
@@ -100,6 +103,7 @@ export function* statusSteps(
     isPartial: isPartialView(cib),
   };
   const { nodes, histories } = withRemoteStates(members.nodes, members.histories, remoteContext);
+
   const coordinator = coordinatorName(cib, quorumState, nodes);
   // The watchdogs are the device of a cluster that has only the property.
   const devices = configured.devices || Number(properties.watchdogsFence);
@@ -284,6 +288,7 @@ function nodeStatuses(
     if (history.activity.role !== "Stopped") running.set(history.node, (running.get(history.node) ?? 0) + 1);
     if (history.stopFailed && configured.fencesOnFailedStop(history)) stopFailed.set(history.node, history.id);
   }
+
   return nodes.map((node): NodeStatus => {
     const attributes = Object.fromEntries([...node.attributes].sort(([a], [b]) => (a < b ? -1 : 1)));
     const version = node.nodeState?.attributes[RELEASE];
@@ -305,6 +310,7 @@ function nodeStatuses(
       running: running.get(node.name) ?? 0,
       attributes,
     };
+
     const kind = kindOf(node);
     const failed =
       context.fencing && (node.state === "online" || node.state === "shutting-down")
@@ -339,6 +345,7 @@ function failuresOf(nodes: readonly NodeFacts[], configured: Configured): Failur
       const [, resource, operation] = FAIL_COUNT.exec(name) ?? [];
       const added = parseScore(value) ?? 0;
       if (resource === undefined || added === 0) continue;
+
       const key = `${resource} ${node.name}`;
       const before = found.get(key);
       const limit = configured.primitives.get(baseId(resource))?.migrationThreshold;
@@ -357,5 +364,6 @@ function failuresOf(nodes: readonly NodeFacts[], configured: Configured): Failur
       });
     }
   }
+
   return [...found.values()];
 }

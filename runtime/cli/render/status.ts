@@ -44,6 +44,7 @@ const ASCII: Glyphs = { good: "*", idle: "-", bad: "X", busy: "~", open: "+" };
 export function renderStatus(status: ClusterStatus, options: RenderOptions, isFull = false): string[] {
   const wrapped = ({ text, tone }: StyledText) => wrap(text, "  ", options, tone);
   const warning = (text: string) => wrap(text, "  ", options, "warn");
+
   return [
     headline(status, options),
     ...clusterRemarks(status, isFull).flatMap(wrapped),

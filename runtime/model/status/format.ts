@@ -63,6 +63,7 @@ export function quorumReason({ quorum: { reason, waitingFor }, localNode = "This
 export function nodeLabel(node: NodeStatus): StatusLabel {
   if (node.leftRunning !== undefined)
     return { sign: "idle", tone: "warn", nameTone: "warn", text: leftRunningText(node.leftRunning) };
+
   const extras = [
     node.coordinator ? "coordinator" : "",
     node.standby ? "standby" : "",
@@ -77,6 +78,7 @@ export function nodeLabel(node: NodeStatus): StatusLabel {
     nameTone: tone,
     text: [state, ...extras].join(", ") + (node.local ? " (this node)" : "") + because,
   });
+
   switch (node.state) {
     case "online":
       return label("good", node.standby || node.maintenance ? "warn" : "good", "online");

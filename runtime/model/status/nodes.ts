@@ -58,23 +58,27 @@ export function readNodes(
   for (const state of childrenNamed(childNamed(cib, "status"), "node_state")) {
     states.set(state.attributes["id"] ?? state.attributes["uname"] ?? "", state);
   }
+
   const elements = configuredNodes(cib);
   const nodes: NodeFacts[] = elements.map((element) => {
     const id = element.attributes["id"] ?? "";
     const { uname: name = id, type = "member" } = element.attributes;
     return facts(id, name, type, element, states.get(id), context);
   });
+
   const known = new Set(nodes.map((node) => node.id));
   for (const { id, name } of configured) {
     if (!known.has(`${id}`)) nodes.push(facts(`${id}`, name, "member", undefined, states.get(`${id}`), context));
     known.add(`${id}`);
   }
+
   const named = new Set(nodes.map((node) => node.name));
   for (const name of remoteNodesIn(context.configuration).keys()) {
     if (known.has(name) || named.has(name)) continue;
     nodes.push(facts(name, name, "remote", undefined, states.get(name), context));
     known.add(name);
   }
+
   for (const [id, state] of states) {
     if (known.has(id)) continue;
     const name = state.attributes["uname"] ?? id;
@@ -82,6 +86,7 @@ export function readNodes(
       facts(id, name, isTrue(state.attributes["remote_node"]) ? "remote" : "member", undefined, state, context),
     );
   }
+
   return nodes;
 }
 
@@ -126,6 +131,7 @@ function deriveState(
   const written = recordedState(nodeState, attributes, context);
   const view = context.quorumState?.view;
   if (view === undefined) return written;
+
   const member = view.members.find((one) => `${one.id}` === id);
   if (member !== undefined) {
     if (written.state === "online" || written.state === "shutting-down") return written;
@@ -136,6 +142,7 @@ function deriveState(
     }
     return { state: "pending", reason: "it is a member, but is still joining" };
   }
+
   const account = context.quorumState?.missing.find((one) => `${one.id}` === id)?.account;
   const left = account === "left" || view.departures.some((one) => `${one.id}` === id && one.cause === "left");
   if (left || account === "fenced" || account === "loss-accepted") return { state: "offline" };
@@ -155,6 +162,7 @@ function recordedState(
     if (!startupFencing) return { state: "offline" };
     return { state: "unclean", reason: "it has not been seen since the cluster started" };
   }
+
   const { in_ccm: inView, crmd, join, expected = "down" } = nodeState.attributes;
   const member = holds(inView);
   const isDaemonUp = holds(crmd);
@@ -165,6 +173,7 @@ function recordedState(
       ? { state: "pending", reason: "it is not ready to run resources" }
       : { state: "offline" };
   }
+
   if (!fencingEnabled) return member && isDaemonUp ? { state: "pending" } : { state: "offline" };
   if (!member) return { state: "unclean", reason: "it is no longer part of the cluster and not confirmed off" };
   if (!isDaemonUp) return { state: "unclean", reason: "its Systole process has exited" };

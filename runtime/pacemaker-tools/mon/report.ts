@@ -59,6 +59,7 @@ export function reportText(snapshot: Snapshot, options: MonOptions, selection: S
   const { sections, banPrefix } = selection;
   const selected = ifSelected(selection);
   const history = { operations: sections.has("operations"), timing: options.has("timing-details") };
+
   const summary = [
     ...outlineLines(summarySection(view, sections, snapshot.provenance)),
     ...selected(["maint-mode"], () => managementWarning(view.cluster)),
@@ -75,6 +76,7 @@ export function reportText(snapshot: Snapshot, options: MonOptions, selection: S
     ...selected(["bans"], () => banSection(view, banPrefix)),
     ...fencing.others,
   ];
+
   return [summary, ...lists.map((list) => outlineLines([list]))]
     .filter((lines) => lines.length > 0)
     .map((lines) => `${lines.join("\n")}\n`)

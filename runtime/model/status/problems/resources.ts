@@ -47,8 +47,10 @@ export function resourceProblems(status: ClusterStatus): Problem[] {
       found.push(afterFence(withProspect(problem, status, primitive, own), unfenced));
     } else if (primitive.isDown && !unfenced.includes(unprobedOn)) stopped.push(primitive);
   }
+
   // Fail counts outlive a deleted resource. Those of connections are left, too.
   for (const [id, own] of failures) found.push(failCountProblem(id, own, operations.get(id) ?? []));
+
   return [
     ...found,
     ...stoppedProblems(status, stopped),
@@ -133,11 +135,13 @@ function failCountProblem(id: string, failures: readonly Failure[], operations: 
     first !== undefined && others.length === 0
       ? failCountText(first)
       : `${id} has failed on ${named(failures.map(({ node }) => node))}`;
+
   const newest = operations.toSorted((a, b) => (b.epochSeconds ?? 0) - (a.epochSeconds ?? 0));
   // The time is passed as a number, for the reader's time zone.
   const texts = failedOperationTexts(newest.map(({ epochSeconds: _, ...operation }) => operation));
   const cause = texts.slice(0, MAX_OPERATIONS).map(sentence).join(" ");
   const epochSeconds = newest[0]?.epochSeconds;
+
   return {
     code: "resource-failures",
     level: 1,
