@@ -96,6 +96,7 @@ function clusterMetrics(status: ClusterStatus): Metric[] {
     some.map(({ name, state: is, leftRunning }) => ({ labels: { node: name }, value: is === state && !leftRunning }));
   const having = (member: "unfenceable" | "diskFreeBelowMiB") =>
     nodes.map((node) => ({ labels: { node: node.name }, value: node[member] !== undefined }));
+
   return [
     gauge("systole_quorum", "1 when this partition has quorum.", { value: quorum.quorate }),
     gauge("systole_unfenced", "1 when the cluster is in the unfenced mode.", {
