@@ -8,6 +8,7 @@ export interface Finding<Code extends string = string> {
   readonly text: string;
 }
 
+/** `unknown`: the node runs an older release. */
 export interface QuorumOutlook extends Finding<"kept" | "lost" | "already-lost" | "last-node" | "unknown"> {
   /** Of the remaining nodes. */
   readonly votes: number;
@@ -84,7 +85,10 @@ export interface NodeLoss {
   readonly verdict: Verdict;
   /** Nothing is known that would prevent the recovery. It decides the exit code, so doubts do not change it. */
   readonly isSurvived: boolean;
-  /** What the recovery depends on, but could not be verified. */
+  /**
+   * What the recovery depends on, but could not be verified: `device-unread`, `arbiter-unasked`, `busy`,
+   * `candidates-unknown`, `replica-unready`, `preflight-unknown`, or `preflight` for a start that would fail.
+   */
   readonly doubts: readonly Finding[];
   /** The outcome in a sentence or two. */
   readonly summary: string;
