@@ -19,14 +19,14 @@ export type ResourceState = "running" | "promoted" | "stopped" | { readonly fail
 /** A running service with details. `status`, alerts and metrics show the latest report of each instance. A report never causes a restart or a move. */
 export interface ResourceReport {
   readonly state: "running" | "promoted";
-  /** Set if the service works but needs attention: what is wrong and what to do. `status --check` warns until a monitor omits it. */
+  /** Set if the service works but needs attention: what is wrong and what to do, in at most 600 characters. `status --check` warns until a monitor omits it. */
   readonly degraded?: string;
   /**
    * Set if the service runs but does not serve, such as a database whose commits hang: why, and what to do. The time counts as downtime, and the instance
    * as degraded.
    */
   readonly unavailable?: string;
-  /** A few words for the instance's line in `status`, such as "streaming" or "copying, 40%". */
+  /** At most 100 characters for the instance's line in `status`, such as "streaming" or "copying, 40%". */
   readonly detail?: string;
   /** At most 16 numbers for `status` and metrics, named in camelCase with the unit last: `lagBytes`, `lagMs`. */
   readonly figures?: Readonly<Record<string, number>>;

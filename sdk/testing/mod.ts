@@ -17,7 +17,7 @@ export type { ReceivedRequest, ScriptedOrigin } from "./fake-http.ts";
 export { createFakeNetwork, type FakeNetwork } from "./fake-network.ts";
 export type { ScriptedOutput } from "./fake-programs.ts";
 export type { FakeRecord } from "./fake-record.ts";
-export type { ScriptedServer } from "./fake-sockets.ts";
+export type { ScriptedNetwork, ScriptedServer } from "./fake-sockets.ts";
 export {
   createFakeWorld,
   type FakeContext,

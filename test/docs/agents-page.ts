@@ -60,30 +60,31 @@ function parameterTable(manifest: Manifest): string {
 
 /** Labels of permissions for operators. */
 const PERMISSIONS: Readonly<Record<string, string>> = {
-  run: "run a program",
-  daemon: "start a daemon",
-  env: "set an environment variable",
-  user: "run programs as this user",
-  group: "start a daemon with this group",
-  limits: "set a resource limit",
+  run: "run programs",
+  daemon: "start daemons",
+  env: "set environment variables",
+  user: "run programs as",
+  group: "start daemons with the group",
+  limits: "set resource limits",
   net: "connect to",
-  read: "read a file",
-  write: "write a file",
-  attributes: "set and read this node attribute",
-  processes: "find and kill processes with this marker",
+  read: "read files",
+  write: "write files",
+  attributes: "set and read node attributes",
+  processes: "find and kill processes with the marker",
   promotionScore: "set the promotion score",
   cluster: "list the nodes and its other instances",
   record: "use the shared record",
   schedule: "request an earlier monitor",
 };
 
-function permissionTable({ permissions }: Manifest): string {
-  const rows = Object.entries(permissions).flatMap(([kind, patterns]) => {
+function permissionList({ permissions }: Manifest): string {
+  const lines = Object.entries(permissions).flatMap(([kind, patterns]) => {
     const label = PERMISSIONS[kind];
     if (label === undefined) throw new Error(`the permission ${kind} has no label`);
-    return Array.isArray(patterns) ? patterns.map((one) => `| ${label} | ${code(String(one))} |`) : [`| ${label} | |`];
+    return Array.isArray(patterns) ? [`${label}:`, ...patterns.map((pattern) => `  ${String(pattern)}`)] : [label];
   });
-  return rows.length === 0 ? "It needs none." : ["| it may | |", "|---|---|", ...rows].join("\n");
+  if (lines.length === 0) return "It needs none.";
+  return `The agent [may only](../permissions.md#patterns):\n\n\`\`\`text\n${lines.join("\n")}\n\`\`\``;
 }
 
 function reloadableText({ reloadable = [], parameters }: Manifest): string[] {
@@ -107,7 +108,6 @@ export function agentReference(manifest: Manifest): string {
     ...reloadableText(manifest),
     timeoutText(manifest),
     "## Permissions",
-    "The node allows this agent nothing else. `{name}` stands for the value of a parameter, `*` for any text.",
-    `${permissionTable(manifest)}\n`,
+    `${permissionList(manifest)}\n`,
   ].join("\n\n");
 }

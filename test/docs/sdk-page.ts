@@ -1,4 +1,4 @@
-// Generates docs/sdk.md from the package's types, the examples in sdk-examples/, and the tables of the bundler and the sandbox.
+// Generates docs/sdk.md from the package's types, the examples in sdk-examples/, the tables of the bundler and the sandbox, and the rules of the kit.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { builtinModules } from "node:module";
@@ -6,6 +6,16 @@ import { basename, dirname, join } from "node:path";
 import { workingExports, workingZxExports } from "../../runtime/packaging/build/sandbox-surface.ts";
 import { INJECTED_GLOBALS, UNAVAILABLE_MODULES } from "../../runtime/plugin-host/package/standard-modules.ts";
 import { KEPT, WEB_GLOBALS } from "../../runtime/plugin-host/sandbox/guest/lockdown.ts";
+import type { Rule } from "../../sdk/testing/conformance/finding.ts";
+import {
+  AGENT_RULES,
+  ARBITER_RULES,
+  CALL_RULES,
+  DEFINITION_RULES,
+  DEVICE_RULES,
+  SINK_RULES,
+  TRANSPORT_RULES,
+} from "../../sdk/testing/conformance/rules.ts";
 import { ROOT } from "./pages.ts";
 import { type Exported, exportsOf } from "./sdk-declarations.ts";
 
@@ -103,11 +113,39 @@ function moduleSection({ name, file, summary }: (typeof MODULES)[number]): strin
   return [`## ${name}`, summary, table, ...grouped.flatMap(entries)].join("\n\n");
 }
 
+function ruleTable(subject: string, rules: Readonly<Record<string, Rule>>, without: object = DEFINITION_RULES): string {
+  const rows = Object.entries(rules)
+    .filter(([id]) => !(id in without))
+    .map(([id, { law }]) => `| \`${id}\` | ${law} |`);
+  return `### Rules for ${subject}\n\n| rule | what must hold |\n|---|---|\n${rows.join("\n")}`;
+}
+
+function rulesSection(): string {
+  return [
+    "## Conformance rules",
+    "[The kit](conformance.md) checks a plugin against the rules for the functions that it has. The name of a rule never changes.",
+    ruleTable("every plugin", { ...DEFINITION_RULES, ...CALL_RULES }, {}),
+    ruleTable("resource agents", AGENT_RULES),
+    ruleTable("fence devices", DEVICE_RULES),
+    ruleTable("alerts", SINK_RULES),
+    ruleTable("arbiters", ARBITER_RULES),
+    ruleTable("transports", TRANSPORT_RULES),
+  ].join("\n\n");
+}
+
 export function sdkPage(): string {
+  const moduleLinks = MODULES.map(({ name }) => `[${name}](#${name.replaceAll("/", "")})`);
   const opening = `# SDK reference
 
 This page is generated from the types of the SDK. To begin, read [Write a plugin](write-a-plugin.md).
 
-[Modules](#modules) · [Globals](#globals) · [Using ctx](#using-ctx) · ${MODULES.map(({ name }) => `[${name}](#${name.replaceAll("/", "")})`).join(" · ")}`;
-  return `${[opening, modulesSection(), globalsSection(), capabilitiesSection(), ...MODULES.map(moduleSection)].join("\n\n")}\n`;
+[Modules](#modules) · [Globals](#globals) · [Using ctx](#using-ctx) · ${moduleLinks.join(" · ")} · [Conformance rules](#conformance-rules)`;
+  const sections = [
+    modulesSection(),
+    globalsSection(),
+    capabilitiesSection(),
+    ...MODULES.map(moduleSection),
+    rulesSection(),
+  ];
+  return `${[opening, ...sections].join("\n\n")}\n`;
 }
