@@ -139,6 +139,7 @@ function fakeDaemon({ options, world, daemon, guard }: FakeDeps) {
         throw new AgentError("generic", `Pids ${daemon.leftBehind.join(", ")} are left behind.`);
       if (options.programs?.includes(program) === false)
         throw new AgentError("not-installed", `The program ${program} is not installed on this node.`);
+
       daemon.started += 1;
       daemon.running = {
         program,
@@ -299,6 +300,7 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
   const fileSystem = new FakeFileSystem(files, () => clockMs);
   const listeners: FakeListeners = new Map();
   let clockMs = 0;
+
   const context = <Parameters>(
     params: Parameters,
     { aborted = false, intervalMs = 0 } = {},
@@ -311,6 +313,7 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
       await Promise.resolve();
       if (options.dead === true) deadWorld();
     };
+
     const { signal } = controller;
     const deps: FakeDeps = { options, world, daemon, processes, record, fileSystem, listeners, signal, guard };
     return {
@@ -332,6 +335,7 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
       ...fakeCapabilities(deps, intervalMs),
     };
   };
+
   const world: FakeWorld = {
     context,
     nowMs: () => clockMs,
