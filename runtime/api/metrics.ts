@@ -4,6 +4,7 @@ import { stepsOfReport } from "../client/status-of-report.ts";
 import type { AvailabilityRecord } from "../model/availability/record.ts";
 import { remoteNodes } from "../model/cib/remote-nodes.ts";
 import { isDisabledNode, isLeaf, isRemote } from "../model/status/kinds.ts";
+import { problemsOf } from "../model/status/problems/problems.ts";
 import { NOT_ASSESSED } from "../model/status/readiness.ts";
 import { isDegraded, isReporting } from "../model/status/reports.ts";
 import type { Activity, ClusterStatus, NodeStatus, ResourceStatus } from "../model/status/schema.ts";
@@ -129,6 +130,9 @@ function clusterMetrics(status: ClusterStatus): Metric[] {
       ...failures.map(({ resource, node, count }) => ({ labels: { resource, node }, value: count })),
     ),
     gauge("systole_problems", "Number of problems that systole status reports.", { value: problems.length }),
+    gauge("systole_problem_level", "The level of the worst problem: 0 for none, 1 warning, 2 critical.", {
+      value: problemsOf(status)[0]?.level ?? 0,
+    }),
   ];
 }
 

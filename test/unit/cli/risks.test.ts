@@ -56,6 +56,7 @@ test("services on an unclean node are not shown or counted as running", async (t
   assert.equal(check.level, 2);
   assert.ok(check.texts.some((text) => /^n2 is not fenced.*basket/.test(text)));
   assert.ok(findings.some(({ node, text }) => node === "n2" && /not fenced.*basket/.test(text)));
+  assert.match(metrics, /^systole_problem_level 2$/m);
   assert.match(metrics, /^systole_resource_running\{resource="basket"\} 0$/m);
   assert.match(metrics, /^systole_resource_unclean\{resource="basket"\} 1$/m);
 });
