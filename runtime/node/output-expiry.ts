@@ -19,16 +19,27 @@ interface ExpiryDeps {
 
 /** Returns a function that stops it. */
 export function scheduleOutputExpiry({ host, plugins, timers }: ExpiryDeps): () => void {
-  const expire = (): void => {
-    cancel = timers.after(INTERVAL_MS, expire);
+  return repeat(timers, () => {
     const resources = resourcesOf(host.cib);
     // Without quorum, the configuration may be outdated.
     if (host.standing?.primary !== true || resources === undefined) return;
 
     const ids = new Set(primitiveIds(resources));
     void plugins.expireOutput((instance) => ids.has(instance) || ids.has(instance.replace(/:\d+$/, "")));
+  });
+}
+
+/** A remote node does not know the configuration, so it keeps old output only of the daemons that it runs. */
+export function scheduleRemoteOutputExpiry({ plugins, timers }: Omit<ExpiryDeps, "host">): () => void {
+  return repeat(timers, () => void plugins.expireOutput(() => false));
+}
+
+function repeat(timers: ExpiryDeps["timers"], expire: () => void): () => void {
+  const run = (): void => {
+    cancel = timers.after(INTERVAL_MS, run);
+    expire();
   };
 
-  let cancel = timers.after(FIRST_MS, expire);
+  let cancel = timers.after(FIRST_MS, run);
   return () => cancel();
 }

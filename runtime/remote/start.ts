@@ -5,6 +5,7 @@ import { pluginSettings } from "../node/config/plugin-settings.ts";
 import type { RemoteConfig } from "../node/config/remote-config.ts";
 import { refuseBeforeReset } from "../node/fencing/watchdog-device.ts";
 import { exitForBug } from "../node/node-process.ts";
+import { scheduleRemoteOutputExpiry } from "../node/output-expiry.ts";
 import { readRemoteKey } from "../node/remote/key-file.ts";
 import { attributeRefusal } from "../node/remote/own-attributes.ts";
 import { containerParameters } from "../node/remote/replica-containers.ts";
@@ -15,6 +16,7 @@ import { errorText } from "../os/errors.ts";
 import { listenError } from "../os/http/listen-error.ts";
 import type { Log, ProcessLog } from "../os/log.ts";
 import { lockStateDirectory } from "../os/state-directory.ts";
+import { realTimers } from "../os/timers.ts";
 import { buildVersion, releaseVersion } from "../os/version.ts";
 import { type Audit, openAudit } from "../plugin-host/audit.ts";
 import type { PluginEvent, PluginHost } from "../plugin-host/contracts.ts";
@@ -89,6 +91,7 @@ async function assemble(
   closers.push(
     () => audit?.close(),
     () => plugins.close(),
+    scheduleRemoteOutputExpiry({ plugins, timers: realTimers }),
   );
 
   const identity = { name: node, incarnation, boot: machineBootId(), version: releaseVersion() };

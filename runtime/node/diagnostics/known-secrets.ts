@@ -18,6 +18,8 @@ import { Redactor } from "../../plugin-host/cib-support.ts";
 
 /** After this many new secrets, those that have left the history are forgotten. */
 const MAX_NEW_SECRETS = 10_000;
+/** The same for the names of parameters and node attributes. */
+const MAX_NEW_NAMES = 1_000;
 
 export interface SecretStore {
   readonly cib: Element;
@@ -40,6 +42,7 @@ export class KnownSecrets {
   #configuration: Element | undefined;
   #redactor = new Redactor();
   #forgetAbove = MAX_NEW_SECRETS;
+  #forgetNamesAbove = MAX_NEW_NAMES;
   #scanned = new WeakSet<Element | PastChange>();
   readonly #declared = new Set<string>();
   /** The values of the cluster's secrets that this process has held. */
@@ -84,15 +87,22 @@ export class KnownSecrets {
     const configuration = childNamed(this.#store?.cib, "configuration");
     if (configuration === this.#configuration) return;
     this.#configuration = configuration;
+
     const isFull = this.#redactor.size > this.#forgetAbove;
     if (isFull) {
       this.#redactor = new Redactor();
-      this.#scanned = new WeakSet();
-      this.#names.clear();
       for (const value of this.#stored) this.#addValue(value);
     }
+    const startsOver = isFull || this.#names.size > this.#forgetNamesAbove;
+    if (startsOver) {
+      this.#scanned = new WeakSet();
+      this.#names.clear();
+    }
+
     this.#scan();
     if (isFull) this.#forgetAbove = this.#redactor.size + MAX_NEW_SECRETS;
+    if (startsOver) this.#forgetNamesAbove = this.#names.size + MAX_NEW_NAMES;
+
     // Deferred out of the call that is being logged. An agent that fails is queried again at the next change.
     if (this.#secretNames !== undefined) setImmediate(() => this.#learn(false).catch(() => undefined));
   }

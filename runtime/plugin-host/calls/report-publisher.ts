@@ -9,6 +9,8 @@ import { withoutOutput } from "../../model/secrets.ts";
 const MIN_GAP_MS = 1_000;
 /** The same, if only figures have changed: those of a busy database differ in every monitor. */
 const FIGURES_GAP_MS = 5_000;
+/** How long the publisher remembers a resource without a report, which may have been deleted. */
+const SWEEP_MS = 60_000;
 
 export interface OwnAttributes {
   get(name: string): string | undefined;
@@ -51,14 +53,18 @@ export class ReportPublisher {
   readonly #nowMs: () => number;
   readonly #states = new Map<string, AttributeState>();
   readonly #checked = new Set<string>();
+  #sweptMs: number;
 
   constructor(attributes: OwnAttributes, nowMs = (): number => performance.now()) {
     this.#attributes = attributes;
     this.#nowMs = nowMs;
+    this.#sweptMs = nowMs();
   }
 
   /** Undefined withdraws the instance's report. The last report is always written, at the latest after the gap. */
   publish(instance: string, report: Report | undefined): void {
+    this.#sweep();
+
     const name = reportAttribute(instance);
     if (report === undefined && !this.#states.has(name) && !this.#isLeftOver(name)) return;
     const attribute = this.#states.get(name) ?? { reports: new Map() };
@@ -68,7 +74,19 @@ export class ReportPublisher {
     this.#flush(name, attribute);
   }
 
-  /** An attribute survives a restart that keeps the services. Checked only once: most monitors never report, and must not pay for a lookup. */
+  #sweep(): void {
+    const nowMs = this.#nowMs();
+    if (nowMs - this.#sweptMs < SWEEP_MS) return;
+    this.#sweptMs = nowMs;
+
+    this.#checked.clear();
+    for (const [name, { reports, written }] of this.#states) {
+      const isWithdrawn = reports.size === 0 && written !== undefined && reportText(written.report) === null;
+      if (isWithdrawn && nowMs - written.atMs >= MIN_GAP_MS) this.#states.delete(name);
+    }
+  }
+
+  /** An attribute survives a restart that keeps the services. Checked once for each sweep: most monitors never report, and must not pay for a lookup. */
   #isLeftOver(name: string): boolean {
     if (this.#checked.has(name)) return false;
     this.#checked.add(name);

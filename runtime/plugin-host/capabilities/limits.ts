@@ -1,6 +1,7 @@
 // Rate and concurrency limits per plugin instance. Work for the cluster (attribute changes are replicated) or for the main thread is rate-limited; programs and
 // requests are limited in concurrency. Excess is refused, and reported once.
 
+import { setBounded } from "../bounded-map.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { PluginEvent } from "../types.ts";
 
@@ -29,6 +30,8 @@ const CONCURRENCY_LIMITS = {
 const MAXIMUM_ATTRIBUTE_NAMES = 64;
 /** Minimum time between two events about one limit. */
 const EVENT_INTERVAL_MS = 600_000;
+/** Beyond this, the instance that was created longest ago counts from zero when it is created again. */
+const MAX_INSTANCES = 1_024;
 
 export type Concurrent = keyof typeof CONCURRENCY_LIMITS;
 
@@ -56,7 +59,7 @@ export function openLimits(onEvent: (event: PluginEvent) => void, nowMs = (): nu
     of(plugin, resource) {
       const key = `${plugin} ${resource}`;
       const limits = known.get(key) ?? limitsOf(plugin, resource, onEvent, nowMs);
-      known.set(key, limits);
+      setBounded(known, key, limits, MAX_INSTANCES);
       return limits;
     },
   };

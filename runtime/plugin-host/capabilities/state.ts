@@ -157,16 +157,20 @@ class StoredState implements InstanceState {
   readonly #instance: string;
   readonly #file: string;
   readonly #holdsLazyValues: boolean;
+  /** The store's states that have values, or a file to remove. */
+  readonly #occupied: Set<StoredState>;
   #record: Map<string, string>;
   /** The file differs from `#record`. */
   #isUnsaved = false;
 
-  constructor(directory: string, instance: string, holdsLazyValues: boolean) {
+  constructor(directory: string, instance: string, holdsLazyValues: boolean, occupied: Set<StoredState>) {
     this.#directory = directory;
     this.#instance = instance;
     this.#file = join(directory, `${instanceFileName(instance)}.json`);
     this.#holdsLazyValues = holdsLazyValues;
+    this.#occupied = occupied;
     this.#record = readRecord(this.#file);
+    if (this.#record.size > 0) occupied.add(this);
   }
 
   get(key: string): string | undefined {
@@ -190,11 +194,14 @@ class StoredState implements InstanceState {
     this.#checkSize(changed);
     this.#record = changed;
     this.#isUnsaved = true;
+    this.#occupied.add(this);
   }
 
   remove(...keys: readonly string[]): void {
     if (!keys.some((key) => this.#record.has(key))) return;
     for (const key of keys) this.#record.delete(key);
+    // An owner of nothing would keep the file for ever.
+    if (this.#record.size === 1) this.#record.delete(OWNER_KEY);
     this.#isUnsaved = true;
     this.flush();
   }
@@ -208,8 +215,11 @@ class StoredState implements InstanceState {
   flush(): void {
     if (!this.#isUnsaved) return;
     try {
-      if (this.#record.size === 0) removeFile(this.#file);
-      else this.#write(this.#record);
+      if (this.#record.size > 0) this.#write(this.#record);
+      else {
+        removeFile(this.#file);
+        this.#occupied.delete(this);
+      }
       this.#isUnsaved = false;
     } catch {
       // A full disk must not fail a stop. Readers verify stale entries against the system.
@@ -234,6 +244,7 @@ class StoredState implements InstanceState {
     if (hasPluginValues) for (const path of [this.#file, this.#directory]) syncSoon(path);
     this.#record = changed;
     this.#isUnsaved = false;
+    this.#occupied.add(this);
   }
 
   #replace(text: string): void {
@@ -251,15 +262,25 @@ class StoredState implements InstanceState {
 
 /** The directory is created on the first write. With `holdsLazyValues`, call `flush` before the process exits. */
 export function openStateStore(directory: string, { holdsLazyValues = false } = {}): StateStore & { flush(): void } {
-  const open = new Map<string, StoredState>();
+  // Every resource that was ever probed has an empty state. That lasts only while a caller has it, who may yet write.
+  const open = new Map<string, WeakRef<StoredState>>();
+  const occupied = new Set<StoredState>();
+  const collected = new FinalizationRegistry<string>((instance) => {
+    if (open.get(instance)?.deref() === undefined) open.delete(instance);
+  });
+
   return {
     of(instance) {
-      const known = open.get(instance) ?? new StoredState(directory, instance, holdsLazyValues);
-      open.set(instance, known);
-      return known;
+      const known = open.get(instance)?.deref();
+      if (known !== undefined) return known;
+
+      const state = new StoredState(directory, instance, holdsLazyValues, occupied);
+      open.set(instance, new WeakRef(state));
+      collected.register(state, instance);
+      return state;
     },
     flush() {
-      for (const state of open.values()) state.flush();
+      for (const state of occupied) state.flush();
     },
     instances() {
       try {

@@ -159,6 +159,7 @@ export class Witness {
   reconcile(epochMs: number): Mark[] {
     if (this.#state.standing?.established !== true) return [];
     const { record, outages, lostEpochMs } = this.#config.replayed();
+    this.#forgetDeleted();
 
     // The others have counted a member as lost, and its services have run on.
     const spokenFor = new Set([this.#config.name, ...this.#olderIds().map(this.#config.nameOf)]);
@@ -224,6 +225,15 @@ export class Witness {
   #forget(isMeant: (node: string) => boolean): void {
     for (const [key, { node }] of this.#instances)
       if (node !== this.#config.name && isMeant(node)) this.#instances.delete(key);
+  }
+
+  /** One that the initial record has as serving stays: made anew from that record, it would go down a second time. */
+  #forgetDeleted(): void {
+    const { primitives } = this.#configured;
+    for (const [key, { resource, node, hasRole, serves }] of this.#instances) {
+      const isIdle = !hasRole && !serves && !this.#initial.serves(resource, node);
+      if (isIdle && !primitives.has(baseId(resource))) this.#instances.delete(key);
+    }
   }
 
   #readHistories(histories: readonly Element[], node: string, epochMs: number): Mark[] {

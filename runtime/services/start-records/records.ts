@@ -77,7 +77,7 @@ const STOPPED: Entry = { mayRun: false };
 export class StartRecords {
   readonly #storage: RecordStorage;
   readonly #boot: string;
-  /** Cached, because every monitor reads its record. */
+  /** Cached, because every monitor reads its record. Only those that may run, because the others may have been deleted. */
   readonly #entries = new Map<string, Entry>();
 
   constructor(storage: RecordStorage, boot: string) {
@@ -121,12 +121,12 @@ export class StartRecords {
 
   forget(resource: string): void {
     this.#storage.of(resource).remove(STARTED_KEY, RECORD_KEY, BOOT_KEY);
-    this.#entries.set(resource, STOPPED);
+    this.#entries.delete(resource);
   }
 
   #entry(resource: string): Entry {
     const entry = this.#entries.get(resource) ?? this.#read(resource);
-    this.#entries.set(resource, entry);
+    if (entry !== STOPPED) this.#entries.set(resource, entry);
     return entry;
   }
 

@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../runtime/formats/xml.ts";
-import { scheduleOutputExpiry } from "../../../runtime/node/output-expiry.ts";
+import { scheduleOutputExpiry, scheduleRemoteOutputExpiry } from "../../../runtime/node/output-expiry.ts";
 
 const cib = parseXml(
   '<cib><configuration><resources><primitive id="web"/><clone id="all"><primitive id="db"/></clone></resources></configuration></cib>',
 );
 
-function expiredWith(primary: boolean): string[] {
+function expiredWith(primary: boolean | "remote"): string[] {
   const expired: string[] = [];
   const due: (() => void)[] = [];
   const after = (_: number, run: () => void) => {
@@ -19,7 +19,9 @@ function expiredWith(primary: boolean): string[] {
   const expireOutput = async (isConfigured: (instance: string) => boolean) =>
     void expired.push(...["web", "db:1", "gone", "gone:0"].filter((instance) => !isConfigured(instance)));
 
-  scheduleOutputExpiry({ host: { cib, standing: { primary } }, plugins: { expireOutput }, timers: { after } });
+  const deps = { plugins: { expireOutput }, timers: { after } };
+  if (primary === "remote") scheduleRemoteOutputExpiry(deps);
+  else scheduleOutputExpiry({ ...deps, host: { cib, standing: { primary } } });
   due[0]?.();
   return expired;
 }
@@ -27,4 +29,8 @@ function expiredWith(primary: boolean): string[] {
 test("only the output of deleted resources expires, and only with quorum", () => {
   assert.deepEqual(expiredWith(true), ["gone", "gone:0"]);
   assert.deepEqual(expiredWith(false), []);
+});
+
+test("on a remote node, no configuration protects old output", () => {
+  assert.deepEqual(expiredWith("remote"), ["web", "db:1", "gone", "gone:0"]);
 });

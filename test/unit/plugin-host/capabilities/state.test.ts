@@ -5,7 +5,7 @@ import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
+import { openStateStore, ownedState } from "../../../../runtime/plugin-host/capabilities/state.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-state-"));
 after(() => rmSync(directory, { recursive: true, force: true }));
@@ -85,4 +85,16 @@ test("an instance with the longest id has state, whatever its letters", () => {
   openStateStore(directory).of(instance).set("role", "promoted");
   assert.ok(openStateStore(directory).instances().includes(instance));
   assert.equal(openStateStore(directory).of(instance).get("role"), "promoted");
+});
+
+test("no file is left when a plugin has removed its last value and the host its own", () => {
+  const store = openStateStore(directory);
+  const state = ownedState(store.of("gone"), "agents/db");
+  store.of("gone").set("host:daemon", "1");
+  state.set("role", "primary");
+
+  state.remove("role");
+  assert.ok(store.instances().includes("gone"));
+  store.of("gone").remove("host:daemon");
+  assert.ok(!store.instances().includes("gone"));
 });
