@@ -15,6 +15,9 @@ export const RELEASES = [
 
 export type ReleaseName = (typeof RELEASES)[number]["name"];
 
+/** The release from which an upgrade to this build is supported. */
+export const LATEST_RELEASE = RELEASES.reduce((_, release) => release).name;
+
 /** The sample for tests that repeat the same steps with each release. */
 export const OLDEST_AND_LATEST = [...RELEASES.slice(0, 1), ...RELEASES.slice(-1)].map(({ name }) => name);
 

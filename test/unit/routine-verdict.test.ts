@@ -6,7 +6,6 @@ import { type Observed, unplanned } from "../soak/routine/verdict.ts";
 
 const operation = (code: string, resource: string) => ({
   kind: "operation",
-  severity: "warning" as const,
   code,
   resource,
   text: `${code} ${resource}`,
@@ -24,10 +23,7 @@ test("a restart is excused only by a plan that interrupts that service", () => {
 });
 
 test("no plan excuses a failure or a fence", () => {
-  const events = [
-    operation("start-failed", "web"),
-    { kind: "fence", severity: "info" as const, code: "done", text: "fenced" },
-  ];
+  const events = [operation("start-failed", "web"), { kind: "fence", code: "done", text: "fenced" }];
   const found = unplanned([{ verb: "Restart", subject: "web" }], { events, replaced: [], clients: [] });
   assert.deepEqual(found, ["start-failed web", "fenced"]);
 });

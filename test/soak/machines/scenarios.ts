@@ -15,7 +15,7 @@ import {
   WATCHDOG_TIMEOUT,
 } from "./configuration.ts";
 import { type Guest, until } from "./lab.ts";
-import { BUILD_PACKAGE, foundCluster, installPackage } from "./setup.ts";
+import { BUILD_PACKAGE, foundCluster, installPackage, RELEASE_DISKS } from "./setup.ts";
 
 type Fault = (scene: Scene, placement: Placement, client: Client) => Promise<void>;
 
@@ -143,16 +143,14 @@ async function restart(scene: Scene): Promise<void> {
   await cluster.lab.tool(["down"]);
 }
 
-/** As docs/start.md says for an upgrade from an older release. The reboot then uses the new unit for services that the old node has started. */
+/** The rolling upgrade of docs/upgrade.md. The reboot then uses the new unit for services that the old node has started. */
 async function upgrade(scene: Scene): Promise<void> {
   const { cluster, checks } = scene;
-  await cluster.resume("release");
+  await cluster.resume(RELEASE_DISKS);
   await checks.whileWriting(async ({ active, passive }) => {
     const services = await servicePids(active);
     await cluster.onBoth((node) => installPackage(node, BUILD_PACKAGE));
-    await cluster.systole("maintenance", "on", "--yes");
     for (const node of [passive, active]) await restartKeepingServices(scene, node);
-    await cluster.systole("maintenance", "off", "--yes", "--wait");
     checks.expect("the services are the same processes", (await servicePids(active)) === services);
     await checks.controlGroups(active);
   });

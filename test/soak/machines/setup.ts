@@ -1,14 +1,16 @@
-// Builds the saved disks from scratch: "base" has Debian with NFS and DRBD, and "release" a cluster of the earlier release. Neither depends on this build.
+// Builds the saved disks from scratch: "base" has Debian with NFS and DRBD, and RELEASE_DISKS a cluster of the latest release. Neither depends on this build.
 
 import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { createKeyFile } from "../../../runtime/node/config/key.ts";
 import { releaseVersion } from "../../../runtime/os/version.ts";
+import { LATEST_RELEASE } from "../../releases.ts";
 import type { Cluster } from "./cluster.ts";
 import { configuration, LEDGER_FILE, NFS_EXPORT, NODE_LIMITS, SERVICE_ADDRESS } from "./configuration.ts";
 import { execute, type Guest, type Lab, note, PROJECT } from "./lab.ts";
 
-export const RELEASE = "5ee2072";
+/** Named after the release, so that the disks of an earlier one are not taken for it. */
+export const RELEASE_DISKS = `release-${LATEST_RELEASE}`;
 /** The packages, as the guests see them. */
 export const BUILD_PACKAGE = "/srv/packages/build/systole.deb";
 export const TOOLS_PACKAGE = "/srv/packages/build/tools.deb";
@@ -31,7 +33,7 @@ export async function offerPackage(lab: Lab, kind: "build" | "release", source: 
   const file = join(directory, "systole.deb");
   mkdirSync(directory, { recursive: true });
   if (ready === undefined) {
-    const version = kind === "release" ? `0.1.0~${RELEASE}` : `${releaseVersion()}+soak${Date.now()}`;
+    const version = kind === "release" ? `0.1.0~${LATEST_RELEASE}` : `${releaseVersion()}+soak${Date.now()}`;
     await execute("npm", ["run", "package", "--", "--quick", "--version", version, "--folder", directory], "", source);
     renameSync(join(directory, `systole_${version}_amd64.deb`), file);
     if (kind === "build") {
@@ -105,7 +107,7 @@ export async function foundCluster(cluster: Cluster, flags: string): Promise<voi
   await second.run(`systole cluster join ${/cluster join (\S+)/.exec(invitation)?.[1]} --address ${second.address}`);
 }
 
-/** By hand: `cluster init` of the earlier release has no flags for two nodes or for slow machines. */
+/** By hand, with the limits for slow machines. */
 export async function writeNodeFiles(cluster: Cluster): Promise<void> {
   const keyFile = join(cluster.lab.directory, "cluster.key");
   rmSync(keyFile, { force: true });
@@ -128,14 +130,14 @@ export async function writeNodeFiles(cluster: Cluster): Promise<void> {
 
 export async function prepareRelease(cluster: Cluster): Promise<void> {
   const { lab } = cluster;
-  if (lab.hasSaved("release")) return;
-  note(`preparing the disks with a cluster of ${RELEASE}`);
+  if (lab.hasSaved(RELEASE_DISKS)) return;
+  note(`preparing the disks with a cluster of ${LATEST_RELEASE}`);
   const source = join(lab.directory, "release-source");
   rmSync(source, { recursive: true, force: true });
   mkdirSync(source);
   await execute(
     "sh",
-    ["-c", `git archive ${RELEASE} | tar -x -C "$0" && cp -a node_modules "$0"`, source],
+    ["-c", `git archive ${LATEST_RELEASE} | tar -x -C "$0" && cp -a node_modules "$0"`, source],
     "",
     PROJECT,
   );
@@ -147,5 +149,5 @@ export async function prepareRelease(cluster: Cluster): Promise<void> {
   await cluster.formed();
   await cluster.apply(configuration("disk"));
   await cluster.settled();
-  await cluster.save("release");
+  await cluster.save(RELEASE_DISKS);
 }

@@ -5,7 +5,7 @@ import { rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Random } from "../../../runtime/sim/random.ts";
 import type { Client } from "../../lab/client.ts";
-import type { Cluster } from "../../lab/cluster.ts";
+import { type Cluster, PROGRAM } from "../../lab/cluster.ts";
 import { onStopRequest } from "../../lab/namespaces.ts";
 import { type Scope, withScope } from "../../scope.ts";
 import { POSTGRESQL, requestScript, VIRTUAL_IP } from "../databases/database.ts";
@@ -14,7 +14,7 @@ import { startClients } from "./clients.ts";
 import { Operator } from "./operator.ts";
 import { type Plan, parsePlan } from "./plan.ts";
 import { upgradeFromRelease } from "./routines.ts";
-import { replicating, startStack } from "./stack.ts";
+import { replicating, startStack, useCommandLine } from "./stack.ts";
 
 /** Longer than the interval of every monitor of the stack. */
 const LAST_WATCH_MS = 25_000;
@@ -25,7 +25,11 @@ async function run(scope: Scope, plan: Plan, journal: Journal): Promise<string> 
   const { http, sql } = startClients(cluster);
   scope.after(() => Promise.all([http.writer.stop(), sql.writer.stop()]));
   const operator = new Operator(cluster, [http, sql], journal);
-  if (plan.fromRelease) await upgradeFromRelease(operator, new Random(`routine/${plan.seed}`));
+  if (plan.fromRelease) {
+    useCommandLine(cluster, PROGRAM);
+    await upgradeFromRelease(operator, new Random(`routine/${plan.seed}`));
+  }
+
   const endMs = performance.now() + plan.minutes * 60_000;
   do {
     journal.round += 1;

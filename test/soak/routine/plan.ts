@@ -10,7 +10,7 @@ export interface Plan {
   readonly minutes: number;
   readonly seed: number;
   readonly routines: readonly Routine[];
-  /** The stack is set up on nodes of release 5ee2072, which are then upgraded. */
+  /** The stack is set up on nodes of the latest release, which are then upgraded. */
   readonly fromRelease: boolean;
   /** Keep the logs even without a violation. */
   readonly keep: boolean;

@@ -4,7 +4,7 @@
 import { fileURLToPath } from "node:url";
 import { runInNamespaces } from "../../lab/namespaces.ts";
 import { requires } from "../../lab/requires.ts";
-import { releaseMissing } from "../../releases.ts";
+import { LATEST_RELEASE, releaseMissing } from "../../releases.ts";
 import { POSTGRESQL } from "../databases/database.ts";
 import { parsePlan, ROUTINE_USAGE } from "./plan.ts";
 
@@ -25,7 +25,7 @@ export async function routine(options: readonly string[]): Promise<boolean> {
   }
   const obstacle =
     requires("namespaces", "overlays", { nft: "nftables" }, PROGRAMS) ||
-    (plan.fromRelease && releaseMissing("5ee2072"));
+    (plan.fromRelease && releaseMissing(LATEST_RELEASE));
   if (obstacle) {
     process.stderr.write(`The campaign cannot run: ${obstacle}.\n`);
     return false;

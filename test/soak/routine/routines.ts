@@ -39,7 +39,7 @@ export const ROUTINES: Readonly<Record<string, Routine>> = {
   plugin: (operator, random) =>
     operator.run(
       random.pick(operator.nodes),
-      `sed -i 's/summary: .*/summary: "Version ${operator.steps}",/' ${PLUGIN}/marker.ts; systole plugin update ${PLUGIN} --yes`,
+      `sed -i 's/summary: .*/summary: "Version ${operator.steps}",/' ${PLUGIN}; systole plugin update ${PLUGIN} --yes`,
     ),
   config: (operator, random) =>
     operator.run(
@@ -59,9 +59,11 @@ export const ROUTINES: Readonly<Record<string, Routine>> = {
   },
 };
 
-/** The first upgrade from an earlier release, as docs/start.md describes it. */
+/** The first upgrade from the latest release, as docs/upgrade.md describes it. The stack has its default stickiness. */
 export async function upgradeFromRelease(operator: Operator, random: Random): Promise<void> {
-  await operator.change(random.pick(operator.nodes), "systole maintenance on");
+  await operator.run(
+    random.pick(operator.nodes),
+    "systole cib query > /srv/cib.xml; systole simulate --xml-file /srv/cib.xml --run",
+  );
   for (const node of random.shuffled(operator.nodes)) await operator.upgrade(node);
-  await operator.change(random.pick(operator.nodes), "systole maintenance off");
 }

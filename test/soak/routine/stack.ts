@@ -9,14 +9,14 @@ import { FilesystemFixture } from "../../interop/filesystem-fixture.ts";
 import { promotedOn } from "../../interop/replicated.ts";
 import { type Cluster, PROGRAM } from "../../lab/cluster.ts";
 import { followRecipe, recipeCluster } from "../../lab/recipes.ts";
-import { releaseProgram } from "../../releases.ts";
+import { LATEST_RELEASE, releaseProgram } from "../../releases.ts";
 import type { Scope } from "../../scope.ts";
 import { POSTGRESQL, requestScript, VIRTUAL_IP } from "../databases/database.ts";
 
 export const WEB_IP = "192.0.2.11";
 export const PAGE = "served from the disk";
-/** The package of the plugin `marker`, on every node. */
-export const PLUGIN = "/srv/marker";
+/** The source of the plugin `marker`, on every node. */
+export const PLUGIN = "/srv/marker.ts";
 /** What the clients depend on. */
 export const WEB_SERVICES = ["web-disk", "web-ip", "web"];
 export const DATABASE_SERVICES = ["db", "db-ip"];
@@ -28,7 +28,7 @@ const ON_EVERY_NODE = `mount -t tmpfs shm /dev/shm
 mkdir -p /srv/site
 echo 'server { listen 80; server_name ${WEB_IP}; root /srv/site; access_log off; }' > /etc/nginx/conf.d/site.conf
 echo 'server { listen 127.0.0.1:8081; return 200; access_log off; }' > /etc/nginx/conf.d/health.conf
-cd /srv; systole new resource-agent marker`;
+cp ${join(import.meta.dirname, "marker.ts")} ${PLUGIN}`;
 
 const webScript = (disk: string): string => `systole defaults set resource-stickiness 1
 systole plugin add ${PLUGIN} --yes
@@ -58,20 +58,19 @@ export async function startStack(scope: Scope, fromRelease: boolean, logDirector
   scope.after(() => scene.close());
   scene.sh(`mkdir files; echo '${PAGE}' > files/page; truncate --size 16M site.img; mkfs.ext4 -q -d files site.img`);
   const disk = scene.attach(scene.path("site.img"));
+  const program = fromRelease ? releaseProgram(LATEST_RELEASE) : PROGRAM;
   const install = (cluster: Cluster): string => {
     for (const node of cluster.nodes)
       copyFileSync(join(cluster.directory, "cluster.key"), join(node.directory, KEY_FILE));
-    return fromRelease ? releaseProgram("5ee2072") : PROGRAM;
+    useCommandLine(cluster, program);
+    return program;
   };
   const cluster = await recipeCluster(scope, 3, { keyFile: KEY_FILE }, install);
   for (const { name, logPath } of cluster.nodes)
     scope.after(() => copyFileSync(logPath, join(logDirectory, `${name}.log`)));
   const first = cluster.node("n1");
   for (const node of cluster.nodes) await cluster.sh(node, ON_EVERY_NODE);
-  // The agent of that release has no such parameter.
-  await followRecipe(cluster, POSTGRESQL.page, (script) =>
-    fromRelease ? script.replace("--param synchronous=on", "") : script,
-  );
+  await followRecipe(cluster, POSTGRESQL.page);
   await cluster.sh(first, webScript(disk));
   const parent = [{ name: "configuration" }, { name: "constraints" }];
   await change(cluster.client(first), [{ edit: "put", parent, element: parseXml(PING_RULE) }], "the ping rule");
@@ -80,6 +79,11 @@ export async function startStack(scope: Scope, fromRelease: boolean, logDirector
   await settled(cluster);
   await cluster.sh("client", requestScript(POSTGRESQL, VIRTUAL_IP, POSTGRESQL.requests.prepare));
   return cluster;
+}
+
+/** Selects the build that `systole` is in scripts, as the installation of a package does. */
+export function useCommandLine(cluster: Cluster, program: string): void {
+  cluster.addProgram("systole", `exec "${process.execPath}" "${program}" "$@"`);
 }
 
 /** Resolves when all nodes are members, everything runs, and no transition is in progress. */

@@ -8,7 +8,7 @@ export type Planned = Pick<PlannedAction, "verb" | "subject">;
 
 /** Observations from the end of the previous step to the end of this one. */
 export interface Observed {
-  readonly events: readonly Pick<ClusterEvent, "kind" | "code" | "severity" | "text" | "resource">[];
+  readonly events: readonly Pick<ClusterEvent, "kind" | "code" | "text" | "resource">[];
   /** The services that have another process or node than before. */
   readonly replaced: readonly string[];
   readonly clients: readonly { readonly name: string; readonly needs: readonly string[]; readonly errors: number }[];
@@ -23,11 +23,9 @@ export function unplanned(plan: readonly Planned[], { events, replaced, clients 
   const interrupted = new Set(plan.filter(({ verb }) => verb !== "Reload").map(({ subject }) => baseId(subject)));
   // The start or stop of a fence device interrupts nothing.
   interrupted.add(FENCE_DEVICE);
-  const isUnplanned = ({ kind, code, severity, resource = "" }: Observed["events"][number]): boolean => {
+  const isUnplanned = ({ kind, code, resource = "" }: Observed["events"][number]): boolean => {
     if (kind === "fence" || code === "node-unclean") return true;
     if (kind !== "operation") return false;
-    // A coordinator of release 5ee2072 reports a probe that finds a service running as a failure.
-    if (code === "monitor-failed" && severity === "info") return false;
     const excused = code.startsWith("reload") ? named : interrupted;
     return code.endsWith("-failed") || (OPERATION.test(code) && !excused.has(baseId(resource)));
   };
