@@ -97,6 +97,7 @@ const CAMPAIGNS: Readonly<Record<string, (options: readonly string[]) => boolean
   heartbeat,
   conform,
   chaos: (options) => chaos(options, PROGRAM),
+  endurance: async (options) => (await import("./endurance/endurance.ts")).endurance(options),
   databases: async (options) => (await import("./databases/databases.ts")).databases(options),
   "front-ends": async (options) => (await import("./front-ends/front-ends.ts")).frontEnds(options),
   differential: async (options) => (await import("./differential/differential.ts")).differential(options),
@@ -111,7 +112,7 @@ const [name = "", ...options] = process.argv.slice(2);
 const campaign = CAMPAIGNS[name];
 if (campaign === undefined) {
   process.stderr.write(
-    `usage: npm run soak -- failover [--runs N] | simulation [--seed FIRST] [--seeds N] | power-cuts [--cuts N] [--seed FIRST] [--together N] | mutations [--messages N] | heartbeat | conform | plans [--clusters N] [--seed FIRST] [--show SEED] [--save DIRECTORY] [--cases DIRECTORY] [--release PROGRAM] | predictions [--runs N] [--seed FIRST] [--parallel N] [--detection-ms N] [--only PATTERN] | output [--calls TEXT] [--cache DIRECTORY] [--save DIRECTORY] [CASE...] | databases [--kind KIND] [--prefix DIRECTORY] [--minutes N] [--seed N] | routine [--minutes N] [--seed N] [--from-release] | front-ends [--manager systole|pacemaker] [--chapter NAME] | differential [--seed FIRST] [--sequences N] [--together N] [--recordings DIRECTORY] | machines [--help] | ${CHAOS_USAGE}\n`,
+    `usage: npm run soak -- failover [--runs N] | simulation [--seed FIRST] [--seeds N] | power-cuts [--cuts N] [--seed FIRST] [--together N] | mutations [--messages N] | heartbeat | conform | plans [--clusters N] [--seed FIRST] [--show SEED] [--save DIRECTORY] [--cases DIRECTORY] [--release PROGRAM] | predictions [--runs N] [--seed FIRST] [--parallel N] [--detection-ms N] [--only PATTERN] | output [--calls TEXT] [--cache DIRECTORY] [--save DIRECTORY] [CASE...] | databases [--kind KIND] [--prefix DIRECTORY] [--minutes N] [--seed N] | endurance [--minutes N] [--seed N] [--detection-ms N] [--keep] | routine [--minutes N] [--seed N] [--from-release] | front-ends [--manager systole|pacemaker] [--chapter NAME] | differential [--seed FIRST] [--sequences N] [--together N] [--recordings DIRECTORY] | machines [--help] | ${CHAOS_USAGE}\n`,
   );
   process.exitCode = 64;
 } else if (name !== "plans" && !existsSync(PROGRAM)) {

@@ -32,6 +32,11 @@ export class Container extends Machine {
   #initPid: number | undefined;
   #daemonPid: number | undefined;
 
+  /** As seen from outside; undefined while the daemon does not run. */
+  get daemonPid(): number | undefined {
+    return this.#daemonPid;
+  }
+
   override enter(): Command {
     return ["nsenter", "--target", `${this.#initPid}`, "--mount", "--uts", "--net", "--pid"];
   }

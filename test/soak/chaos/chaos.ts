@@ -47,10 +47,14 @@ export async function chaos(args: readonly string[], program: string): Promise<b
     process.stderr.write(`${options}\n`);
     return false;
   }
-  const directory = mkdtempSync(join(tmpdir(), "systole-chaos-"));
+  return await runCampaign("chaos", new URL("./campaign.ts", import.meta.url), { ...options, program });
+}
+
+/** Runs a program in namespaces, with these options and a new directory as `folder`. Returns true if it succeeds. */
+export async function runCampaign(name: string, campaign: URL, options: object): Promise<boolean> {
+  const directory = mkdtempSync(join(tmpdir(), `systole-${name}-`));
   try {
-    const campaign = fileURLToPath(new URL("./campaign.ts", import.meta.url));
-    return (await runInNamespaces(campaign, [JSON.stringify({ ...options, folder: directory, program })])) === 0;
+    return (await runInNamespaces(fileURLToPath(campaign), [JSON.stringify({ ...options, folder: directory })])) === 0;
   } finally {
     if (existsSync(join(directory, TIMELINE_FILE)))
       process.stdout.write(`Logs, stores and the whole story are in ${directory}\n`);

@@ -105,10 +105,10 @@ export class Faults {
         return;
       }
       case "kill-process":
-        this.#killOne(first?.pids() ?? [], fault.pick);
+        this.killOne(first?.pids() ?? [], fault.pick);
         return;
       case "kill-service":
-        this.#killOne(
+        this.killOne(
           this.#deps.services.running().map(({ pid }) => pid),
           fault.pick,
         );
@@ -160,7 +160,8 @@ export class Faults {
     await this.#deps.power.boot(machine);
   }
 
-  #killOne(pids: readonly number[], pick: number): void {
+  /** Kills the process at the fraction `pick` of the list. */
+  killOne(pids: readonly number[], pick: number): void {
     const pid = pids[Math.floor(pick * pids.length)];
     if (pid === undefined) return;
     this.#deps.story.note("soak", `pid ${pid} is killed`);

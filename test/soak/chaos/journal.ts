@@ -5,7 +5,6 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { type Acknowledgement, type Channel, Client } from "../../lab/client.ts";
 
-const PAUSE_MS = 50;
 /** A frozen machine accepts a connection, and does not answer. */
 const ANSWER_MS = 2_000;
 
@@ -19,10 +18,10 @@ export function lostRecord(stored: string, acknowledged: readonly Acknowledgemen
 export class JournalClient extends Client {
   readonly #file: string;
 
-  constructor(directory: string, machines: readonly string[]) {
+  constructor(directory: string, machines: readonly string[], pauseMs: number) {
     super(
       machines.map((machine) => channelTo(directory, machine)),
-      { pauseMs: PAUSE_MS },
+      { pauseMs },
     );
     this.#file = join(directory, "journal.data");
   }

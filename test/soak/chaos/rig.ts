@@ -15,12 +15,22 @@ export const CHAOS: readonly Requirement[] = [
 ];
 
 const DISK = "disk";
+/** Room for a store, an event history and an availability record that have all reached their bounds. */
+const DISK_MIB = 64;
+
+/** Additional keys of the configuration files. */
+type Config = Readonly<Record<string, unknown>>;
 
 export const diskOf = (node: ClusterNode): string => join(node.directory, DISK);
 
 /** Starts no node. Call it in private namespaces, whose end is the only cleanup. */
-export async function createRig(directory: string, program: string, nodes: number): Promise<Cluster<Container>> {
-  const options = { directory, nodes, networks: true, machines: containers, defaultTimeouts: true };
+export async function createRig(
+  directory: string,
+  program: string,
+  nodes: number,
+  config: Config = {},
+): Promise<Cluster<Container>> {
+  const options = { directory, nodes, networks: true, machines: containers, defaultTimeouts: true, config };
   const cluster = await Cluster.create({ after: () => {} }, options);
   const plugin = join(directory, "machine-power.mjs");
   const source = join(import.meta.dirname, "../../lab/machine-power.ts");
@@ -34,8 +44,12 @@ export async function createRig(directory: string, program: string, nodes: numbe
 }
 
 /** Remote nodes on machines like those of the members. Starts none. */
-export async function addRemoteNodes(cluster: Cluster, count: number): Promise<RemoteNodes<Container>> {
-  const config = { stateDirectory: `${DISK}/state` };
+export async function addRemoteNodes(
+  cluster: Cluster,
+  count: number,
+  additional: Config = {},
+): Promise<RemoteNodes<Container>> {
+  const config = { stateDirectory: `${DISK}/state`, ...additional };
   const remotes = await RemoteNodes.create(cluster, { count, machines: containers, config });
   for (const node of remotes.nodes) mountDisk(node);
   return remotes;
@@ -43,12 +57,12 @@ export async function addRemoteNodes(cluster: Cluster, count: number): Promise<R
 
 function mountDisk(node: ClusterNode): void {
   mkdirSync(diskOf(node));
-  runSync(["mount", "-t", "tmpfs", "-o", "size=48m,mode=700", "disk", diskOf(node)]);
+  runSync(["mount", "-t", "tmpfs", "-o", `size=${DISK_MIB}m,mode=700`, "disk", diskOf(node)]);
 }
 
 export function fillDisk(node: ClusterNode): void {
   // It ends with ENOSPC.
-  spawnSync("dd", ["if=/dev/zero", `of=${diskOf(node)}/full`, "bs=1M", "count=48"]);
+  spawnSync("dd", ["if=/dev/zero", `of=${diskOf(node)}/full`, "bs=1M", `count=${DISK_MIB}`]);
 }
 
 export function freeDisk(node: ClusterNode): void {

@@ -1,0 +1,35 @@
+// `npm run soak -- endurance`: one cluster under constant changes and failures, whose use of memory, descriptors and
+// disk must level off. This is the launcher.
+
+import { numberOption, numbersOption } from "../../bench/options.ts";
+import { requires } from "../../lab/requires.ts";
+import { runCampaign } from "../chaos/chaos.ts";
+import { CHAOS } from "../chaos/rig.ts";
+
+/** Options of campaign.ts. */
+export interface EnduranceOptions {
+  readonly folder: string;
+  readonly minutes: number;
+  readonly seed: number;
+  /** For an overloaded machine, on which the default would get a healthy node fenced. */
+  readonly detectionTimeoutMs?: number | undefined;
+  /** Keep logs, stores and samples even without a finding. */
+  readonly keep: boolean;
+}
+
+/** Runs the campaign. Returns true if it has no finding. */
+export async function endurance(args: readonly string[]): Promise<boolean> {
+  const missing = requires(...CHAOS);
+  if (missing !== false) {
+    process.stderr.write(`The campaign cannot run: ${missing}.\n`);
+    return false;
+  }
+
+  const options: Omit<EnduranceOptions, "folder"> = {
+    minutes: numberOption(args, "minutes", 120),
+    seed: numberOption(args, "seed", 1),
+    detectionTimeoutMs: numbersOption(args, "detection-ms", [])[0],
+    keep: args.includes("--keep"),
+  };
+  return await runCampaign("endurance", new URL("./campaign.ts", import.meta.url), options);
+}

@@ -1,0 +1,85 @@
+// The verdict of the endurance soak tells a leak from warm-up, noise and growth within a bound.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { judge, passes, type Sample, type Usage } from "../soak/endurance/verdict.ts";
+
+function samples(usageAt: (minute: number) => Usage, minutes = 120, node = "n1"): Sample[] {
+  return Array.from({ length: minutes }, (_, minute) => ({ node, resources: 20 * minute, usage: usageAt(minute) }));
+}
+
+function verdicts(usageAt: (minute: number) => Usage, minutes?: number): string[] {
+  return judge(samples(usageAt, minutes)).map(({ verdict }) => verdict);
+}
+
+test("warm-up, garbage collection and a spike are no leak", () => {
+  assert.deepEqual(
+    verdicts((minute) => ({ "memory MiB": 100 + Math.min(minute, 60) })),
+    ["level"],
+  );
+  assert.deepEqual(
+    verdicts((minute) => ({ "memory MiB": 100 + 5 * (minute % 10) })),
+    ["level"],
+  );
+  assert.deepEqual(
+    verdicts((minute) => ({ descriptors: minute > 115 ? 500 : 40 })),
+    ["level"],
+  );
+});
+
+test("a return to an earlier level is no leak", () => {
+  assert.deepEqual(
+    verdicts((minute) => ({ "memory MiB": minute >= 60 && minute < 90 ? 80 : 100 })),
+    ["level"],
+  );
+});
+
+test("steady growth is a leak, also beneath noise or after a late start", () => {
+  assert.deepEqual(
+    verdicts((minute) => ({ descriptors: 40 + Math.floor(minute / 5) })),
+    ["GROWS"],
+  );
+  assert.deepEqual(
+    verdicts((minute) => ({ "memory MiB": 100 + minute / 4 + 5 * (minute % 10) })),
+    ["GROWS"],
+  );
+  assert.deepEqual(
+    verdicts((minute) => ({ "CIB KiB": 50 + Math.max(0, minute - 90) })),
+    ["GROWS"],
+  );
+});
+
+test("what has a bound may grow up to it, and never beyond", () => {
+  assert.deepEqual(
+    verdicts((minute) => ({ "events KiB": 100 * minute })),
+    ["within its bound"],
+  );
+  assert.deepEqual(
+    verdicts((minute) => ({ "events KiB": minute === 50 ? 20_000 : 100 })),
+    ["EXCEEDS ITS BOUND"],
+  );
+  assert.deepEqual(
+    verdicts((minute) => ({ "output files": 20 * minute })),
+    ["within its bound"],
+  );
+  assert.deepEqual(
+    verdicts((minute) => ({ "output files": 21 * minute })),
+    ["EXCEEDS ITS BOUND"],
+  );
+});
+
+test("the availability record explains some growth of memory, but not any", () => {
+  const record = (minute: number) => ({ "availability KiB": 20 * minute });
+  assert.equal(verdicts((minute) => ({ "memory MiB": 100 + minute / 5, ...record(minute) }))[0], "level");
+  assert.equal(verdicts((minute) => ({ "memory MiB": 100 + minute / 3, ...record(minute) }))[0], "GROWS");
+});
+
+test("each node is judged by itself, and a short run does not pass", () => {
+  const level = samples(() => ({ threads: 12 }));
+  const leaking = samples((minute) => ({ threads: minute }), 120, "n2");
+  const short = samples(() => ({ threads: 12 }), 11, "r1");
+
+  const series = judge([...level, ...leaking, ...short]);
+  assert.deepEqual(series.map(passes), [true, false, false]);
+  assert.deepEqual(series[1]?.quarters, [15, 45, 75, 105]);
+});
