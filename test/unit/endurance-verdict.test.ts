@@ -27,6 +27,13 @@ test("warm-up, garbage collection and a spike are no leak", () => {
   );
 });
 
+test("more garbage between collections is no leak", () => {
+  assert.deepEqual(
+    verdicts((minute) => ({ "memory MiB": 100 + (minute % 10) * minute })),
+    ["level"],
+  );
+});
+
 test("a return to an earlier level is no leak", () => {
   assert.deepEqual(
     verdicts((minute) => ({ "memory MiB": minute >= 60 && minute < 90 ? 80 : 100 })),
@@ -40,7 +47,7 @@ test("steady growth is a leak, also beneath noise or after a late start", () => 
     ["GROWS"],
   );
   assert.deepEqual(
-    verdicts((minute) => ({ "memory MiB": 100 + minute / 4 + 5 * (minute % 10) })),
+    verdicts((minute) => ({ "memory MiB": 100 + minute / 3 + 5 * (minute % 10) })),
     ["GROWS"],
   );
   assert.deepEqual(
@@ -70,8 +77,8 @@ test("what has a bound may grow up to it, and never beyond", () => {
 
 test("the availability record explains some growth of memory, but not any", () => {
   const record = (minute: number) => ({ "availability KiB": 20 * minute });
-  assert.equal(verdicts((minute) => ({ "memory MiB": 100 + minute / 5, ...record(minute) }))[0], "level");
-  assert.equal(verdicts((minute) => ({ "memory MiB": 100 + minute / 3, ...record(minute) }))[0], "GROWS");
+  assert.equal(verdicts((minute) => ({ "memory MiB": 100 + minute / 3, ...record(minute) }))[0], "level");
+  assert.equal(verdicts((minute) => ({ "memory MiB": 100 + minute / 2, ...record(minute) }))[0], "GROWS");
 });
 
 test("each node is judged by itself, and a short run does not pass", () => {

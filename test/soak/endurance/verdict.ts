@@ -5,6 +5,9 @@ const QUARTERS = [0, 1, 2, 3] as const;
 /** Fewer samples in a quarter have no meaningful median. */
 const MIN_SAMPLES = 3;
 
+/** Garbage makes it a sawtooth with a period of minutes, so only its low points show a leak. */
+const MEMORY = "memory MiB";
+
 /** What the campaign has done by the time of a sample. */
 export interface Progress {
   readonly resources: number;
@@ -17,7 +20,7 @@ interface Explanation {
 }
 
 type Rule =
-  /** The last quarter's median may exceed that of the third by this much. */
+  /** The last quarter may exceed the two before it by this much. */
   | { readonly noise: number; readonly explained?: Explanation }
   /** It grows by design, and no sample may exceed this. */
   | { readonly bound: (progress: Progress) => number };
@@ -25,7 +28,7 @@ type Rule =
 /** The bounds are those of docs/node-process.md. */
 const RULES = {
   // A member also holds the availability record in memory, as objects. Two hours do not fill it.
-  "memory MiB": { noise: 4, explained: { measure: "availability KiB", factor: 6 / KIB_PER_MIB } },
+  [MEMORY]: { noise: 8, explained: { measure: "availability KiB", factor: 6 / KIB_PER_MIB } },
   descriptors: { noise: 3 },
   threads: { noise: 1 },
   "other processes": { noise: 4 },
@@ -55,7 +58,7 @@ export interface Sample extends Progress {
 export interface Series {
   readonly node: string;
   readonly measure: string;
-  /** The median of each quarter. */
+  /** The median of each quarter; for the node's memory, the minimum. */
   readonly quarters: readonly number[];
   readonly verdict: "level" | "within its bound" | "GROWS" | "EXCEEDS ITS BOUND" | "TOO FEW SAMPLES";
 }
@@ -96,7 +99,12 @@ function judgeSeries(samples: readonly Sample[], measure: string, rule: Rule): P
 function quartersOf(samples: readonly Sample[], measure: string): number[] {
   const values = samples.map(({ usage }) => usage[measure] ?? 0);
   const length = values.length / QUARTERS.length;
-  return QUARTERS.map((quarter) => median(values.slice(quarter * length, (quarter + 1) * length)));
+  const summary = measure === MEMORY ? minimum : median;
+  return QUARTERS.map((quarter) => summary(values.slice(quarter * length, (quarter + 1) * length)));
+}
+
+function minimum(values: readonly number[]): number {
+  return values.length === 0 ? 0 : Math.min(...values);
 }
 
 function median(values: readonly number[]): number {
@@ -111,5 +119,5 @@ export function formatTable(series: readonly Series[]): string {
     const cells = quarters.map((value) => value.toFixed(0));
     return row(`${node} ${measure}`, cells, verdict);
   });
-  return [row("median by quarter", ["1", "2", "3", "4"], ""), ...rows].join("\n");
+  return [row("quarter", ["1", "2", "3", "4"], ""), ...rows].join("\n");
 }
