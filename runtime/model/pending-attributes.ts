@@ -6,8 +6,9 @@ import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.t
 import { type Configuration, cachedPerConfiguration, configurationAt } from "./cib/configuration.ts";
 import type { Moment } from "./cib/moment.ts";
 import { nodeAttributes } from "./cib/node-attributes.ts";
+import { OCF } from "./cib/ocf-codes.ts";
 import { baseId, isResource, primitivesOf, readParameters, readResource } from "./cib/resources.ts";
-import { historiesOf } from "./history/entries.ts";
+import { historiesOf, isLastOperation, recordedResult } from "./history/entries.ts";
 import { parseIntervalMs } from "./values/duration.ts";
 
 /** The default of the bundled ping agent and of Pacemaker's. */
@@ -92,9 +93,11 @@ const sourcesIn = cachedPerConfiguration((configuration: Configuration): Readonl
 
 /** A probe that found the resource running counts as a start. */
 function hasStartedSince(history: Element, epochMs: number): boolean {
-  return history.children.some(({ attributes }) => {
-    const isActive = attributes["operation"] !== "stop" && ["0", "8"].includes(attributes["rc-code"] ?? "");
+  return history.children.some((entry) => {
+    const { attributes } = entry;
+    const code = recordedResult(entry);
+    const isActive = attributes["operation"] !== "stop" && (code === OCF.ok || code === OCF.promoted);
     const endEpochMs = Number(attributes["last-rc-change"]) * 1000 + Number(attributes["exec-time"] ?? 0);
-    return attributes["id"]?.endsWith("_last_0") === true && isActive && endEpochMs >= epochMs;
+    return isLastOperation(entry) && isActive && endEpochMs >= epochMs;
   });
 }

@@ -9,6 +9,7 @@ import { baseId, primitiveIds } from "./cib/resources.ts";
 import { mapChildren } from "./cib/sections.ts";
 import { RESTART_REQUESTED } from "./edits/restart.ts";
 import { embeddedPasswords, REDACTED, redactPasswords, redactPasswordsInValue } from "./embedded-passwords.ts";
+import { ENTRY } from "./history/entries.ts";
 import { parseKeptState } from "./records/kept-state.ts";
 import { KEPT_STATE } from "./records/node-records.ts";
 import { WEB_TOKEN } from "./records/safety-state.ts";
@@ -226,7 +227,7 @@ function withoutDigests(
     const kept = mapChildren(each, (child) => clean(child, names));
     if (each.name === "nvpair" && each.attributes["name"] === "#digests-all")
       return withAttributes(kept, { value: REDACTED });
-    if (each.name !== "lrm_rsc_op") return kept;
+    if (each.name !== ENTRY) return kept;
     const reason = each.attributes["exit-reason"];
     const cleaned = reason === undefined ? kept : withAttributes(kept, { "exit-reason": cleanText(reason) });
     const digest = each.attributes["op-digest"];

@@ -2,6 +2,7 @@
 
 import type { Power } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/objects.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { errorText, SystoleError } from "../../os/errors.ts";
 import type { StandaloneAgent } from "../../plugin-host/sandboxing.ts";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
@@ -24,8 +25,6 @@ export interface DeviceRun {
 /** The exit codes are those of a fence agent. */
 const POWER_EXIT_CODES: Readonly<Record<Power, number>> = { on: 0, unknown: 1, off: 2 };
 const FAILED = 1;
-/** As in OCF. */
-const UNIMPLEMENTED = 3;
 
 /** Calls one device, and traces each call. */
 class TracedDevice implements PowerSwitch {
@@ -135,7 +134,7 @@ export async function runDevice(
     report.end(verb, { rc, status: "done", reason }, meaning);
   const isSwitch = verb === "on" || verb === "off";
   // A node takes a missing `check` for success, but nothing would have been observed.
-  if (!isSwitch && !functions.includes(verb)) return end(UNIMPLEMENTED, "unimplemented", `${name} has no ${verb}.`);
+  if (!isSwitch && !functions.includes(verb)) return end(OCF.unimplemented, "unimplemented", `${name} has no ${verb}.`);
   await announce(io, run, name, target);
 
   const device = new TracedDevice(agent, report, run);

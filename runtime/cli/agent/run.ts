@@ -6,6 +6,7 @@ import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { orPluginFailure } from "../../client/plugins/bundle.ts";
 import { given } from "../../kernel/objects.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
 import { nowMs } from "../../os/clock.ts";
 import { invalidData, SystoleError } from "../../os/errors.ts";
@@ -18,13 +19,7 @@ import { PluginError } from "../../plugin-host/plugin-error.ts";
 import type { Debugging } from "../../plugin-host/sandboxing.ts";
 import { describeInSandbox, openStandaloneAgent, type StandaloneAgent } from "../../plugin-host/sandboxing.ts";
 import type { AgentCall, AgentOutcome, RequestVerb } from "../../services/calls.ts";
-import {
-  type ExitStatus,
-  exitStatusOf,
-  OCF_NOT_RUNNING,
-  OCF_OK,
-  OCF_RUNNING_PROMOTED,
-} from "../../services/executor/ocf.ts";
+import { type ExitStatus, exitStatusOf } from "../../services/executor/ocf.ts";
 import { agentCall, DEFAULT_OPERATION_TIMEOUT_MS } from "../../services/executor/run.ts";
 import type { Operation } from "../../services/operation.ts";
 import { sourceForDebugger, sourceOfPlugin } from "../commands/plugin/file.ts";
@@ -52,8 +47,6 @@ export interface RunFlags {
   readonly json?: true;
 }
 
-/** OCF_ERR_CONFIGURED: the parameters are invalid on every node. */
-const NOT_CONFIGURED = 6;
 /** A recurring monitor uses the parameters with which the service was started, whatever is given now. */
 const RECURRING_INTERVAL_MS = 10_000;
 const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
@@ -224,11 +217,11 @@ async function validate(
   requireVerb(manifest, "validate");
   try {
     readParameters(manifest.parameters, parameters, resource ?? manifest.name);
-    return { rc: OCF_OK, status: "done", reason: "" };
+    return { rc: OCF.ok, status: "done", reason: "" };
   } catch (error) {
     if (!(error instanceof PluginError)) throw error;
     // The remedy applies only to a cluster.
-    return { rc: NOT_CONFIGURED, status: "done", reason: error.problem };
+    return { rc: OCF.notConfigured, status: "done", reason: error.problem };
   }
 }
 
@@ -247,10 +240,10 @@ function endWithoutParameters(
   const missing = missingParameters(agent.manifest.parameters, new Set(names));
   if (missing.length === 0) return undefined;
   if (action === "stop" && names.length === 0 && cluster.wasStopped(resource.id))
-    return { rc: OCF_OK, status: "done", reason: "An earlier command has stopped it." };
+    return { rc: OCF.ok, status: "done", reason: "An earlier command has stopped it." };
   const clauses = missing.map((name) => `parameter ${name} is missing`).join("; ");
   const reason = `${resource.id} was not started here, so it needs --params: ${clauses}.`;
-  return { rc: NOT_CONFIGURED, status: "done", reason };
+  return { rc: OCF.notConfigured, status: "done", reason };
 }
 
 function timeoutOf({ manifest }: StandaloneAgent, verb: string, { timeout }: RunFlags): number {
@@ -299,10 +292,10 @@ function recordRole(
   ending: ExitStatus,
 ): ExitStatus {
   const { rc } = ending;
-  if (action === "stop" && rc === OCF_OK) cluster.setStopped(id);
-  else if (action === "promote" && rc === OCF_OK) cluster.setRole(id, "promoted");
-  else if (["start", "demote", "monitor"].includes(action) && rc === OCF_OK) cluster.setRole(id, "running");
-  else if (action === "monitor" && rc === OCF_RUNNING_PROMOTED) cluster.setRole(id, "promoted");
-  else if (action === "monitor" && rc === OCF_NOT_RUNNING) cluster.setRole(id, undefined);
+  if (action === "stop" && rc === OCF.ok) cluster.setStopped(id);
+  else if (action === "promote" && rc === OCF.ok) cluster.setRole(id, "promoted");
+  else if (["start", "demote", "monitor"].includes(action) && rc === OCF.ok) cluster.setRole(id, "running");
+  else if (action === "monitor" && rc === OCF.promoted) cluster.setRole(id, "promoted");
+  else if (action === "monitor" && rc === OCF.notRunning) cluster.setRole(id, undefined);
   return ending;
 }

@@ -2,11 +2,11 @@
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
 import { runOperation } from "../../plugin-host/agent-operations.ts";
 import { readParameters } from "../../plugin-host/manifests.ts";
 import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
-import { OCF_OK } from "../../services/executor/ocf.ts";
 import { agentCall, DEFAULT_OPERATION_TIMEOUT_MS } from "../../services/executor/run.ts";
 import type { Operation } from "../../services/operation.ts";
 import { notificationMeta } from "../agent/notification.ts";
@@ -111,7 +111,7 @@ export class Resource {
     await this.#notify(`pre-${action}`);
     const wasPromoted = cluster.roleOf(this.id) === "promoted";
     const { rc, reason } = await runOperation(this.#operation(action, limitMs), wasPromoted, perform);
-    if (rc !== OCF_OK) return isPromoted ? STARTED_PROMOTED : `\`${action}\` failed: ${reason}`;
+    if (rc !== OCF.ok) return isPromoted ? STARTED_PROMOTED : `\`${action}\` failed: ${reason}`;
 
     cluster.setRole(this.id, ROLE_AFTER[action]);
     await this.#notify(`post-${action}`);

@@ -3,18 +3,16 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { agentOf, baseId, primitivesOf, readParameters, readResource } from "../../model/cib/resources.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { digestText } from "../../model/history/digest-text.ts";
-import { historiesOf } from "../../model/history/entries.ts";
+import { historiesOf, isLastOperation, recordedResult } from "../../model/history/entries.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { leftRunning } from "../left-running.ts";
-
-const OCF_SUCCESS = "0";
-const OCF_NOT_RUNNING = "7";
 
 /** A running primitive that the cluster neither stops nor starts. */
 export interface Unmanaged {
@@ -84,9 +82,9 @@ export function hasNewParameters(before: Element, after: Element, primitive: str
 function runsAsConfigured(cib: Element, primitive: string, moment: Moment): boolean {
   const definition = definitionOf(cib, primitive, moment);
   const isCurrent = (history: Element): boolean => {
-    const last = history.children.find(({ attributes }) => attributes["id"]?.endsWith("_last_0"))?.attributes ?? {};
-    if (last["rc-code"] === (last["operation"] === "stop" ? OCF_SUCCESS : OCF_NOT_RUNNING)) return true;
-    return agentOf({ config: history }) === definition?.agent && last["op-digest"] === definition.digest;
+    const last = history.children.find(isLastOperation);
+    if (recordedResult(last) === (last?.attributes["operation"] === "stop" ? OCF.ok : OCF.notRunning)) return true;
+    return agentOf({ config: history }) === definition?.agent && last?.attributes["op-digest"] === definition.digest;
   };
   return childrenNamed(childNamed(cib, "status"), "node_state")
     .flatMap(historiesOf)

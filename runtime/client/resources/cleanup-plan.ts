@@ -3,6 +3,7 @@
 import { editNodeState } from "../../formats/simulate/status-edit.ts";
 import { type Element, withChildren } from "../../kernel/cib/element.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import { ENTRY, isLastFailure } from "../../model/history/entries.ts";
 import { isLocked } from "../../model/records/shutdown-lock.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { estimateDowntime } from "../change/downtime.ts";
@@ -31,7 +32,7 @@ export async function planCleanup(connection: Connection, resource: string) {
       if (isLocked(child)) return true;
       const id = attributes["id"] ?? "";
       if (name === "lrm_resource") return !isMeant(id) || isRunningOn(node, id);
-      if (name === "lrm_rsc_op") return !(isMeant(part.attributes["id"]) && id.endsWith("_last_failure_0"));
+      if (name === ENTRY) return !(isMeant(part.attributes["id"]) && isLastFailure(child));
       return !isMeant(FAILURE_ATTRIBUTE.exec(attributes["name"] ?? "")?.[1]);
     });
     return withChildren(

@@ -5,6 +5,7 @@ import { isPartialView } from "../../model/acl/partial.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { type ImplicitResource, implicitResource } from "../../model/cib/implicit-resources.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import {
   baseId,
   type ConfiguredResource,
@@ -15,7 +16,7 @@ import {
 } from "../../model/cib/resources.ts";
 import { hostOf } from "../../model/edits/move.ts";
 import { findResource } from "../../model/edits/plan.ts";
-import { historiesOf } from "../../model/history/entries.ts";
+import { historiesOf, recordedResult } from "../../model/history/entries.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
@@ -88,7 +89,8 @@ export class Snapshot {
       .filter(({ attributes }) => this.#isInstance(attributes["id"] ?? "", primitive))
       .flatMap(({ children }) => children)
       .filter(
-        ({ attributes: { operation = "", "rc-code": rc } }) => ["start", "promote"].includes(operation) && rc === "0",
+        (entry) =>
+          ["start", "promote"].includes(entry.attributes["operation"] ?? "") && recordedResult(entry) === OCF.ok,
       )
       .map(({ attributes }) => attributes["transition-key"] ?? "");
   }

@@ -2,8 +2,9 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { Moment } from "../../model/cib/moment.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { baseId } from "../../model/cib/resources.ts";
-import { historiesOf } from "../../model/history/entries.ts";
+import { historiesOf, recordedResult } from "../../model/history/entries.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
 import { WATCHDOG, watchdogUse } from "../../model/watchdog.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
@@ -57,9 +58,9 @@ export class Durations {
 
   /** The events of a large cluster do not reach back to every start, but the CIB has the last operation of each instance. */
   #addHistory(history: Element): void {
-    for (const { attributes } of history.children) {
-      const { operation, "rc-code": result, "exec-time": time = "" } = attributes;
-      if (operation === "monitor" || result !== "0" || !/^\d+$/.test(time)) continue;
+    for (const entry of history.children) {
+      const { operation, "exec-time": time = "" } = entry.attributes;
+      if (operation === "monitor" || recordedResult(entry) !== OCF.ok || !/^\d+$/.test(time)) continue;
       this.#add(`last-${operation} ${baseId(history.attributes["id"] ?? "")}`, Number(time));
     }
   }

@@ -5,6 +5,7 @@ import { runTransition } from "../../formats/simulate/run-transition.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { type Element, withAttributes } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import type { Steps } from "../../model/steps.ts";
@@ -36,7 +37,6 @@ import { isOutage } from "./types.ts";
 const MAX_PLANS = 3;
 /** Each start that fails needs a further plan. A service that has failed so often counts as down. */
 const MAX_RETRIES = 8;
-const OCF_GENERIC_ERROR = 1;
 /** The operations that a node performs without quorum. */
 const WITHOUT_QUORUM: ReadonlySet<string> = new Set(["stop", "demote", "cancel", "notify"]);
 
@@ -162,7 +162,7 @@ function cibAfterFailure(situation: Situation, cib: Element, graph: TransitionGr
   const { action, node } = start;
   const synapses = graph.synapses.filter((one) => one.action === action).map((one) => ({ ...one, inputs: [] }));
   const key = { resource: action.primitive?.id ?? "", operation: "start", intervalMs: 0 };
-  const failures = [{ ...key, node, result: OCF_GENERIC_ERROR, text: action.operationKey }];
+  const failures = [{ ...key, node, result: OCF.genericError, text: action.operationKey }];
   const { startFailureFatal } = propertiesOf(cib, situation.moment);
   return runTransition(cib, { ...graph, synapses }, { ...scheduleOptions(situation), failures, startFailureFatal }).cib;
 }

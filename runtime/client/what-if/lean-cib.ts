@@ -1,6 +1,8 @@
 // Removes the probes that found nothing from a CIB. They are most of the history of a large cluster, and half of the time of a plan.
 
 import { type Element, withChildren } from "../../kernel/cib/element.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
+import { recordedResult, recordedStatus, STATUS } from "../../model/history/entries.ts";
 import { isLocked } from "../../model/records/shutdown-lock.ts";
 import type { Cluster, Instance } from "../../services/scheduler/mod.ts";
 
@@ -27,7 +29,8 @@ function isIndifferent({ definitions }: Cluster, { service, primitive: { setting
   return service.pool === undefined && waitsAnyway && !settings.allowMigrate;
 }
 
-function isNegativeProbe({ attributes }: Element): boolean {
-  const { operation, interval, "rc-code": result, "op-status": status } = attributes;
-  return operation === "monitor" && interval === "0" && result === "7" && status === "0";
+function isNegativeProbe(entry: Element): boolean {
+  const { operation, interval } = entry.attributes;
+  const isStopped = recordedResult(entry) === OCF.notRunning && recordedStatus(entry) === STATUS.done;
+  return operation === "monitor" && interval === "0" && isStopped;
 }

@@ -5,14 +5,13 @@ import { StatusDraft } from "../../formats/simulate/status-draft.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { CONNECTION_AGENT } from "../../model/agent-names.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { isConnected, memberEntries, type RemoteNode, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { putConstraint } from "../../model/edits/plan.ts";
 import type { Cluster, ScheduleOptions } from "../../services/scheduler/mod.ts";
 
 import type { Duration } from "./durations.ts";
 import type { LostNode } from "./survivors.ts";
-
-const OCF_GENERIC_ERROR = 1;
 
 /** Guests are left out: the loss of their host covers them, and the cluster restarts one that fails by itself. */
 export function fencedRemotes(cib: Element): LostNode[] {
@@ -50,7 +49,7 @@ export function cibAfterRemoteLoss(
   const { owners, monitor } = connectionOf(cluster, resource);
   const status = new StatusDraft(cib, { ...options, startFailureFatal: true });
   for (const node of owners) {
-    const result = { target: 0, result: OCF_GENERIC_ERROR, exitReason: "" };
+    const result = { target: 0, result: OCF.genericError, exitReason: "" };
     const ran = { resource, operation: "monitor", intervalMs: monitor?.intervalMs ?? 1, node, ...result };
     status.countFailure(ran);
     status.record(ran, CONNECTION_AGENT);

@@ -1,14 +1,17 @@
 // The history entries that a simulated operation leaves.
 
-import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
-import { formatTransitionKey, formatTransitionMagic, notifyKey, operationKey } from "../../model/cib/operation-key.ts";
+import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
+import { formatTransitionKey, notifyKey, operationKey } from "../../model/cib/operation-key.ts";
 import { digestText, filterForDigest } from "../../model/history/digest-text.ts";
+import { ENTRY, lastFailureId, lastOperationId, STATUS } from "../../model/history/entries.ts";
+import { type Author, entryElement, type NewEntry } from "../../model/history/entry-element.ts";
 import { isReload } from "../../model/history/failed-reload.ts";
 import { recordedReload } from "../../model/history/reload.ts";
 import { leadingInteger } from "../../model/values/score.ts";
 import { ORIGIN, withMerged } from "./status-edit.ts";
 
-const FEATURE_SET = "3.20.5";
+const AUTHOR: Author = { origin: ORIGIN["crm-debug-origin"], featureSet: "3.20.5" };
 const FAKE_COORDINATOR = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
 export interface FakeResult {
@@ -32,7 +35,7 @@ export interface Recorder {
 
 /** The time of the newest result in a CIB's history; 0 if there is none. */
 export function newestChange(element: Element): number {
-  const own = element.name === "lrm_rsc_op" ? leadingInteger(element.attributes["last-rc-change"] ?? "") : undefined;
+  const own = element.name === ENTRY ? leadingInteger(element.attributes["last-rc-change"] ?? "") : undefined;
   return element.children.reduce((newest, child) => Math.max(newest, newestChange(child)), own ?? 0);
 }
 
@@ -43,27 +46,26 @@ export function withResult(history: Element, ran: FakeResult, { nowEpochSeconds,
   const callId = lastCallId(history) + 1;
   const key = { action: callId, transition: -1, expectedResult: ran.target, coordinator: FAKE_COORDINATOR };
 
-  const entry = {
-    operation_key: operationKey(resource, operation, intervalMs),
+  const entry: Omit<NewEntry, "id"> = {
+    operationKey: operationKey(resource, operation, intervalMs),
     operation,
-    ...ORIGIN,
-    crm_feature_set: FEATURE_SET,
-    "transition-key": formatTransitionKey(key),
-    "transition-magic": formatTransitionMagic({ status: 0, result, key }),
-    "exit-reason": result === ran.target || isMigration(operation) ? "" : ran.exitReason,
-    on_node: ran.node,
-    "call-id": `${callId}`,
-    "rc-code": `${result}`,
-    "op-status": "0",
-    interval: `${intervalMs}`,
-    "last-rc-change": `${nowEpochSeconds}`,
-    "exec-time": "0",
-    "queue-time": "0",
+    transitionKey: formatTransitionKey(key),
+    reason: result === ran.target || isMigration(operation) ? "" : ran.exitReason,
+    node: ran.node,
+    callId,
+    result,
+    status: STATUS.done,
+    intervalMs,
+    epochSeconds: nowEpochSeconds,
+    execTimeMs: 0,
+    queueTimeMs: 0,
+  };
+  const details = given({
     "op-digest": attributes && md5Hex(digestText(filterForDigest(new Map(Object.entries(attributes))))),
     migrate_source: isMigration(operation) ? attributes?.["CRM_meta_migrate_source"] : undefined,
     migrate_target: isMigration(operation) ? attributes?.["CRM_meta_migrate_target"] : undefined,
-  };
-  const entries = entryIds({ ...ran, operation }).map((id) => element("lrm_rsc_op", { id, ...entry }));
+  });
+  const entries = entryIds({ ...ran, operation }).map((id) => entryElement({ id, ...entry }, AUTHOR, details));
   return entries.reduce(withMerged, history);
 }
 
@@ -72,7 +74,7 @@ function isMigration(operation: string): boolean {
 }
 
 function lastCallId(history: Element): number {
-  const ids = childrenNamed(history, "lrm_rsc_op").map(({ attributes }) => leadingInteger(attributes["call-id"] ?? ""));
+  const ids = childrenNamed(history, ENTRY).map(({ attributes }) => leadingInteger(attributes["call-id"] ?? ""));
   return Math.max(0, ...ids.map((id) => id ?? 0));
 }
 
@@ -85,6 +87,6 @@ function entryIds({ resource, operation, intervalMs, target, result, attributes 
 
   const key = operationKey(resource, operation, intervalMs);
   if (isMigration(operation)) return [key];
-  if (result === target) return [intervalMs > 0 ? key : `${resource}_last_0`];
-  return [`${resource}_last_failure_0`, ...(intervalMs > 0 ? [] : [`${resource}_last_0`])];
+  if (result === target) return [intervalMs > 0 ? key : lastOperationId(resource)];
+  return [lastFailureId(resource), ...(intervalMs > 0 ? [] : [lastOperationId(resource)])];
 }

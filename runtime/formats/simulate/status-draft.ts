@@ -3,6 +3,7 @@
 // The histories are kept in maps and written back at the end, so that recording a result does not copy a node's whole list of resources.
 
 import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { addScores, formatScore, INFINITY, parseScore } from "../../model/values/score.ts";
 import type { Agent } from "../../services/scheduler/mod.ts";
 import { type FakeResult, type Recorder, withResult } from "./history-edit.ts";
@@ -15,9 +16,6 @@ import {
   withNodeState,
   withTransientAttribute,
 } from "./status-edit.ts";
-
-const OK = 0;
-const NOT_RUNNING = 7;
 
 export interface DraftOptions extends Recorder {
   /** A failed start sets the fail count to INFINITY, as a failed stop always does. */
@@ -67,7 +65,7 @@ export class StatusDraft {
   /** Raises the fail count if the result is a failure, and describes the attributes that were set. */
   countFailure({ resource, operation, intervalMs, result, node }: FakeResult): string[] {
     const state = findNodeState(this.#cib, node);
-    if (state === undefined || result === OK || (result === NOT_RUNNING && intervalMs === 0)) return [];
+    if (state === undefined || result === OCF.ok || (result === OCF.notRunning && intervalMs === 0)) return [];
 
     const subject = `${resource}#${operation}_${intervalMs}`;
     const isFatal = operation === "stop" || (operation === "start" && this.#options.startFailureFatal);

@@ -1,9 +1,9 @@
 // Formats the fail counts and the operation history of a status, as text and as XML.
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { type Entry, entriesOf, historiesOf, isProbe } from "../../model/history/entries.ts";
-import { RESULT } from "../../model/history/verdict.ts";
 import type { Node, Observation } from "../../services/scheduler/mod.ts";
 import { failCountsOn, NO_FAILURES } from "../../services/scheduler/read.ts";
 import { isOnline } from "./conditions.ts";
@@ -70,7 +70,7 @@ export function failCountsOf(cluster: Observation, node: Node): FailCount[] {
 
 /** Notifications, and probes that found nothing, are of no interest. */
 function isTelling(entry: Entry): boolean {
-  return entry.operation !== "notify" && !(isProbe(entry) && entry.result === RESULT.notRunning);
+  return entry.operation !== "notify" && !(isProbe(entry) && entry.result === OCF.notRunning);
 }
 
 function shownHistories(view: View, node: Node, { operations }: HistoryOptions) {

@@ -1,18 +1,44 @@
-// Names of OCF exit codes. Source: OCF Resource Agent API 1.1, "Exit Status Codes".
+// The OCF exit codes, and their names. Source: OCF Resource Agent API 1.1, "Exit Status Codes".
+
+export const OCF = {
+  ok: 0,
+  genericError: 1,
+  invalidParameter: 2,
+  unimplemented: 3,
+  insufficientPrivileges: 4,
+  notInstalled: 5,
+  notConfigured: 6,
+  notRunning: 7,
+  promoted: 8,
+  failedPromoted: 9,
+  degraded: 190,
+  degradedPromoted: 191,
+} as const;
+
+/** A degraded service counts as running. */
+export function withoutDegradation(code: number): number {
+  if (code === OCF.degraded) return OCF.ok;
+  return code === OCF.degradedPromoted ? OCF.promoted : code;
+}
+
+/** Whether a monitor with this code has found a state of the service, and no fault. */
+export function isPlainState(code: number | undefined): boolean {
+  return code === OCF.ok || code === OCF.notRunning || code === OCF.promoted;
+}
 
 const TEXTS: Readonly<Record<number, string>> = {
-  0: "ok",
-  1: "error",
-  2: "wrong parameters",
-  3: "not implemented",
-  4: "insufficient privileges",
-  5: "not installed",
-  6: "not configured",
-  7: "not running",
-  8: "promoted",
-  9: "failed while promoted",
-  190: "degraded",
-  191: "degraded while promoted",
+  [OCF.ok]: "ok",
+  [OCF.genericError]: "error",
+  [OCF.invalidParameter]: "wrong parameters",
+  [OCF.unimplemented]: "not implemented",
+  [OCF.insufficientPrivileges]: "insufficient privileges",
+  [OCF.notInstalled]: "not installed",
+  [OCF.notConfigured]: "not configured",
+  [OCF.notRunning]: "not running",
+  [OCF.promoted]: "promoted",
+  [OCF.failedPromoted]: "failed while promoted",
+  [OCF.degraded]: "degraded",
+  [OCF.degradedPromoted]: "degraded while promoted",
 };
 
 export function ocfResultText(code: number): string {

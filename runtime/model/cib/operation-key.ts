@@ -1,6 +1,6 @@
 // Formats and parses Pacemaker's operation keys (RESOURCE_OPERATION_INTERVAL), transition keys (ACTION:TRANSITION:EXPECTED:UUID) and transition magic
 // (STATUS:CODE;KEY).
-// Source of the formats: `operation_key`, `transition-key` and `transition-magic` in the lrm_rsc_op elements of any CIB.
+// Source of the formats: `operation_key` and `transition-key` in the lrm_rsc_op elements of any CIB.
 
 export interface OperationKey {
   readonly resource: string;
@@ -60,24 +60,4 @@ export function parseTransitionKey(text: string): TransitionKey | undefined {
     expectedResult: Number(match[3]),
     coordinator: (match[4] ?? "").trimEnd(),
   };
-}
-
-/** A transition key with the operation's outcome. */
-export interface TransitionMagic {
-  /** Execution status: 0 done, 1 cancelled, 2 timed out, 3 not supported, 4 error, -1 pending … (`op-status`). */
-  readonly status: number;
-  /** Result of the agent (`rc-code`). */
-  readonly result: number;
-  readonly key: TransitionKey;
-}
-
-export function formatTransitionMagic(magic: TransitionMagic): string {
-  return `${magic.status}:${magic.result};${formatTransitionKey(magic.key)}`;
-}
-
-export function parseTransitionMagic(text: string): TransitionMagic | undefined {
-  const match = /^(-?\d+):(-?\d+);(.*)$/.exec(text);
-  const key = match === null ? undefined : parseTransitionKey(match[3] ?? "");
-  if (match === null || key === undefined) return undefined;
-  return { status: Number(match[1]), result: Number(match[2]), key };
 }

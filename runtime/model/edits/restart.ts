@@ -4,9 +4,10 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { implicitResource } from "../cib/implicit-resources.ts";
+import { OCF } from "../cib/ocf-codes.ts";
 import { remoteNodes } from "../cib/remote-nodes.ts";
 import { baseId, primitiveIds } from "../cib/resources.ts";
-import { historiesOf } from "../history/entries.ts";
+import { ENTRY, historiesOf, recordedResult } from "../history/entries.ts";
 import { metaTarget } from "./meta.ts";
 import { setOption } from "./options.ts";
 import { type EditResult, findResource, plan, stepTo } from "./plan.ts";
@@ -62,7 +63,7 @@ export function restartEdits(cib: Element, id: string, moment: string, node?: st
 export function restartedResource({ path, attributes }: Extract<CibEdit, { edit: "set" }>): string | undefined {
   const [resource, operation] = path.slice(-2);
   const isMark = Object.keys({ ...MARK, ...attributes }).every((name) => attributes[name] === MARK[name]);
-  return isMark && resource?.name === "lrm_resource" && operation?.name === "lrm_rsc_op" ? resource.id : undefined;
+  return isMark && resource?.name === "lrm_resource" && operation?.name === ENTRY ? resource.id : undefined;
 }
 
 /** The times of the last restart requests for a resource and its members. Every request changes them. */
@@ -91,8 +92,9 @@ function ownerOf(cib: Element, { attributes: { id = "" } }: Element): string {
 /** True if the last operation or probe left the resource running. */
 function hasStarted(resource: Element): boolean {
   return resource.children.some((operation) => {
-    const { operation: task = "", "rc-code": code } = operation.attributes;
-    return isRecordOfStart(operation) && task !== "stop" && (code === "0" || code === "8");
+    const code = recordedResult(operation);
+    const isActive = operation.attributes["operation"] !== "stop" && (code === OCF.ok || code === OCF.promoted);
+    return isRecordOfStart(operation) && isActive;
   });
 }
 

@@ -44,6 +44,39 @@ export const STATUS = {
   noSecrets: 11,
 } as const;
 
+/** The name of an entry's element. */
+export const ENTRY = "lrm_rsc_op";
+const LAST_OPERATION = "_last_0";
+const LAST_FAILURE = "_last_failure_0";
+
+/** The id of the entry for the last one-shot operation. */
+export function lastOperationId(resource: string): string {
+  return resource + LAST_OPERATION;
+}
+
+/** The id of the copy of the last unexpected result, which later results do not replace. */
+export function lastFailureId(resource: string): string {
+  return resource + LAST_FAILURE;
+}
+
+export function isLastOperation({ attributes }: Element): boolean {
+  return attributes["id"]?.endsWith(LAST_OPERATION) === true;
+}
+
+export function isLastFailure({ attributes }: Element): boolean {
+  return attributes["id"]?.endsWith(LAST_FAILURE) === true;
+}
+
+/** The `result` of an entry's element, for readers that must not skip an incomplete entry. */
+export function recordedResult(entry: Element | undefined): number | undefined {
+  return integer(entry?.attributes["rc-code"]);
+}
+
+/** Likewise its `status`. */
+export function recordedStatus(entry: Element | undefined): number | undefined {
+  return integer(entry?.attributes["op-status"]);
+}
+
 /** The lrm_resource elements of a node_state. */
 export function historiesOf(nodeState: Element | undefined): readonly Element[] {
   return childrenNamed(childNamed(childNamed(nodeState, "lrm"), "lrm_resources"), "lrm_resource");
@@ -70,18 +103,17 @@ export function isTelling({ operation, status }: Entry): boolean {
   return operation !== "notify" && operation !== "cancel" && status !== STATUS.cancelled;
 }
 
-/** The history keeps a copy of the last unexpected result, which later results do not replace. */
 export function isFailureCopy({ element }: Entry): boolean {
-  return element.attributes["id"]?.endsWith("_last_failure_0") === true;
+  return isLastFailure(element);
 }
 
 function readEntry(element: Element): Entry | undefined {
-  if (element.name !== "lrm_rsc_op") return undefined;
+  if (element.name !== ENTRY) return undefined;
 
   const { attributes } = element;
   const operation = attributes["operation"];
-  const result = integer(attributes["rc-code"]);
-  const status = integer(attributes["op-status"]);
+  const result = recordedResult(element);
+  const status = recordedStatus(element);
   if (operation === undefined || result === undefined || status === undefined) return undefined;
   if (result < 0 || status < STATUS.pending || status > STATUS.noSecrets) return undefined;
 

@@ -1,8 +1,9 @@
 // The operation as which a reload is recorded.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { entriesOf } from "./entries.ts";
-import { plainResult, RESULT } from "./verdict.ts";
+import { OCF } from "../cib/ocf-codes.ts";
+import { entriesOf, isLastOperation } from "./entries.ts";
+import { plainResult } from "./verdict.ts";
 
 /**
  * A start, since the new parameters apply from then on. But that ends the promoted role in the history: the cluster would promote the primary again, announce
@@ -11,7 +12,7 @@ import { plainResult, RESULT } from "./verdict.ts";
 export function recordedReload(history: Element | undefined): "start" | "promote" {
   if (history?.attributes["provider"] !== "systole") return "start";
 
-  const last = entriesOf(history).find(({ element }) => element.attributes["id"]?.endsWith("_last_0"));
+  const last = entriesOf(history).find(({ element }) => isLastOperation(element));
   if (last === undefined) return "start";
-  return plainResult(last) === (last.operation === "promote" ? RESULT.ok : RESULT.promoted) ? "promote" : "start";
+  return plainResult(last) === (last.operation === "promote" ? OCF.ok : OCF.promoted) ? "promote" : "start";
 }

@@ -1,7 +1,8 @@
 // Folds a resource's operation history on one node into its state there.
 
+import { OCF } from "../cib/ocf-codes.ts";
 import { type Entry, isTelling, STATUS } from "./entries.ts";
-import { hasAnswered, isDegraded, plainResult, RESULT, type Scope, scopeOf, verdictOf } from "./verdict.ts";
+import { hasAnswered, isDegraded, plainResult, type Scope, scopeOf, verdictOf } from "./verdict.ts";
 
 export type Role = "Stopped" | "Started" | "Unpromoted" | "Promoted";
 
@@ -115,15 +116,15 @@ function applySuccess(state: Replay, entry: Entry): void {
 
 function successEffect(entry: Entry): Effect {
   const result = plainResult(entry);
-  if (result === RESULT.notRunning) return "Stopped";
-  if (result === RESULT.promoted) return "Promoted";
+  if (result === OCF.notRunning) return "Stopped";
+  if (result === OCF.promoted) return "Promoted";
   return EFFECTS.get(entry.operation)?.succeeded ?? "active";
 }
 
 /** Whether a success ends the need to recover from an earlier failure. */
 function cures(success: Entry, failure: Entry, recovery: Recovery): boolean {
   if (LASTING.has(recovery)) return false;
-  if (success.result === RESULT.notRunning) return true;
+  if (success.result === OCF.notRunning) return true;
   if (success.operation === "demote") return recovery === "demote";
   if (success.operation !== "monitor") return EFFECTS.has(success.operation);
   return failure.operation === "monitor" && failure.intervalMs === success.intervalMs;
@@ -153,7 +154,7 @@ function failureEffect(entry: Entry, recovery: Recovery): Effect {
   const effects = EFFECTS.get(operation);
   const result = hasAnswered(entry) ? plainResult(entry) : undefined;
   // Even if the failure is ignored, no other copy may be promoted beside this one.
-  const isPromoted = result === RESULT.promoted || result === RESULT.failedPromoted;
+  const isPromoted = result === OCF.promoted || result === OCF.failedPromoted;
   if (recovery === "ignore") return effects?.succeeded ?? (isPromoted ? "Promoted" : "active");
 
   // The restart of its host stops it.

@@ -2,11 +2,10 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
-import { ocfResultText } from "../cib/ocf-codes.ts";
+import { OCF, ocfResultText } from "../cib/ocf-codes.ts";
 import { agentOf, baseId } from "../cib/resources.ts";
 import { type Entry, entriesOf, isProbe, ORPHAN_ON_FAIL, STATUS } from "../history/entries.ts";
 import { type Replay, replay } from "../history/replay.ts";
-import { RESULT } from "../history/verdict.ts";
 import type { Activity, FailedOperation } from "./schema.ts";
 
 export interface ResourceOnNode {
@@ -92,7 +91,7 @@ function evidentRole({ role, failed }: Replay, entries: readonly Entry[], contex
   const last = entries.findLast(({ operation }) => operation !== "notify");
   if (failed !== undefined && failed.entry.callId === last?.callId) {
     const { operation, result, status } = failed.entry;
-    if (operation === "monitor" && result === RESULT.notRunning && status === STATUS.done) return "Stopped";
+    if (operation === "monitor" && result === OCF.notRunning && status === STATUS.done) return "Stopped";
     if (operation === "promote") return running(context);
   }
 

@@ -6,7 +6,7 @@ import { type Configuration, cachedPerConfiguration } from "../cib/configuration
 import { propertiesIn } from "../cib/properties.ts";
 import { isSeen } from "../cib/remote-nodes.ts";
 import { baseId } from "../cib/resources.ts";
-import { historiesOf } from "../history/entries.ts";
+import { historiesOf, recordedStatus, STATUS } from "../history/entries.ts";
 import { remoteKeyRecords } from "../records/cluster-secrets.ts";
 import { keptStateOf } from "../records/kept-state.ts";
 import { eachInSteps, type Steps } from "../steps.ts";
@@ -77,5 +77,5 @@ function inactiveIn(resources: readonly ResourceStatus[], found: Set<string>): S
 }
 
 function hasResult({ children }: Element): boolean {
-  return children.some(({ attributes }) => attributes["op-status"] !== "-1");
+  return children.some((entry) => recordedStatus(entry) !== STATUS.pending);
 }

@@ -3,9 +3,10 @@
 import { randomUUID } from "node:crypto";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Timers } from "../../kernel/driver.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { entriesOf, historiesOf } from "../../model/history/entries.ts";
-import { RESULT, verdictOf } from "../../model/history/verdict.ts";
+import { verdictOf } from "../../model/history/verdict.ts";
 import { SECRET_REQUEST } from "../../model/records/cluster-secrets.ts";
 import { nodeState } from "../../services/attributes/edits.ts";
 import type { CoordinatorRequest, RequestOutcome } from "../../services/messages.ts";
@@ -30,7 +31,7 @@ export interface RecoveryDeps {
 function mayLackSecret(history: Element): boolean {
   const isDevice = history.attributes["class"] === "stonith";
   return entriesOf(history).some((entry) =>
-    isDevice ? verdictOf(entry, true) === "failed" : entry.result === RESULT.notInstalled,
+    isDevice ? verdictOf(entry, true) === "failed" : entry.result === OCF.notInstalled,
   );
 }
 

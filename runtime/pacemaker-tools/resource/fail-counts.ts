@@ -1,7 +1,8 @@
 // Reads the fail counts and failed operations of a node from the status section.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import { historiesOf } from "../../model/history/entries.ts";
+import { isPlainState } from "../../model/cib/ocf-codes.ts";
+import { historiesOf, isLastFailure, recordedResult } from "../../model/history/entries.ts";
 import { DURATION } from "../../model/validate/values.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
 import { sameText } from "../../model/values/text.ts";
@@ -41,11 +42,11 @@ export function failureAttributes(cib: Element, node: string, kind: "fail-count"
 export function failedOperations(cib: Element, node: string): Failure[] {
   const state = nodeStateOf(cib, node);
   return (state === undefined ? [] : historiesOf(state)).flatMap(({ attributes: { id: resource = "" }, children }) =>
-    children.flatMap(({ attributes }) => {
-      const { id = "", operation, interval = "0", "rc-code": result } = attributes;
+    children.flatMap((entry) => {
+      const { operation, interval = "0" } = entry.attributes;
       // A probe that finds the service running is recorded as a failure, too.
-      const isFinding = operation === "monitor" && interval === "0" && ["0", "7", "8"].includes(result ?? "");
-      return id.endsWith("_last_failure_0") && !isFinding ? [{ resource, operation: `${operation}_${interval}` }] : [];
+      const isFinding = operation === "monitor" && interval === "0" && isPlainState(recordedResult(entry));
+      return isLastFailure(entry) && !isFinding ? [{ resource, operation: `${operation}_${interval}` }] : [];
     }),
   );
 }

@@ -17,6 +17,7 @@ import { resultName } from "../../formats/status/results.ts";
 import { formatXml } from "../../formats/xml.ts";
 import { element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { DEFAULT_SOCKET } from "../../os/paths.ts";
 import { bundledManifest, checkUse } from "../../plugin-host/describing.ts";
@@ -42,8 +43,6 @@ const DEFAULT_TIMEOUT_MS = 20_000;
 const CHECK_TIMEOUT_MS = 60_000;
 /** For a start by the cluster, which may first have to start what the resource depends on. */
 const START_TIMEOUT_MS = 10 * 60_000;
-const NOT_CONFIGURED = 6;
-const NOT_RUNNING = 7;
 
 const isPlugin = ({ resource }: Subject): boolean => resource.class === "ocf" && resource.provider === OWN_PROVIDER;
 
@@ -192,7 +191,7 @@ async function validatePlugin(call: ResourceCall, { resource, parameters }: Subj
   const texts = problems
     .filter(({ code, path }) => path.includes("/primitive") && code !== "clone-meta")
     .map(({ text }) => `${text}\n`);
-  return { code: texts.length === 0 ? 0 : NOT_CONFIGURED, reason: "", stdout: "", stderr: texts.join("") };
+  return { code: texts.length === 0 ? 0 : OCF.notConfigured, reason: "", stdout: "", stderr: texts.join("") };
 }
 
 const runOnly =
@@ -255,5 +254,5 @@ async function startByCluster(call: ResourceCall, session: Session, { primitive 
     return { code: 0, reason: "", stdout: `The cluster has started it on ${nodes.join(", ")}.`, stderr: "" };
   const failed = failuresIn(now).filter(({ resource }) => resource === id);
   const stderr = [...failed.map(failureText), `"systole resource why ${id}" shows more.`].join("\n");
-  return { code: failed.length > 0 ? 1 : NOT_RUNNING, reason: "", stdout: "", stderr };
+  return { code: failed.length > 0 ? 1 : OCF.notRunning, reason: "", stdout: "", stderr };
 }

@@ -11,11 +11,11 @@ import { clockText, statusName } from "../../formats/status/results.ts";
 import { viewOf } from "../../formats/status/view.ts";
 import { formatXml } from "../../formats/xml.ts";
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { mapChildren } from "../../model/cib/sections.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { type Entry, entriesOf, historiesOf, STATUS } from "../../model/history/entries.ts";
-import { RESULT } from "../../model/history/verdict.ts";
 import type { Cluster } from "../../services/scheduler/mod.ts";
 import { readSnapshot } from "../mon/snapshot.ts";
 import { cdata, type Handler, parentElement } from "./call.ts";
@@ -67,7 +67,7 @@ function sinceStart(entries: readonly Entry[]): readonly Entry[] {
   const since = entries.slice(lastStop + 1);
   const last = (...names: string[]) => since.findLastIndex(({ operation }) => names.includes(operation));
   const found = since.findIndex(
-    ({ operation, result }) => operation === "monitor" && (result === RESULT.ok || result === RESULT.promoted),
+    ({ operation, result }) => operation === "monitor" && (result === OCF.ok || result === OCF.promoted),
   );
 
   const start = [last("start", "migrate_from"), last("promote", "demote"), found].find((at) => at >= 0);

@@ -1,6 +1,7 @@
 // Runs one action of an installed agent or system service outside the node, and keeps its output for the operator.
 
 import { isAgentError } from "../../../sdk/errors.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { runCommand } from "../../os/programs/run.ts";
 import type { AgentCall } from "../../services/calls.ts";
@@ -10,7 +11,6 @@ import { agentEnvironment } from "./agent-environment.ts";
 import { OcfAgents } from "./installed-ocf-agents.ts";
 import { ocfScripts } from "./ocf-scripts.ts";
 import type { AgentClass, ScriptResult } from "./script-agents.ts";
-import { GENERIC, NOT_INSTALLED } from "./service-common.ts";
 import { SYSTEM_PATHS, systemServices } from "./system-services.ts";
 
 export interface DirectOptions {
@@ -35,7 +35,7 @@ export async function callDirectly(written: AgentCall, options: DirectOptions): 
   const silent = { stdout: "", stderr: "" };
   const kind = classes.get(written.resource.class);
   if (kind === undefined)
-    return { code: NOT_INSTALLED, reason: "This class of agents is not supported here", ...silent };
+    return { code: OCF.notInstalled, reason: "This class of agents is not supported here", ...silent };
 
   return withDeadline(written.timeoutMs, async (signal) => {
     const run = (path: string, args: readonly string[], env = {}) =>
@@ -53,10 +53,10 @@ export async function callDirectly(written: AgentCall, options: DirectOptions): 
 
       const args = options.action === undefined ? command.args : [options.action];
       const result = command.result ?? (await run(command.path, args, command.environment));
-      const ended = { code: GENERIC, reason: signal.aborted ? "Timed out" : "Killed by a signal" };
+      const ended = { code: OCF.genericError, reason: signal.aborted ? "Timed out" : "Killed by a signal" };
       return { ...result, ...(result.code < 0 ? ended : kind.interpret(result, call)) };
     } catch (error) {
-      if (signal.aborted) return { code: GENERIC, reason: "Timed out", ...silent };
+      if (signal.aborted) return { code: OCF.genericError, reason: "Timed out", ...silent };
       if (!isAgentError(error)) throw error;
       const { rc: code } = exitStatusOf({ outcome: "error", code: error.code, reason: error.message }, false);
       return { code, reason: error.message, ...silent };

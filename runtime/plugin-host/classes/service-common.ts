@@ -1,14 +1,8 @@
-// Verbs, name checks and OCF exit codes that the classes `lsb` and `systemd` share.
-// Source: OCF Resource Agent API 1.1, "Exit status".
+// Verbs and name checks that the classes `lsb` and `systemd` share.
 
 import { AgentError, type RunResult } from "../../../sdk/mod.ts";
 import { serviceNameProblem } from "../../model/agent-names.ts";
 import type { AgentCall, AgentVerb } from "../../services/calls.ts";
-
-export const OK = 0;
-export const GENERIC = 1;
-export const NOT_INSTALLED = 5;
-export const NOT_RUNNING = 7;
 
 /** Translates the verb. Throws AgentError if it is unsupported, or the service name is invalid. */
 export function verbFor(

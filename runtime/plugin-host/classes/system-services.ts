@@ -3,10 +3,11 @@
 
 import { join } from "node:path";
 import { AgentError } from "../../../sdk/mod.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { ownFacts, visibleFacts } from "../../os/files/resource-files.ts";
 import { ANYBODY_MAY_EXECUTE } from "../../os/programs/find-program.ts";
 import type { AgentClass, ScriptCommand } from "./script-agents.ts";
-import { lastLine, NOT_RUNNING, OK, verbFor } from "./service-common.ts";
+import { lastLine, verbFor } from "./service-common.ts";
 import { type SystemdPaths, systemdUnits } from "./systemd-units.ts";
 
 export interface SystemPaths extends SystemdPaths {
@@ -61,9 +62,9 @@ function initScripts(
     interpret(result, { verb }) {
       // A script may report a stopped service as a failure.
       if (verb === "monitor")
-        return { code: DEAD.has(result.code) ? NOT_RUNNING : result.code, reason: lastLine(result) };
-      const isDone = result.code === OK || (verb === "stop" && result.code === NOT_RUNNING);
-      return { code: isDone ? OK : result.code, reason: isDone ? "" : lastLine(result) };
+        return { code: DEAD.has(result.code) ? OCF.notRunning : result.code, reason: lastLine(result) };
+      const isDone = result.code === OCF.ok || (verb === "stop" && result.code === OCF.notRunning);
+      return { code: isDone ? OCF.ok : result.code, reason: isDone ? "" : lastLine(result) };
     },
   };
 }

@@ -5,8 +5,9 @@ import { mkdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { AgentError, type RunResult } from "../../../sdk/mod.ts";
 import { checkUnit, type SystemdAccess, SystemdUnit, unitProperty } from "../../../sdk/systemd-unit.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import type { AgentClass, ScriptResult } from "./script-agents.ts";
-import { GENERIC, NOT_INSTALLED, NOT_RUNNING, OK, verbFor } from "./service-common.ts";
+import { verbFor } from "./service-common.ts";
 
 export interface SystemdPaths {
   readonly systemctl: string;
@@ -20,7 +21,7 @@ const NO_UNIT = 5;
 /** Exit code of systemctl for an unsupported reload. In OCF, 3 would mean that the agent lacks the verb. */
 const NOT_APPLICABLE = 3;
 
-const SUCCESS: ScriptResult = { code: OK, reason: "" };
+const SUCCESS: ScriptResult = { code: OCF.ok, reason: "" };
 
 const FILES: Omit<SystemdAccess, "systemctl" | "warn"> = {
   async readText(path) {
@@ -107,16 +108,16 @@ function monitorResult(result: RunResult, unit: string): ScriptResult {
       return SUCCESS;
     case "activating":
       // It has failed, and systemd is about to restart it.
-      return detail === "auto-restart" ? failed(GENERIC, unit, result) : SUCCESS;
+      return detail === "auto-restart" ? failed(OCF.genericError, unit, result) : SUCCESS;
     case "deactivating":
       // A unit that is stopping still runs.
-      return { code: GENERIC, reason: `systemd is stopping ${unit}` };
+      return { code: OCF.genericError, reason: `systemd is stopping ${unit}` };
     case "failed":
-      return failed(NOT_RUNNING, unit, result);
+      return failed(OCF.notRunning, unit, result);
     case "":
-      return { code: GENERIC, reason: errorOutput(result) };
+      return { code: OCF.genericError, reason: errorOutput(result) };
     default:
-      return { code: NOT_RUNNING, reason: "" };
+      return { code: OCF.notRunning, reason: "" };
   }
 }
 
@@ -125,12 +126,12 @@ function failed(code: number, unit: string, result: RunResult): ScriptResult {
 }
 
 function actionResult(result: RunResult, isStop: boolean, unit: string): ScriptResult {
-  if (result.code === OK || (isStop && result.code === NO_UNIT)) return SUCCESS;
+  if (result.code === OCF.ok || (isStop && result.code === NO_UNIT)) return SUCCESS;
   const reason = errorOutput(result);
   if (/ is masked\.$/.test(reason))
-    return { code: NOT_INSTALLED, reason: `${unit} is masked on this node. Run: systemctl unmask ${unit}` };
-  if (result.code === NO_UNIT) return { code: NOT_INSTALLED, reason };
-  return { code: result.code === NOT_APPLICABLE ? GENERIC : result.code, reason };
+    return { code: OCF.notInstalled, reason: `${unit} is masked on this node. Run: systemctl unmask ${unit}` };
+  if (result.code === NO_UNIT) return { code: OCF.notInstalled, reason };
+  return { code: result.code === NOT_APPLICABLE ? OCF.genericError : result.code, reason };
 }
 
 /** Joins all lines: the error comes first, and a pointer to the logs follows. */

@@ -3,12 +3,12 @@
 import type { AttributeAlert, FencingAlert, NodeAlert, ResourceAlert } from "../../../sdk/mod.ts";
 import type { DepartureCause } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { commandLine } from "../../model/command-line.ts";
 import { withoutOutput } from "../../model/secrets.ts";
 import { degradationText } from "../../model/status/reports.ts";
 import { formatResult } from "../controller/messages.ts";
 import { expectedRc, isFailure, isFoundActive } from "../executor/history.ts";
-import { OCF_NOT_RUNNING } from "../executor/ocf.ts";
 import type { FenceRecord } from "../fencer/types.ts";
 import type { OperationResult } from "../operation.ts";
 import type { HealthChange } from "./degradations.ts";
@@ -171,7 +171,7 @@ export function outageAlerts(outages: readonly Outage[], node: string): AlertEve
       intervalMs: 0,
       status: "done",
       ok: false,
-      rc: OCF_NOT_RUNNING,
+      rc: OCF.notRunning,
       targetRc: 0,
       execTimeMs: 0,
       reason,

@@ -1,10 +1,10 @@
 // What an operation shows about an instance: from its result on this node, or from the history of a member that keeps no record itself.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import type { PluginOutcome } from "../calls.ts";
 import { formatResult } from "../controller/messages.ts";
 import { isFailure } from "../executor/history.ts";
-import { OCF_OK, OCF_RUNNING_PROMOTED, withoutDegradation } from "../executor/ocf.ts";
 import type { OperationResult } from "../operation.ts";
 
 export interface Sighting {
@@ -33,7 +33,7 @@ const ROLE_AFTER: Readonly<Record<string, Sighting["role"]>> = {
 function roleAfter(operation: string, rc: number): Sighting["role"] | undefined {
   if (operation !== "monitor") return ROLE_AFTER[operation];
   const code = withoutDegradation(rc);
-  return code === OCF_RUNNING_PROMOTED ? "promoted" : code === OCF_OK ? "started" : "none";
+  return code === OCF.promoted ? "promoted" : code === OCF.ok ? "started" : "none";
 }
 
 export function sightingOf(result: OperationResult, node: string): Sighting | undefined {
@@ -80,7 +80,7 @@ export function recordedSighting(history: Element, node: string, epochMs: number
   const { id: resource = "", class: agentClass } = history.attributes;
   const { operation = "", interval, "op-status": status, "exit-reason": reason = "" } = latest.attributes;
   const rc = Number(latest.attributes["rc-code"]);
-  const expected = Number(latest.attributes["transition-key"]?.split(":")[2] ?? OCF_OK);
+  const expected = Number(latest.attributes["transition-key"]?.split(":")[2] ?? OCF.ok);
   const isProbe = operation === "monitor" && interval === "0";
   const hasFailed = !isProbe && (status !== "0" || withoutDegradation(rc) !== expected);
   const role = hasFailed || status !== "0" ? "none" : roleAfter(operation, rc);

@@ -1,8 +1,7 @@
 // Formats the controller's log messages.
 
-import { ocfResultText } from "../../model/cib/ocf-codes.ts";
+import { OCF, ocfResultText, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import { isFoundActive } from "../executor/history.ts";
-import { OCF_OK, withoutDegradation } from "../executor/ocf.ts";
 import { isSurvivedReload } from "../executor/run.ts";
 import type { OperationResult } from "../operation.ts";
 import type { GraphAction, TransitionGraph } from "../transition.ts";
@@ -69,7 +68,7 @@ export function formatReplanReason(result: OperationResult, node: string): strin
 }
 
 function formatProbe({ operation, rc }: OperationResult, node: string): string {
-  const state = withoutDegradation(rc) === OCF_OK ? "running" : "promoted";
+  const state = withoutDegradation(rc) === OCF.ok ? "running" : "promoted";
   return `probe found ${operation.resource.id} ${state} on ${node}`;
 }
 

@@ -7,6 +7,7 @@ import { assert } from "../../kernel/assert.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { isBugInjected } from "../../kernel/injected-bug.ts";
 import type { Machine } from "../../kernel/machine.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { compareText } from "../../model/values/text.ts";
 import type { AgentOutcome, ResourceIdentity } from "../calls.ts";
 import { isActive } from "../controller/status/history.ts";
@@ -18,7 +19,7 @@ import { BusyResources } from "./busy.ts";
 import type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";
 import { endsRecurring, expectedRc, forgetOperation, isRecorded, recordResult, withNotes } from "./history.ts";
 import { lrmOf } from "./lrm.ts";
-import { type ExitStatus, OCF_GENERIC_ERROR } from "./ocf.ts";
+import type { ExitStatus } from "./ocf.ts";
 import { probeAsStarted } from "./outdated.ts";
 import { Requests } from "./requests.ts";
 import {
@@ -213,7 +214,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     if (this.#isKnown(managed, operation.transitionKey)) return;
     if (managed.queue.length >= MAX_QUEUED) {
       const reason = `${MAX_QUEUED} operations wait for ${managed.id} on ${this.#config.name} already; a hung operation blocks them`;
-      this.#report(managed, operation, { rc: OCF_GENERIC_ERROR, status: "error", reason }, nowMs, 0, 0);
+      this.#report(managed, operation, { rc: OCF.genericError, status: "error", reason }, nowMs, 0, 0);
       return;
     }
     if (endsRecurring(operation)) this.#endRecurring(managed, nowMs);

@@ -3,24 +3,33 @@
 
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import { operationKey, parseTransitionKey } from "../../model/cib/operation-key.ts";
-import { ORPHAN_ON_FAIL, ORPHAN_TIMEOUT } from "../../model/history/entries.ts";
+import {
+  isLastFailure,
+  lastFailureId,
+  lastOperationId,
+  ORPHAN_ON_FAIL,
+  ORPHAN_TIMEOUT,
+  STATUS,
+} from "../../model/history/entries.ts";
+import { type Author, entryElement, type NewEntry } from "../../model/history/entry-element.ts";
 import { isReload } from "../../model/history/failed-reload.ts";
 import { recordedReload } from "../../model/history/reload.ts";
 import type { ParameterNotes } from "../calls.ts";
 import type { Operation, OperationResult, OperationStatus } from "../operation.ts";
-import { OCF_OK, OCF_RUNNING_PROMOTED, withoutDegradation } from "./ocf.ts";
 import { isSurvivedReload } from "./run.ts";
 
 /** That of Pacemaker 2.1.5. */
 export const CRM_FEATURE_SET = "3.16.2";
+export const NODE_AUTHOR: Author = { origin: "do_update_resource", featureSet: CRM_FEATURE_SET };
 
 const STATUS_NUMBERS: Readonly<Record<OperationStatus, number>> = {
-  done: 0,
-  cancelled: 1,
-  timeout: 2,
-  error: 4,
-  "not-installed": 7,
+  done: STATUS.done,
+  cancelled: STATUS.cancelled,
+  timeout: STATUS.timedOut,
+  error: STATUS.error,
+  "not-installed": STATUS.notInstalled,
 };
 
 export function statusNumber(status: OperationStatus): number {
@@ -41,7 +50,7 @@ export function isFailure(result: OperationResult): boolean {
 /** A probe has found the resource running or promoted. The plan and the history take that as unexpected, as Pacemaker's do, but nothing has failed. */
 export function isFoundActive({ operation, status, rc }: OperationResult): boolean {
   const isProbe = operation.action === "monitor" && operation.intervalMs === 0;
-  return isProbe && status === "done" && [OCF_OK, OCF_RUNNING_PROMOTED].includes(withoutDegradation(rc));
+  return isProbe && status === "done" && [OCF.ok, OCF.promoted].includes(withoutDegradation(rc));
 }
 
 /** Recurring monitors end with any deliberate state change. */
@@ -113,7 +122,7 @@ function withOutdatedStart(
   const { operation } = result;
   const id = operationKey(operation.resource.id, "start", 0);
   if (operation.action !== "demote") return entries.filter((entry) => entry.attributes["id"] !== id);
-  const last = entries.find((entry) => entry.attributes["id"] === `${operation.resource.id}_last_0`)?.attributes;
+  const last = entries.find((entry) => entry.attributes["id"] === lastOperationId(operation.resource.id))?.attributes;
   const isOutdated = last !== undefined && last["operation"] !== "demote" && last["op-digest"] !== digest(operation);
   if (!isOutdated || isFailure(result) || isPending(last)) return [...entries];
   const kept = AS_STARTED.map((name) => [name, last[name]]);
@@ -156,13 +165,12 @@ export function recordResult(
   return element("lrm_resource", attributes, entries);
 }
 
-/** Pacemaker's call-id, rc-code and op-status for a pending operation. */
+/** Pacemaker's call-id and rc-code for a pending operation. */
 export const PENDING_CALL_ID = -1;
 const PENDING_RC = 193;
-const PENDING_STATUS = -1;
 
 export function isPending(attributes: Element["attributes"]): boolean {
-  return attributes["op-status"] === `${PENDING_STATUS}`;
+  return attributes["op-status"] === `${STATUS.pending}`;
 }
 
 /** The scheduler must know that these are pending. For other operations, the existing history is accurate enough. */
@@ -178,11 +186,11 @@ export function recordPending(
   const { operation } = pending;
   if (!ACTIVATING.has(operation.action)) return previous;
   const { resource, transitionKey } = operation;
-  const id = operation.action === "migrate_from" ? operation.operationKey : `${resource.id}_last_0`;
+  const id = operation.action === "migrate_from" ? operation.operationKey : lastOperationId(resource.id);
   const noResult = { rc: PENDING_RC, status: "cancelled", reason: "", callId: PENDING_CALL_ID } as const;
   const entry = withAttributes(
     entryOf(id, { ...pending, ...noResult, execTimeMs: 0, queueTimeMs: 0 }, nodeName, digest),
-    { "op-status": `${PENDING_STATUS}`, "transition-magic": `${PENDING_STATUS}:${PENDING_RC};${transitionKey}` },
+    { "op-status": `${STATUS.pending}`, "transition-magic": `${STATUS.pending}:${PENDING_RC};${transitionKey}` },
   );
   const attributes = { id: resource.id, class: resource.class, provider: resource.provider, type: resource.type };
   const others = previous?.children.filter((candidate) => candidate.attributes["id"] !== id) ?? [];
@@ -197,7 +205,7 @@ export function forgetOperation(history: Element, operationKey: string): Element
 export function isRecurring(entry: Element): boolean {
   const interval = entry.attributes["interval"];
   // A failure entry stays until a cleanup, even after its monitor has ended.
-  return interval !== undefined && interval !== "0" && !(entry.attributes["id"] ?? "").endsWith("_last_failure_0");
+  return interval !== undefined && interval !== "0" && !isLastFailure(entry);
 }
 
 /** A failed one-shot operation is recorded both as the last failure and as the last operation. */
@@ -207,10 +215,10 @@ export function entryIds(result: OperationResult): string[] {
   const { key } = historyName(result);
   if (operation.action === "migrate_to" || operation.action === "migrate_from") return [key];
   if (isFailure(result)) {
-    const failure = `${resource}_last_failure_0`;
-    return operation.intervalMs === 0 ? [failure, `${resource}_last_0`] : [failure];
+    const failure = lastFailureId(resource);
+    return operation.intervalMs === 0 ? [failure, lastOperationId(resource)] : [failure];
   }
-  return [operation.intervalMs > 0 ? key : `${resource}_last_0`];
+  return [operation.intervalMs > 0 ? key : lastOperationId(resource)];
 }
 
 /** A failed reload is recorded as a monitor, or as a start if its agent has answered. */
@@ -231,32 +239,29 @@ function entryOf(
 ): Element {
   const { operation } = result;
   const { task, key } = historyName(result, previous);
-  const status = statusNumber(result.status);
   const migration = task === "migrate_to" || task === "migrate_from";
   const isAsExpected = result.status === "done" && result.rc === expectedRc(operation) && !isSurvivedReload(result);
-  // A literal, so that all entries share one hidden class. They make up most of a large CIB.
-  const attributes = {
+
+  const entry: NewEntry = {
     id,
-    operation_key: key,
+    operationKey: key,
     operation: task,
-    "crm-debug-origin": "do_update_resource",
-    crm_feature_set: CRM_FEATURE_SET,
-    "transition-key": operation.transitionKey,
-    "transition-magic": `${status}:${result.rc};${operation.transitionKey}`,
-    "exit-reason": isAsExpected ? "" : result.reason,
-    on_node: nodeName,
-    "call-id": `${result.callId}`,
-    "rc-code": `${result.rc}`,
-    "op-status": `${status}`,
-    interval: `${operation.intervalMs}`,
-    "last-rc-change": `${Math.floor(result.startedEpochMs / 1000)}`,
-    "exec-time": `${Math.round(result.execTimeMs)}`,
-    "queue-time": `${Math.round(result.queueTimeMs)}`,
+    transitionKey: operation.transitionKey,
+    reason: isAsExpected ? "" : result.reason,
+    node: nodeName,
+    callId: result.callId,
+    result: result.rc,
+    status: statusNumber(result.status),
+    intervalMs: operation.intervalMs,
+    epochSeconds: Math.floor(result.startedEpochMs / 1000),
+    execTimeMs: result.execTimeMs,
+    queueTimeMs: result.queueTimeMs,
+  };
+  return entryElement(entry, NODE_AUTHOR, {
     ...(migration
       ? given({ migrate_source: operation.meta["migrate_source"], migrate_target: operation.meta["migrate_target"] })
       : {}),
     "op-digest": digest(operation),
     ...noteAttributes(operation, digest),
-  };
-  return { name: "lrm_rsc_op", attributes, children: [] };
+  });
 }

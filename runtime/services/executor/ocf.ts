@@ -1,30 +1,16 @@
 // Maps actions to agent verbs, and outcomes to the exit codes of the OCF Resource Agent API 1.1.
 
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import type { AgentErrorCode, AgentOutcome, AgentVerb } from "../calls.ts";
 import type { OperationStatus } from "../operation.ts";
 
-export const OCF_OK = 0;
-export const OCF_GENERIC_ERROR = 1;
-export const OCF_NOT_INSTALLED = 5;
-export const OCF_NOT_RUNNING = 7;
-export const OCF_RUNNING_PROMOTED = 8;
-export const OCF_FAILED_PROMOTED = 9;
-const OCF_DEGRADED = 190;
-const OCF_DEGRADED_PROMOTED = 191;
-
-/** A degraded service counts as running. */
-export function withoutDegradation(rc: number): number {
-  if (rc === OCF_DEGRADED) return OCF_OK;
-  return rc === OCF_DEGRADED_PROMOTED ? OCF_RUNNING_PROMOTED : rc;
-}
-
 const ERROR_CODES: Readonly<Record<AgentErrorCode, number>> = {
-  generic: OCF_GENERIC_ERROR,
-  arguments: 2,
-  unimplemented: 3,
-  privileges: 4,
-  "not-installed": OCF_NOT_INSTALLED,
-  "not-configured": 6,
+  generic: OCF.genericError,
+  arguments: OCF.invalidParameter,
+  unimplemented: OCF.unimplemented,
+  privileges: OCF.insufficientPrivileges,
+  "not-installed": OCF.notInstalled,
+  "not-configured": OCF.notConfigured,
 };
 
 const VERBS: Readonly<Record<string, AgentVerb>> = {
@@ -62,23 +48,23 @@ export function exitStatusOf(outcome: AgentOutcome, wasPromoted: boolean): ExitS
     case "exit":
       return { rc: outcome.code, status: "done", reason };
     case "done":
-      return { rc: OCF_OK, status: "done", reason };
+      return { rc: OCF.ok, status: "done", reason };
     case "state":
       return { rc: stateCode(outcome.state, wasPromoted), status: "done", reason };
     case "error":
       return { rc: ERROR_CODES[outcome.code], status: "done", reason };
     case "timeout":
-      return { rc: OCF_GENERIC_ERROR, status: "timeout", reason };
+      return { rc: OCF.genericError, status: "timeout", reason };
     case "unknown":
-      return { rc: OCF_GENERIC_ERROR, status: "error", reason };
+      return { rc: OCF.genericError, status: "error", reason };
   }
 }
 
 function stateCode(state: "running" | "promoted" | "stopped" | "failed", wasPromoted: boolean): number {
-  if (state === "running") return OCF_OK;
-  if (state === "promoted") return OCF_RUNNING_PROMOTED;
-  if (state === "stopped") return OCF_NOT_RUNNING;
-  return wasPromoted ? OCF_FAILED_PROMOTED : OCF_GENERIC_ERROR;
+  if (state === "running") return OCF.ok;
+  if (state === "promoted") return OCF.promoted;
+  if (state === "stopped") return OCF.notRunning;
+  return wasPromoted ? OCF.failedPromoted : OCF.genericError;
 }
 
 /** True for errors that a retry cannot fix. */

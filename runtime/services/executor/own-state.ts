@@ -11,6 +11,7 @@ import { indexOfChild } from "../../kernel/cib/child-index.ts";
 import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import { ENTRY } from "../../model/history/entries.ts";
 import { RELEASE } from "../../model/status/nodes.ts";
 import { nodeState } from "../attributes/edits.ts";
 import { isActive } from "../controller/status/history.ts";
@@ -106,7 +107,7 @@ function withRecords(merged: Element, sources: readonly (Element | undefined)[])
 function withoutEnded(resource: Element, reported: Element): Element {
   if (!resource.children.some((entry) => isPending(entry.attributes) || isRecurring(entry))) return resource;
   const entries = resource.children.map((entry) => {
-    const own = childNamed(reported, "lrm_rsc_op", entry.attributes["id"] ?? "");
+    const own = childNamed(reported, ENTRY, entry.attributes["id"] ?? "");
     if (isPending(entry.attributes)) return own;
     return isRecurring(entry) && own === undefined ? undefined : entry;
   });

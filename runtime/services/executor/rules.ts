@@ -1,28 +1,21 @@
 // Rules for an operation's preconditions, and for the resource state that its result implies.
 
+import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import type { AgentOutcome, AgentVerb, DeviceOutcome } from "../calls.ts";
 import type { Operation } from "../operation.ts";
-import {
-  type ExitStatus,
-  OCF_FAILED_PROMOTED,
-  OCF_GENERIC_ERROR,
-  OCF_NOT_RUNNING,
-  OCF_OK,
-  OCF_RUNNING_PROMOTED,
-  withoutDegradation,
-} from "./ocf.ts";
+import type { ExitStatus } from "./ocf.ts";
 import type { Next } from "./run.ts";
 
 /** The operation was not started because the view is not primary. */
 export const NOT_PRIMARY: ExitStatus = {
-  rc: OCF_GENERIC_ERROR,
+  rc: OCF.genericError,
   status: "cancelled",
   reason: "not started: this node is no longer in a primary view",
 };
 
 /** A recurring operation was cancelled before its first result. */
 export const ENDED_BEFORE: ExitStatus = {
-  rc: OCF_GENERIC_ERROR,
+  rc: OCF.genericError,
   status: "cancelled",
   reason: "ended before it had a first result",
 };
@@ -33,7 +26,7 @@ export function nothingToDo(operation: Operation): Next | undefined {
   const { action, intervalMs } = operation;
   if (action === "start" || (action === "monitor" && intervalMs > 0)) return undefined;
   // A probe finds a device stopped until it is started in this incarnation.
-  const rc = action === "monitor" ? OCF_NOT_RUNNING : OCF_OK;
+  const rc = action === "monitor" ? OCF.notRunning : OCF.ok;
   return { next: "end", exit: { rc, status: "done", reason: "" } };
 }
 
@@ -45,10 +38,10 @@ export function checkOutcome(outcome: DeviceOutcome): AgentOutcome {
 export function promotedAfter(before: boolean, operation: Operation, exit: ExitStatus): boolean {
   if (operation.action === "monitor") {
     const rc = withoutDegradation(exit.rc);
-    if (rc === OCF_RUNNING_PROMOTED || rc === OCF_FAILED_PROMOTED) return true;
-    return rc === OCF_OK || rc === OCF_NOT_RUNNING ? false : before;
+    if (rc === OCF.promoted || rc === OCF.failedPromoted) return true;
+    return rc === OCF.ok || rc === OCF.notRunning ? false : before;
   }
-  if (exit.rc !== OCF_OK) return before;
+  if (exit.rc !== OCF.ok) return before;
   if (operation.action === "promote") return true;
   return operation.action === "notify" ? before : false;
 }
@@ -62,10 +55,10 @@ export function activeAfter(before: boolean, operation: Operation, exit: ExitSta
   if (operation.resource.class === "stonith") return false;
   if (operation.action === "notify") return before;
   if (operation.action === "monitor") {
-    if (exit.rc === OCF_NOT_RUNNING) return false;
-    return before || [OCF_OK, OCF_RUNNING_PROMOTED, OCF_FAILED_PROMOTED].includes(withoutDegradation(exit.rc));
+    if (exit.rc === OCF.notRunning) return false;
+    return before || [OCF.ok, OCF.promoted, OCF.failedPromoted].includes(withoutDegradation(exit.rc));
   }
   // Only a successful stop or departure proves that nothing runs; a failed start may have left something.
   const isEnding = operation.action === "stop" || operation.action === "migrate_to";
-  return !isEnding || exit.rc !== OCF_OK || exit.status !== "done";
+  return !isEnding || exit.rc !== OCF.ok || exit.status !== "done";
 }

@@ -13,22 +13,11 @@
 // done, and keeps the error as its reason (model/failed-reload.ts).
 
 import { backoff } from "../../kernel/backoff.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { isReload } from "../../model/history/failed-reload.ts";
 import type { AgentCall, AgentOutcome, AgentVerb, Outdated, ResourceIdentity } from "../calls.ts";
 import type { Operation, OperationResult } from "../operation.ts";
-import {
-  type ExitStatus,
-  exitStatusOf,
-  isNative,
-  isPermanentError,
-  OCF_FAILED_PROMOTED,
-  OCF_GENERIC_ERROR,
-  OCF_NOT_RUNNING,
-  OCF_OK,
-  OCF_RUNNING_PROMOTED,
-  stateAfter,
-  verbOf,
-} from "./ocf.ts";
+import { type ExitStatus, exitStatusOf, isNative, isPermanentError, stateAfter, verbOf } from "./ocf.ts";
 
 /** For an operation without a configured timeout. */
 export const DEFAULT_OPERATION_TIMEOUT_MS = 20_000;
@@ -99,7 +88,7 @@ export class OperationRun {
     const { action } = this.operation;
     // The goal of a demote depends on whether the service still runs.
     const needsPrecheck =
-      action === "start" ? observed?.rc !== OCF_NOT_RUNNING : action === "demote" && observed === undefined;
+      action === "start" ? observed?.rc !== OCF.notRunning : action === "demote" && observed === undefined;
     if (this.#native && needsPrecheck) {
       this.#phase = "look";
       return this.#call("monitor", nowMs);
@@ -134,7 +123,7 @@ export class OperationRun {
     const diagnosis = this.#diagnosis === "" ? "" : `; ${this.#diagnosis}`;
     const { action, resource } = this.operation;
     return {
-      rc: OCF_GENERIC_ERROR,
+      rc: OCF.genericError,
       status: "timeout",
       reason: `${action} of ${resource.id} did not end within ${took} ms${read}${diagnosis}`,
     };
@@ -170,7 +159,7 @@ export class OperationRun {
       return this.#act(nowMs);
     }
     if (outcome.outcome === "state" && outcome.state === "running") {
-      return { next: "end", exit: { rc: OCF_OK, status: "done", reason: "" } };
+      return { next: "end", exit: { rc: OCF.ok, status: "done", reason: "" } };
     }
     if (isPermanentError(outcome)) return { next: "end", exit: exitStatusOf(outcome, this.#wasPromoted) };
     return this.#act(nowMs);
@@ -178,7 +167,7 @@ export class OperationRun {
 
   #afterAction(outcome: AgentOutcome, nowMs: number): Next {
     const { action } = this.operation;
-    if (action === "notify") return { next: "end", exit: { rc: OCF_OK, status: "done", reason: "" } };
+    if (action === "notify") return { next: "end", exit: { rc: OCF.ok, status: "done", reason: "" } };
     if (outcome.outdated !== undefined && action === "monitor" && this.operation.intervalMs === 0) {
       this.outdated = outcome.outdated;
       const { state } = outcome.outdated;
@@ -186,7 +175,7 @@ export class OperationRun {
     }
     // The host answers this itself if the resource was never started.
     if (outcome.outcome === "state" && action === "stop" && outcome.state === "stopped")
-      return { next: "end", exit: { rc: OCF_OK, status: "done", reason: "" } };
+      return { next: "end", exit: { rc: OCF.ok, status: "done", reason: "" } };
     if (this.#native && isReload(action)) return this.#afterReload(outcome, nowMs);
     if (!this.#native || (stateAfter(action) === undefined && action !== "monitor"))
       return { next: "end", exit: exitStatusOf(outcome, this.#wasPromoted) };
@@ -200,7 +189,7 @@ export class OperationRun {
   }
 
   #afterReload(outcome: AgentOutcome, nowMs: number): Next {
-    if (outcome.outcome === "done") return { next: "end", exit: { rc: OCF_OK, status: "done", reason: "" } };
+    if (outcome.outcome === "done") return { next: "end", exit: { rc: OCF.ok, status: "done", reason: "" } };
     const exit = exitStatusOf(outcome, this.#wasPromoted);
     // An agent that cannot reload takes the change by a restart.
     if (outcome.outcome === "error" && outcome.code === "unimplemented") return { next: "end", exit };
@@ -212,7 +201,7 @@ export class OperationRun {
     if (outcome.outcome === "unknown") return this.#pause(nowMs);
     const runs = outcome.outcome === "state" && (outcome.state === "running" || outcome.state === "promoted");
     if (!runs) return { next: "end", exit: failure };
-    return { next: "end", exit: { rc: OCF_OK, status: "done", reason: failure.reason || "no reason given" } };
+    return { next: "end", exit: { rc: OCF.ok, status: "done", reason: failure.reason || "no reason given" } };
   }
 
   #unanswered(reason: string, nowMs: number): Next {
@@ -231,7 +220,7 @@ export class OperationRun {
   #afterReadBack(outcome: AgentOutcome, nowMs: number): Next {
     const { action } = this.operation;
     if (outcome.outcome === "state" && this.#isReached(outcome.state)) {
-      return { next: "end", exit: { rc: OCF_OK, status: "done", reason: "" } };
+      return { next: "end", exit: { rc: OCF.ok, status: "done", reason: "" } };
     }
     if (this.#failedStop !== undefined && outcome.outcome !== "unknown") return { next: "end", exit: this.#failedStop };
     if (isPermanentError(outcome)) return { next: "end", exit: exitStatusOf(outcome, this.#wasPromoted) };
@@ -252,21 +241,21 @@ export class OperationRun {
   /** A dead promoted instance is demoted before its restart, so "stopped" is enough then. */
   #isReached(state: AgentState): boolean {
     const { action } = this.operation;
-    const wasDown = this.#rcBefore === OCF_NOT_RUNNING || this.#rcBefore === OCF_FAILED_PROMOTED;
+    const wasDown = this.#rcBefore === OCF.notRunning || this.#rcBefore === OCF.failedPromoted;
     return state === stateAfter(action) || (action === "demote" && state === "stopped" && wasDown);
   }
 
   #readAsFailed(): ExitStatus {
     const { action, resource } = this.operation;
     const reason = `after the ${action}, the monitor of ${resource.id} reports: ${this.#lastRead}`;
-    return { rc: OCF_GENERIC_ERROR, status: "error", reason };
+    return { rc: OCF.genericError, status: "error", reason };
   }
 
   /** A stop is retried until its timeout; any other action that loses its agent twice is better tried elsewhere. */
   #diedTwice(): ExitStatus {
     const { action, resource } = this.operation;
     const reason = `${action} of ${resource.id} had no answer twice; last read: ${this.#lastRead}`;
-    return { rc: OCF_GENERIC_ERROR, status: "error", reason };
+    return { rc: OCF.genericError, status: "error", reason };
   }
 
   #pause(nowMs: number): Next {
@@ -285,17 +274,17 @@ function isFinalFailure(action: string, state: AgentState): boolean {
 export function observedAfter(operation: Operation, exit: ExitStatus, nowMs: number): Observation | undefined {
   if (exit.status !== "done") return undefined;
   if (operation.action === "monitor") {
-    const known = [OCF_OK, OCF_NOT_RUNNING, OCF_RUNNING_PROMOTED, OCF_FAILED_PROMOTED].includes(exit.rc);
+    const known = [OCF.ok, OCF.notRunning, OCF.promoted, OCF.failedPromoted].includes(exit.rc);
     return known ? { rc: exit.rc, atMs: nowMs } : undefined;
   }
-  if (!isNative(operation.resource) || exit.rc !== OCF_OK) return undefined;
+  if (!isNative(operation.resource) || exit.rc !== OCF.ok) return undefined;
   switch (stateAfter(operation.action)) {
     case "running":
-      return { rc: OCF_OK, atMs: nowMs };
+      return { rc: OCF.ok, atMs: nowMs };
     case "stopped":
-      return { rc: OCF_NOT_RUNNING, atMs: nowMs };
+      return { rc: OCF.notRunning, atMs: nowMs };
     case "promoted":
-      return { rc: OCF_RUNNING_PROMOTED, atMs: nowMs };
+      return { rc: OCF.promoted, atMs: nowMs };
     case undefined:
       return undefined;
   }
@@ -304,7 +293,7 @@ export function observedAfter(operation: Operation, exit: ExitStatus, nowMs: num
 /** True for a failed reload that left the service running. */
 export function isSurvivedReload({ operation, rc, status, reason }: OperationResult): boolean {
   return (
-    isReload(operation.action) && isNative(operation.resource) && status === "done" && rc === OCF_OK && reason !== ""
+    isReload(operation.action) && isNative(operation.resource) && status === "done" && rc === OCF.ok && reason !== ""
   );
 }
 

@@ -2,10 +2,10 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import type { AgentCall, AgentOutcome } from "../calls.ts";
 import type { ExecutorInput } from "../executor/contract.ts";
-import { OCF_GENERIC_ERROR, OCF_NOT_RUNNING, OCF_OK } from "../executor/ocf.ts";
 import { AbsentNodes } from "./absent-nodes.ts";
 import type { LinkId, LinkInput, RemoteEndpoint } from "./contract.ts";
 import { Deadlines } from "./deadlines.ts";
@@ -181,19 +181,19 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
       case "migrateFrom":
         return this.#start(call);
       case "monitor":
-        if (session?.hasConnected !== true) return exit(OCF_NOT_RUNNING);
+        if (session?.hasConnected !== true) return exit(OCF.notRunning);
         this.#run(remote, () => session.monitored(call));
-        return session.loss === undefined ? exit(OCF_OK) : exit(OCF_GENERIC_ERROR, session.loss);
+        return session.loss === undefined ? exit(OCF.ok) : exit(OCF.genericError, session.loss);
       case "migrateTo":
         if (session !== undefined) session.isHandingOver = true;
-        return exit(OCF_OK);
+        return exit(OCF.ok);
       case "stop":
         session?.close(true);
         this.#forget(remote);
-        return exit(OCF_OK);
+        return exit(OCF.ok);
       case "reload":
       case "notify":
-        return exit(OCF_OK);
+        return exit(OCF.ok);
       case "release":
       case "veto":
         return { outcome: "done" };
@@ -208,7 +208,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
       return { outcome: "error", code: "not-configured", reason: "Its port must be a number from 1 to 65535." };
     const epoch = Number(meta[EPOCH_META]);
     if (!Number.isSafeInteger(epoch))
-      return exit(OCF_GENERIC_ERROR, "The coordinator runs an older version of Systole. Upgrade all nodes.");
+      return exit(OCF.genericError, "The coordinator runs an older version of Systole. Upgrade all nodes.");
 
     this.#close(remote, "the connection is started again");
     const session = this.#open(endpoint, epoch);
@@ -231,7 +231,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
         return link;
       },
       onConnected: (problem: string | undefined) =>
-        problem === undefined ? this.#endStart(remote, exit(OCF_OK)) : this.#close(remote, problem),
+        problem === undefined ? this.#endStart(remote, exit(OCF.ok)) : this.#close(remote, problem),
     };
     return new RemoteSession(endpoint, epoch, deps, this.#nowMs);
   }
@@ -240,7 +240,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
   #close(remote: string, reason: string): void {
     this.#sessions.get(remote)?.close(false);
     this.#forget(remote);
-    this.#endStart(remote, exit(OCF_GENERIC_ERROR, reason));
+    this.#endStart(remote, exit(OCF.genericError, reason));
   }
 
   #endStart(remote: string, outcome: AgentOutcome): void {

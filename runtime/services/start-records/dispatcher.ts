@@ -5,11 +5,12 @@
 
 import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import { given } from "../../kernel/objects.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { withFailedReload } from "../../model/history/failed-reload.ts";
 import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import { UNSTARTABLE } from "../../model/records/resource-report.ts";
 import { type AgentCall, type AgentOutcome, DELETED_PROBE } from "../calls.ts";
-import { isNative, isPermanentError, OCF_OK } from "../executor/ocf.ts";
+import { isNative, isPermanentError } from "../executor/ocf.ts";
 import { parametersAsStarted } from "../executor/outdated.ts";
 import type { Attempt, Invocation, Steps } from "./invocation.ts";
 import { hasFound, readingOf, withOutcome, withoutBlindStop, withoutRefusal } from "./readings.ts";
@@ -252,7 +253,7 @@ export class Dispatcher {
       return withOutcome(attempt, this.#nothingToStop(call, obstacle));
 
     // The executor reads a plugin's stop back. A script verifies its own, but only with its secrets.
-    if (outcome.outcome !== "exit" || outcome.code !== OCF_OK) return attempt;
+    if (outcome.outcome !== "exit" || outcome.code !== OCF.ok) return attempt;
     if (missingSecret !== undefined) {
       const check = yield* this.#invoke(job, as, { verb: "monitor", isLenient: true });
       if (!this.#confirmsStop(id, check)) {
@@ -403,7 +404,7 @@ function hasFailedToReload({ type, failedReload }: StartRecord, configured: Star
 }
 
 function hasSucceeded({ outcome }: Attempt): boolean {
-  return outcome.outcome === "done" || (outcome.outcome === "exit" && outcome.code === OCF_OK);
+  return outcome.outcome === "done" || (outcome.outcome === "exit" && outcome.code === OCF.ok);
 }
 
 /** The plan follows the history, which may date from a version of the plugin that lacked a parameter or could reload it. The refusal leads to a restart. */

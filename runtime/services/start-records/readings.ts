@@ -1,7 +1,8 @@
 // Interpretation of a monitor's outcome, alike for plugins and scripts.
 
+import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import type { AgentOutcome } from "../calls.ts";
-import { exitStatusOf, OCF_NOT_RUNNING, OCF_OK, OCF_RUNNING_PROMOTED, withoutDegradation } from "../executor/ocf.ts";
+import { exitStatusOf } from "../executor/ocf.ts";
 import type { Attempt } from "./invocation.ts";
 
 /** The OCF exit codes for wrong arguments and for a missing program. The scheduler takes a probe with either as "not running". */
@@ -14,8 +15,8 @@ export function readingOf(outcome: AgentOutcome): Reading {
   if (outcome.outcome !== "state" && outcome.outcome !== "exit") return "unknown";
 
   const rc = withoutDegradation(exitStatusOf(outcome, false).rc);
-  if (rc === OCF_OK || rc === OCF_RUNNING_PROMOTED) return "active";
-  return rc === OCF_NOT_RUNNING ? "stopped" : "failed";
+  if (rc === OCF.ok || rc === OCF.promoted) return "active";
+  return rc === OCF.notRunning ? "stopped" : "failed";
 }
 
 /** The agent has seen a service, healthy or not. */

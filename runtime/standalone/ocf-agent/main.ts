@@ -7,13 +7,14 @@ import { mkdirSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { OCF_EXIT_CODES } from "../../../sdk/mod.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import { AgentCalls, openDaemons, openStateStore, runOperation } from "../../plugin-host/agent-operations.ts";
 import type { InstanceDeps } from "../../plugin-host/in-process.ts";
 import { Lifetime, openLimits } from "../../plugin-host/in-process.ts";
 import { readParameters } from "../../plugin-host/manifests.ts";
-import { OCF_OK, verbOf } from "../../services/executor/ocf.ts";
+import { verbOf } from "../../services/executor/ocf.ts";
 import type { Operation } from "../../services/operation.ts";
 import { type LoadedAgent, loadAgent } from "./agent.ts";
 import { clusterOfPacemaker } from "./cluster.ts";
@@ -61,7 +62,7 @@ async function perform({ name, agent }: Exported, wanted: string): Promise<numbe
   const action = ACTION_ALIASES.has(wanted) ? (wanted === "status" ? "monitor" : "reload-agent") : wanted;
   if (action === "meta-data") {
     await new Promise((resolve) => process.stdout.write(metadataText(loaded.manifest), resolve));
-    return OCF_OK;
+    return OCF.ok;
   }
   const parameters = valuesOf(PARAMETER, (key) => !key.startsWith(META) && key !== "OCF_RESKEY_crm_feature_set");
   if (action === "validate-all") return validate(loaded, parameters);
@@ -81,14 +82,14 @@ async function perform({ name, agent }: Exported, wanted: string): Promise<numbe
     );
   });
   daemons.close();
-  printExitReason(ending.rc === OCF_OK ? "" : ending.reason);
+  printExitReason(ending.rc === OCF.ok ? "" : ending.reason);
   return ending.rc;
 }
 
 function validate({ manifest }: LoadedAgent, parameters: Readonly<Record<string, string>>): number {
   try {
     readParameters(manifest.parameters, parameters, manifest.name);
-    return OCF_OK;
+    return OCF.ok;
   } catch (error) {
     printExitReason(errorText(error));
     return OCF_EXIT_CODES["not-configured"];

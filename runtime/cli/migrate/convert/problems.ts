@@ -4,8 +4,10 @@ import { findNodeState } from "../../../formats/simulate/status-edit.ts";
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { ruleOf } from "../../../model/acl/rules.ts";
 import { REMOTE_AGENT } from "../../../model/agent-names.ts";
+import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { agentOf, type ConfiguredResource } from "../../../model/cib/resources.ts";
 import { configSection } from "../../../model/cib/sections.ts";
+import { recordedResult } from "../../../model/history/entries.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import { WATCHDOG } from "../../../model/watchdog.ts";
 import { ALERT_DIRECTORIES } from "../../../node/config/config.ts";
@@ -19,14 +21,13 @@ type Problem = Survey["problems"][number];
 /** The conversion deals with these. */
 const CONVERTED: ReadonlySet<string> = new Set(["two-nodes", "state-not-carried", "no-fence-device"]);
 const MISSING: ReadonlySet<string> = new Set(["plugin-missing", "program-missing"]);
-const NOT_INSTALLED = "5";
 
 /** False for a resource that Pacemaker keeps off this node, or has found not to be installed on it. */
 function runsOn(cib: Element, node: string, id: string): boolean {
   const histories = childNamed(childNamed(findNodeState(cib, node), "lrm"), "lrm_resources")?.children ?? [];
   return histories
     .filter(({ attributes }) => attributes["id"]?.replace(/:\d+$/, "") === id)
-    .some(({ children }) => children.some(({ attributes }) => attributes["rc-code"] !== NOT_INSTALLED));
+    .some(({ children }) => children.some((entry) => recordedResult(entry) !== OCF.notInstalled));
 }
 
 export function problemFindings(draft: Draft, survey: Survey, surveyed: Element, choices: Choices): Finding[] {

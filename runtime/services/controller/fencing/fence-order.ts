@@ -2,6 +2,7 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { baseId } from "../../../model/cib/resources.ts";
+import { isLastFailure } from "../../../model/history/entries.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import { withoutOutput } from "../../../model/secrets.ts";
 import { nodeState } from "../../attributes/edits.ts";
@@ -52,7 +53,7 @@ function causeOf(action: GraphAction, cib: Element): Cause {
 /** The failed operation and its exit reason. An anonymous clone instance has its history under the plain id. */
 function failureOf(cib: Element, nodeId: string, resource: string): Cause | undefined {
   const history = historyOf(cib, nodeId, resource) ?? historyOf(cib, nodeId, baseId(resource));
-  const entry = history?.children.find(({ attributes }) => attributes["id"]?.endsWith("_last_failure_0"));
+  const entry = history?.children.find(isLastFailure);
   if (entry === undefined) return undefined;
   const { operation = "operation", "exit-reason": reason = "" } = entry.attributes;
   const detail = reason === "" ? "" : ` (${oneLine(withoutOutput(reason), MAX_REASON_CHARACTERS).replace(/\.$/, "")})`;

@@ -1,10 +1,10 @@
 // Adds a probe for each start record that the scheduler does not probe, above all for that of a deleted service. The node probes it as it was started, and
 // whatever it finds without a configuration is an orphan.
 
+import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { operationKey } from "../../../model/cib/operation-key.ts";
 import { keptStateOf } from "../../../model/records/kept-state.ts";
 import { DELETED_PROBE, type ResourceIdentity } from "../../calls.ts";
-import { OCF_NOT_RUNNING } from "../../executor/ocf.ts";
 import { unobservedOn } from "../../start-records/reported.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
 import { type ControllerContext, type ExecutorNode, executorNodes } from "../effects.ts";
@@ -43,7 +43,7 @@ function probesOn(node: ExecutorNode, graph: TransitionGraph, context: Controlle
     nodeId,
     primitive,
     attributes: {
-      CRM_meta_op_target_rc: `${OCF_NOT_RUNNING}`,
+      CRM_meta_op_target_rc: `${OCF.notRunning}`,
       [`CRM_meta_${DELETED_PROBE}`]: "true",
       CRM_meta_timeout: `${PROBE_TIMEOUT_MS}`,
     },

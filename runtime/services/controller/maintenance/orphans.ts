@@ -8,9 +8,16 @@
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { reverted } from "../../../kernel/cib/history.ts";
 import type { CibEdit, LogSnapshot } from "../../../kernel/messages.ts";
+import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { baseId, primitivesIn } from "../../../model/cib/resources.ts";
 import { configSection } from "../../../model/cib/sections.ts";
-import { historiesOf, ORPHAN_ON_FAIL, ORPHAN_TIMEOUT, SUCCESSORS } from "../../../model/history/entries.ts";
+import {
+  historiesOf,
+  ORPHAN_ON_FAIL,
+  ORPHAN_TIMEOUT,
+  recordedResult,
+  SUCCESSORS,
+} from "../../../model/history/entries.ts";
 import { nodeStatePath } from "../../attributes/edits.ts";
 import { remoteState } from "../../remote/node-state.ts";
 import { define, operationOf } from "../../scheduler/read.ts";
@@ -83,7 +90,7 @@ function successorEdits(state: Element, last: LastDefinitions, context: Controll
 }
 
 function hasFailedToStop({ children }: Element): boolean {
-  return children.some(({ attributes }) => attributes["operation"] === "stop" && attributes["rc-code"] !== "0");
+  return children.some((entry) => entry.attributes["operation"] === "stop" && recordedResult(entry) !== OCF.ok);
 }
 
 /** The resources section that each node_state has no orphans by. Between two plans, most nodes report nothing new. */

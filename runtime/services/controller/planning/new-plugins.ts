@@ -1,9 +1,10 @@
 // Cleans up resources that failed only because their plugin was missing, once the cluster approves that plugin or a new version of it.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { OCF } from "../../../model/cib/ocf-codes.ts";
+import { recordedResult } from "../../../model/history/entries.ts";
 import { isPluginKind, KINDS } from "../../../model/plugin-kinds.ts";
 import { crmConfig, type LockedPlugin, readPluginLock } from "../../../model/records/plugin-lock.ts";
-import { OCF_NOT_INSTALLED } from "../../executor/ocf.ts";
 import { cleanUp } from "../cleanup.ts";
 import type { ControllerContext } from "../effects.ts";
 import type { StatusWriter } from "../status/status-writer.ts";
@@ -52,5 +53,5 @@ function cleanUpMissing({ kind, name }: LockedPlugin, context: ControllerContext
 
 /** True if every recorded result is "not installed". */
 function wasNeverInstalled({ children }: Element): boolean {
-  return children.length > 0 && children.every(({ attributes }) => attributes["rc-code"] === `${OCF_NOT_INSTALLED}`);
+  return children.length > 0 && children.every((entry) => recordedResult(entry) === OCF.notInstalled);
 }

@@ -3,13 +3,13 @@
 import { childNamed, type Element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
+import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
-import { historiesOf } from "../../../model/history/entries.ts";
+import { ENTRY, historiesOf, lastFailureId } from "../../../model/history/entries.ts";
 import { emptyRemoteNodes } from "../../../model/records/cluster-stop.ts";
 import { LEFT_RUNNING, RELEASE } from "../../../model/status/nodes.ts";
 import { attributeEdit, nodeStatePath, transientAttribute } from "../../attributes/edits.ts";
 import { isFailure, isRecurring } from "../../executor/history.ts";
-import { OCF_NOT_RUNNING } from "../../executor/ocf.ts";
 import type { OperationResult } from "../../operation.ts";
 import type { RemoteReport, Session } from "../../remote/messages.ts";
 import {
@@ -120,7 +120,7 @@ function pastBreakEdits(name: string, owner: NodeId, { writer, config }: Control
 
   return config.nodes.flatMap(({ id }) => {
     const history = historyOf(cib, `${id}`, name);
-    const failure = childNamed(history, "lrm_rsc_op", `${name}_last_failure_0`);
+    const failure = childNamed(history, ENTRY, lastFailureId(name));
     if (history === undefined || failure === undefined || failure.attributes["operation"] === "start") return [];
     return id === owner || !isActive(history) ? forgetFailureEdits(cib, `${id}`, name) : [];
   });
@@ -266,8 +266,8 @@ export function recordConnectionResult(result: OperationResult, before: Element,
 function isSessionGone(result: OperationResult, before: Element): boolean {
   const { action, intervalMs, resource } = result.operation;
   const history = historyOf(before, `${result.node}`, resource.id);
-  const hasFailedBefore = childNamed(history, "lrm_rsc_op", `${resource.id}_last_failure_0`) !== undefined;
-  return action === "monitor" && intervalMs > 0 && result.rc === OCF_NOT_RUNNING && !hasFailedBefore;
+  const hasFailedBefore = childNamed(history, ENTRY, lastFailureId(resource.id)) !== undefined;
+  return action === "monitor" && intervalMs > 0 && result.rc === OCF.notRunning && !hasFailedBefore;
 }
 
 /** The scheduler would fence the node, although its owner still has it. So this counts as a failed start on the target, and the source is probed again. */

@@ -1,9 +1,13 @@
 // Status edits for a failure that no operation has found, so that the cluster recovers the resource.
 
-import { type Element, element } from "../../../kernel/cib/element.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
+import { OCF } from "../../../model/cib/ocf-codes.ts";
+import { lastFailureId, STATUS } from "../../../model/history/entries.ts";
+import { entryElement, type NewEntry } from "../../../model/history/entry-element.ts";
 import { addScores, formatScore, parseScore } from "../../../model/values/score.ts";
 import { attributeEdit, transientAttribute } from "../../attributes/edits.ts";
+import { NODE_AUTHOR } from "../../executor/history.ts";
 import { historyOf, historyPath } from "./history.ts";
 
 /** Pacemaker's name for such a failure. */
@@ -25,24 +29,23 @@ export function externalFailureEdits(
   const recorded = historyOf(cib, node.id, resource)?.children ?? [];
   const highest = (name: string): number =>
     Math.max(0, ...recorded.map(({ attributes }) => Number(attributes[name]) || 0));
-  const key = `-1:-1:0:${uuid}`;
-  const operation = element("lrm_rsc_op", {
-    id: `${resource}_last_failure_0`,
-    operation_key: `${resource}_${OPERATION}_0`,
+  const failure: NewEntry = {
+    id: lastFailureId(resource),
+    operationKey: `${resource}_${OPERATION}_0`,
     operation: OPERATION,
-    "transition-key": key,
-    "transition-magic": `0:1;${key}`,
-    "exit-reason": reason,
-    on_node: node.name,
+    transitionKey: `-1:-1:0:${uuid}`,
+    reason,
+    node: node.name,
     // Newer than the history by its time, and older than the next operation of the node by its number.
-    "call-id": `${highest("call-id")}`,
-    "last-rc-change": `${Math.max(nowEpochSeconds, highest("last-rc-change") + 1)}`,
-    "rc-code": "1",
-    "op-status": "0",
-    interval: "0",
-    "exec-time": "0",
-    "queue-time": "0",
-  });
+    callId: highest("call-id"),
+    epochSeconds: Math.max(nowEpochSeconds, highest("last-rc-change") + 1),
+    result: OCF.genericError,
+    status: STATUS.done,
+    intervalMs: 0,
+    execTimeMs: 0,
+    queueTimeMs: 0,
+  };
+  const operation = entryElement(failure, NODE_AUTHOR);
 
   const suffix = `${resource}#${OPERATION}_0`;
   const count = addScores(parseScore(transientAttribute(cib, node.id, `fail-count-${suffix}`) ?? "0") ?? 0, 1);

@@ -1,12 +1,13 @@
 // Queries on the operation history in the status section.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { OCF, withoutDegradation } from "../../../model/cib/ocf-codes.ts";
+import { recordedResult, recordedStatus, STATUS } from "../../../model/history/entries.ts";
 import { nodeState, nodeStatePath } from "../../attributes/edits.ts";
-import { OCF_OK, OCF_RUNNING_PROMOTED, withoutDegradation } from "../../executor/ocf.ts";
 import type { OperationResult } from "../../operation.ts";
 
 /** The exit codes of a monitor that could not run. Any other failure leaves it open whether the service runs. */
-const REFUSED: ReadonlySet<string | undefined> = new Set(["2", "5"]);
+const REFUSED: ReadonlySet<number | undefined> = new Set([OCF.invalidParameter, OCF.notInstalled]);
 
 export function historyPath(nodeId: string) {
   return [...nodeStatePath(nodeId), { name: "lrm", id: nodeId }, { name: "lrm_resources" }];
@@ -34,10 +35,11 @@ export function activeResources(cib: Element, nodeId: string): string[] {
 
 export function isPromotedOn(cib: Element, nodeId: string, resource: string): boolean {
   let promoted = false;
-  for (const { attributes } of byCallId(historyOf(cib, nodeId, resource))) {
-    const { operation, "rc-code": rc } = attributes;
-    if (operation === "promote" || rc === "8" || rc === "9") promoted = true;
-    else if (operation !== "monitor" || rc === "0" || rc === "7") promoted = false;
+  for (const entry of byCallId(historyOf(cib, nodeId, resource))) {
+    const { operation } = entry.attributes;
+    const rc = recordedResult(entry);
+    if (operation === "promote" || rc === OCF.promoted || rc === OCF.failedPromoted) promoted = true;
+    else if (operation !== "monitor" || rc === OCF.ok || rc === OCF.notRunning) promoted = false;
   }
   return promoted;
 }
@@ -46,8 +48,10 @@ export function isPromotedOn(cib: Element, nodeId: string, resource: string): bo
 export function isHealthyOn(cib: Element, nodeId: string, resource: string): boolean {
   const history = historyOf(cib, nodeId, resource);
   if (history === undefined || !isActive(history)) return false;
-  const { "rc-code": rc, "op-status": status } = byCallId(history).at(-1)?.attributes ?? {};
-  return status === "0" && [OCF_OK, OCF_RUNNING_PROMOTED].includes(withoutDegradation(Number(rc)));
+
+  const latest = byCallId(history).at(-1);
+  const rc = withoutDegradation(recordedResult(latest) ?? OCF.genericError);
+  return recordedStatus(latest) === STATUS.done && (rc === OCF.ok || rc === OCF.promoted);
 }
 
 function byCallId(history: Element | undefined): readonly Element[] {
@@ -61,9 +65,11 @@ export function isActive(history: Element): boolean {
 
   let active = false;
   for (const entry of byCallId(history)) {
-    const { operation, "rc-code": rc, "op-status": status } = entry.attributes;
-    const stopped = (operation === "stop" || operation === "migrate_to") && rc === "0" && status === "0";
-    if (stopped || (operation === "monitor" && rc === "7")) active = false;
+    const { operation } = entry.attributes;
+    const rc = recordedResult(entry);
+    const hasSucceeded = rc === OCF.ok && recordedStatus(entry) === STATUS.done;
+    const stopped = (operation === "stop" || operation === "migrate_to") && hasSucceeded;
+    if (stopped || (operation === "monitor" && rc === OCF.notRunning)) active = false;
     else if (operation !== "monitor" || !REFUSED.has(rc)) active = true;
   }
   return active;

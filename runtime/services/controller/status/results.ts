@@ -3,6 +3,7 @@
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
 import type { Configuration } from "../../../model/cib/configuration.ts";
+import { ENTRY, lastFailureId } from "../../../model/history/entries.ts";
 import { crashesAttribute, nextCrashes } from "../../../model/records/crash-loop.ts";
 import { attributeEdit, transientAttribute, transientPairs } from "../../attributes/edits.ts";
 import {
@@ -32,7 +33,7 @@ export function historyEdits(
   const previous = historyOf(cib, `${node.id}`, resource);
   if (!isRecorded(result.operation)) return [];
   for (const id of entryIds(result)) {
-    const entry = childNamed(previous, "lrm_rsc_op", id);
+    const entry = childNamed(previous, ENTRY, id);
     if (entry !== undefined && Number(entry.attributes["call-id"]) > result.callId) return [];
   }
   const parent = historyPath(`${node.id}`);
@@ -47,7 +48,7 @@ export function historyEdits(
 /** Removes a cancelled recurring operation. */
 export function cancelEdits(cib: Element, nodeId: string, resource: string, operationKey: string): CibEdit[] {
   const history = historyOf(cib, nodeId, resource);
-  if (childNamed(history, "lrm_rsc_op", operationKey) === undefined || history === undefined) return [];
+  if (childNamed(history, ENTRY, operationKey) === undefined || history === undefined) return [];
   return [{ edit: "put", parent: historyPath(nodeId), element: forgetOperation(history, operationKey) }];
 }
 
@@ -64,14 +65,14 @@ export function forgetPendingEdits(cib: Element, nodeId: string, resource: strin
   );
   const id = entry?.attributes["id"];
   if (id === undefined) return [];
-  const path = [...historyPath(nodeId), { name: "lrm_resource", id: resource }, { name: "lrm_rsc_op", id }];
+  const path = [...historyPath(nodeId), { name: "lrm_resource", id: resource }, { name: ENTRY, id }];
   return [{ edit: "delete", path }];
 }
 
 export function forgetFailureEdits(cib: Element, nodeId: string, resource: string): CibEdit[] {
-  const id = `${resource}_last_failure_0`;
-  if (childNamed(historyOf(cib, nodeId, resource), "lrm_rsc_op", id) === undefined) return [];
-  const path = [...historyPath(nodeId), { name: "lrm_resource", id: resource }, { name: "lrm_rsc_op", id }];
+  const id = lastFailureId(resource);
+  if (childNamed(historyOf(cib, nodeId, resource), ENTRY, id) === undefined) return [];
+  const path = [...historyPath(nodeId), { name: "lrm_resource", id: resource }, { name: ENTRY, id }];
   return [{ edit: "delete", path }];
 }
 

@@ -1,7 +1,7 @@
 // Recurring operations: each runs where its instance has the operation's role, and begins again when the instance does.
 
+import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { NOT_RECURRING } from "../../../model/operations.ts";
-import { OCF_NOT_RUNNING, OCF_OK, OCF_RUNNING_PROMOTED } from "../../executor/ocf.ts";
 import type { Verb } from "../compile/cluster.ts";
 import type { Operation, Role } from "../define/definitions.ts";
 import { operationOf } from "../define/operations.ts";
@@ -13,10 +13,10 @@ import { isKeptUp, type Outlook, stepOf, stepsOf } from "./outlook.ts";
 import { containerOf } from "./probes.ts";
 
 const EXPECTED_RESULTS: Readonly<Record<Role, number>> = {
-  Stopped: OCF_NOT_RUNNING,
-  Started: OCF_OK,
-  Unpromoted: OCF_OK,
-  Promoted: OCF_RUNNING_PROMOTED,
+  Stopped: OCF.notRunning,
+  Started: OCF.ok,
+  Unpromoted: OCF.ok,
+  Promoted: OCF.promoted,
 };
 
 /** The steps after which an operation that suits the role both before and after must begin again. */

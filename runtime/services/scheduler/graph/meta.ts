@@ -1,6 +1,6 @@
 // The meta attributes that an agent receives about its instance and about the task.
 
-import { OCF_NOT_RUNNING, OCF_OK } from "../../executor/ocf.ts";
+import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { factOn } from "../observe/queries.ts";
 import type { Instance } from "../observe/state.ts";
 import type { InstanceTask } from "./names.ts";
@@ -42,8 +42,8 @@ export function addTaskMeta(attributes: Attributes, task: InstanceTask): void {
     const isRecorded = task.operation === "migrate_to" && task.instance.primitive.connectsTo === undefined;
     if (isRecorded) attributes["CRM_meta_record_pending"] = "true";
   } else if (task.kind === "probe") {
-    attributes["CRM_meta_op_target_rc"] = `${OCF_NOT_RUNNING}`;
-  } else if (task.kind === "monitor" && task.expectedResult !== OCF_OK) {
+    attributes["CRM_meta_op_target_rc"] = `${OCF.notRunning}`;
+  } else if (task.kind === "monitor" && task.expectedResult !== OCF.ok) {
     attributes["CRM_meta_op_target_rc"] = `${task.expectedResult}`;
   } else if (task.kind === "cancel") {
     const monitors = task.why === "role" ? [] : (factOn(task.instance, task.node)?.monitors ?? []);

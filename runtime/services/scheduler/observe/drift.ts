@@ -1,8 +1,9 @@
 // Compares what runs on a node with what is configured now: the agent, its parameters, and the recurring operations.
 
 import type { Element } from "../../../kernel/cib/element.ts";
+import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { type Entry, isFailureCopy, isProbe, isTelling, STATUS } from "../../../model/history/entries.ts";
-import { plainResult, RESULT } from "../../../model/history/verdict.ts";
+import { plainResult } from "../../../model/history/verdict.ts";
 import { changeOf } from "../define/changes.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { findOperation } from "../define/operations.ts";
@@ -86,7 +87,7 @@ function isEmptyProbe(entry: Entry): boolean {
 }
 
 function foundNothing(entry: Entry): boolean {
-  return isProbe(entry) && (entry.status === STATUS.pending || plainResult(entry) === RESULT.notRunning);
+  return isProbe(entry) && (entry.status === STATUS.pending || plainResult(entry) === OCF.notRunning);
 }
 
 /** A start or a stop ends the recurring operations, and makes the earlier digests meaningless. */

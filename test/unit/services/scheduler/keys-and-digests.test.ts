@@ -3,12 +3,10 @@ import { createHash } from "node:crypto";
 import { test } from "node:test";
 import {
   formatTransitionKey,
-  formatTransitionMagic,
   notifyKey,
   operationKey,
   parseOperationKey,
   parseTransitionKey,
-  parseTransitionMagic,
 } from "../../../../runtime/model/cib/operation-key.ts";
 import { digestText, filterForDigest } from "../../../../runtime/model/history/digest-text.ts";
 
@@ -29,13 +27,10 @@ test("operation keys round-trip", () => {
   assert.equal(notifyKey("web", "pre", "start"), "web_pre_notify_start_0");
 });
 
-test("transition keys and magic round-trip", () => {
+test("transition keys round-trip", () => {
   const key = { action: 4, transition: 12, expectedResult: 7, coordinator: COORDINATOR };
   assert.equal(formatTransitionKey(key), `4:12:7:${COORDINATOR}`);
   assert.deepEqual(parseTransitionKey(formatTransitionKey(key)), key);
-  const magic = { status: 0, result: 7, key };
-  assert.deepEqual(parseTransitionMagic(formatTransitionMagic(magic)), magic);
-  assert.equal(parseTransitionMagic("0:7"), undefined);
   assert.equal(parseTransitionKey("x:1:2:y"), undefined);
 });
 

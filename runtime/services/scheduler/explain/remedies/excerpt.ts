@@ -4,9 +4,10 @@
 
 import { childNamed, childrenNamed, type Element, withChildren } from "../../../../kernel/cib/element.ts";
 import { append, groupBy } from "../../../../kernel/objects.ts";
+import { isPlainState, OCF } from "../../../../model/cib/ocf-codes.ts";
 import { baseId, primitivesIn } from "../../../../model/cib/resources.ts";
 import { configSection, constraintsOf, filterChildren, mapChildren } from "../../../../model/cib/sections.ts";
-import { historiesOf } from "../../../../model/history/entries.ts";
+import { historiesOf, recordedResult } from "../../../../model/history/entries.ts";
 import { idOf, idsBelow, isTie, referencedIds } from "./neighbours.ts";
 
 export interface Excerpt {
@@ -52,10 +53,10 @@ function isIndivisible(cib: Element): boolean {
   return isBalanced || contains(childNamed(cib, "configuration"), (attributes) => "id-ref" in attributes);
 }
 
-function hasFailed({ attributes }: Element): boolean {
-  const wanted = /^\d+:\d+:(\d+):/.exec(attributes["transition-key"] ?? "")?.[1];
-  const result = attributes["rc-code"] ?? "0";
-  return wanted === undefined ? !["0", "7", "8"].includes(result) : result !== wanted;
+function hasFailed(entry: Element): boolean {
+  const expected = /^\d+:\d+:(\d+):/.exec(entry.attributes["transition-key"] ?? "")?.[1];
+  const result = recordedResult(entry) ?? OCF.ok;
+  return expected === undefined ? !isPlainState(result) : result !== Number(expected);
 }
 
 /** The top-level resources and templates that every excerpt includes. */

@@ -2,9 +2,11 @@
 
 import { childrenNamed, type Element, element } from "../../../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../../../kernel/messages.ts";
+import { isPlainState, OCF } from "../../../../model/cib/ocf-codes.ts";
 import { baseId } from "../../../../model/cib/resources.ts";
 import { maintenanceEdits, onlineEdits, standbyEdits } from "../../../../model/edits/cluster.ts";
 import { stepTo } from "../../../../model/edits/plan.ts";
+import { ENTRY, recordedResult } from "../../../../model/history/entries.ts";
 import { isLocked } from "../../../../model/records/shutdown-lock.ts";
 import { type Proposal, propose, type Subject } from "./proposal.ts";
 
@@ -40,8 +42,8 @@ function isOf(primitives: readonly string[], id = ""): boolean {
   return primitives.includes(id) || primitives.includes(baseId(id));
 }
 
-function isFailure({ attributes }: Element): boolean {
-  return !["0", "7", "8", undefined].includes(attributes["rc-code"]);
+function isFailure(entry: Element): boolean {
+  return !isPlainState(recordedResult(entry) ?? OCF.ok);
 }
 
 function failCounts({ primitives }: Subject, state: Located | undefined): Located[] {
@@ -86,11 +88,11 @@ export function clearUnrelatedFailures(subject: Subject): Proposal[] {
 /** A failed stop blocks the resource, on whichever node it happened. It probably still runs there. */
 export function clearFailedStops(subject: Subject): Proposal[] {
   const isFailedStop = (entry: Element) => entry.attributes["operation"] === "stop" && isFailure(entry);
-  const running = { operation: "monitor", "rc-code": "0" };
+  const running = { operation: "monitor", "rc-code": `${OCF.ok}` };
 
   return below({ path: [], ...subject.cib }, STATES).flatMap((state) => {
     const edits = histories(subject, state).flatMap((history): CibEdit[] => {
-      const [first, ...more] = below(history, ["lrm_rsc_op"]).filter(isFailedStop);
+      const [first, ...more] = below(history, [ENTRY]).filter(isFailedStop);
       return first === undefined ? [] : [{ edit: "set", path: first.path, attributes: running }, ...more.map(deletion)];
     });
     if (edits.length === 0) return [];
