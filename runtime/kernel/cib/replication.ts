@@ -5,6 +5,7 @@
 //
 // A request is answered when its sequence commits. That includes no-ops and duplicates, because the state they observed may be uncommitted.
 
+import { assert } from "../assert.ts";
 import type { EventCode } from "../event-codes.ts";
 import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import { earliest } from "../machine.ts";
@@ -296,6 +297,7 @@ export class Replication {
   }
 
   #respondAt(sequence: number, to: NodeId, requestId: string, version: CibVersion): void {
+    assert(sequence <= this.#sequence, "a response waits for an entry that does not exist");
     this.#waiting.push({ sequence, to, requestId, outcome: { outcome: "done", version } });
   }
 
@@ -361,6 +363,7 @@ export class Replication {
 
   #sendStored(sequence: number): void {
     const { outlet, coordinator, view } = this.#deps;
+    assert(this.#storedSent < sequence && sequence <= this.#sequence, `entry ${sequence} acknowledged out of order`);
     this.#storedSent = sequence;
     outlet.send(coordinator, { type: "stored", view: view.id, sequence });
   }
@@ -399,6 +402,8 @@ export class Replication {
     const last = this.#pending[done - 1];
     if (last === undefined) return;
     this.#pending = this.#pending.slice(done);
+    assert(last.sequence === this.committedSequence + done, "a commit skips or repeats an entry");
+    assert(last.sequence + this.#pending.length === this.#sequence, "an entry is neither committed nor pending");
     this.committedSequence = last.sequence;
     this.#publish(last.tree);
   }

@@ -5,6 +5,7 @@
 //
 // With a shared disk (SBD), others request a reset through this node's slot. Then a clear slot within the lease is enough.
 
+import { assert } from "../assert.ts";
 import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import { earliest } from "../machine.ts";
 import type { LeaseGrant, LeaseRequest } from "../membership/datagram.ts";
@@ -53,6 +54,11 @@ export class WatchdogLease {
 
   /** The device is armed, and resets the machine `timeoutMs` after the last feeding. */
   setTerms(terms: WatchdogTerms, timeoutMs: number, nowMs: number): void {
+    // Resources start on a status that echoes the number, so no two terms may share one.
+    assert(this.#terms === undefined || terms.number > this.#terms.number, "watchdog terms out of order");
+    const countsItself = terms.otherPartition.votes.some(({ id }) => id === this.#self.id);
+    assert(!countsItself, "this node is counted in the other partition");
+
     if (this.#terms === undefined) this.#feedMs = nowMs;
     if (!sameView(terms.view, this.#terms?.view)) this.#requestMs = nowMs;
     if (terms.disk !== this.#terms?.disk) this.#slotMs = Number.NEGATIVE_INFINITY;

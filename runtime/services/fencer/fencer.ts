@@ -6,6 +6,7 @@
 // A device may lie or control the wrong machine, so "off" does not count while the target still sends heartbeats. Then the next level is tried and the device
 // is distrusted (trust.ts). If the target turns up alive later, all members and the target itself are notified.
 
+import { assert } from "../../kernel/assert.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { isBugInjected } from "../../kernel/injected-bug.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
@@ -221,6 +222,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       return;
     }
 
+    assert(!this.#fences.has(target), `two fences of ${target} at once`);
     this.#fences.set(target, fence);
     const delayMs = order.delayMs + this.#delayMs(fence, order.isDecided === true);
     if (delayMs > 0) {
@@ -432,7 +434,11 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   }
 
   #confirm(fence: Fence): void {
-    const { target } = fence;
+    const { target, timings, switching } = fence;
+    const isReadBack = timings.length > 0 && timings.length === levelOf(fence).length && switching === undefined;
+    assert(this.#fences.get(target) === fence, `a fence of ${target} is confirmed after it has ended`);
+    assert(isReadBack, `a fence of ${target} is confirmed before each device has been read`);
+
     this.#fences.delete(target);
     if (fence.want === "off") this.#fenced.note(this.#callers.idOf(target), fence);
     const powerOns = powerOnsAfter(fence, this.#nowMs);

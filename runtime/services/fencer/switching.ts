@@ -3,6 +3,7 @@
 // Each call gets all the remaining time, as in Pacemaker, so that a slow agent can finish. A retry follows only an early failure, or a command without effect.
 // A reading counts only after the command has returned, because some devices read "off" as soon as it is queued.
 
+import { assert } from "../../kernel/assert.ts";
 import { backoff } from "../../kernel/backoff.ts";
 import { earliest } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
@@ -123,6 +124,7 @@ export class Switching {
 
   #start(verb: "setPower" | "power", nowMs: number): void {
     const { device, target, want } = this.order;
+    assert(this.#call === undefined, `two calls to ${device.id} for ${target} at once`);
     this.#wakeMs = undefined;
 
     const node = this.#callers.callerFor(device, target, want);
