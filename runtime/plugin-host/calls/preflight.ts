@@ -32,7 +32,6 @@ const MAX_LINKS = 40;
 /** Bounds the work for one resource. */
 const MAX_PATHS = 16;
 const ABSOLUTE_PATH = /(?<![\w./:-])\/[^\s"',:;]+/g;
-const SECRET_FILE = /^secret:(?:file:)?(\/.+)$/;
 
 /** Checks the agents of the built-in classes. */
 export interface ScriptChecker {
@@ -52,16 +51,13 @@ function resultOfCode(code: string, text: string): PreflightResult {
   return code === "arguments" ? { notReady: text } : { unknown: `The preflight has failed: ${text}` };
 }
 
-function resultOfError(error: unknown): PreflightResult {
+/** A denial during the check says nothing about the start, which may not need that permission. */
+function resultOfError(error: unknown, wasDenied = false): PreflightResult {
   const text = errorText(error);
   if (error instanceof PluginError && !error.isTransient) return { notReady: text, cause: "local" };
 
-  // A denial says nothing about the start, which may not need that permission.
-  const isDenial = /\bmay not .*\bpermissions\b/.test(text);
-  return resultOfCode(
-    (error instanceof GuestFailure || isAgentError(error)) && !isDenial ? error.code : "generic",
-    text,
-  );
+  const hasCode = error instanceof GuestFailure || isAgentError(error);
+  return resultOfCode(hasCode && !wasDenied ? error.code : "generic", text);
 }
 
 function withText(result: PreflightResult, change: (text: string) => string): PreflightResult {
@@ -135,11 +131,11 @@ export class PreflightCalls {
 
   async #resultOf(call: PreflightCall, signal: AbortSignal): Promise<PreflightResult> {
     const { resource, parameters } = call;
-    const { missing, ...resolved } = await new ResourceSecrets(this.#deps.readSecret).resolve(resource.id, parameters);
+    const secrets = new ResourceSecrets(this.#deps.readSecret);
+    const { missing, ...resolved } = await secrets.resolve(resource.id, parameters);
     if (missing !== undefined) {
-      const files = Object.values(parameters).flatMap((value) => SECRET_FILE.exec(value)?.[1] ?? []);
-      const path = files.find((file) => missing.includes(`${file} `));
-      const notReady = missing.replace(/^the/, "The");
+      const notReady = missing.text.replace(/^the/, "The");
+      const path = missing.file;
       return path === undefined ? { notReady, cause: "local" } : { notReady, cause: "file", path };
     }
 
@@ -166,14 +162,11 @@ export class PreflightCalls {
     if (refusal !== undefined) return { notReady: refusal, cause: "local" };
 
     // A denial is part of the result. As an event, it would be repeated in every round.
-    const instance = bindInstance(
-      manifest,
-      id,
-      resolved,
-      { ...this.#deps, onEvent: () => undefined },
-      {},
-      readParameters,
-    );
+    let wasDenied = false;
+    const onEvent: InstanceDeps["onEvent"] = ({ kind }) => {
+      wasDenied ||= kind === "denied";
+    };
+    const instance = bindInstance(manifest, id, resolved, { ...this.#deps, onEvent }, {}, readParameters);
     if (!manifest.functions.includes("preflight")) return { unknown: `The agent ${type} has no preflight.` };
     if ([...this.#hung.values()].includes(type))
       return { unknown: `An earlier preflight of the agent ${type} has not returned: it ignores ctx.signal.` };
@@ -189,7 +182,10 @@ export class PreflightCalls {
     const invalid = {
       unknown: `The preflight of the agent ${type} gave an invalid answer; this is a bug of the agent.`,
     };
-    const result = await answer.then((value) => parsePreflightResult(value) ?? invalid, resultOfError);
+    const result = await answer.then(
+      (value) => parsePreflightResult(value) ?? invalid,
+      (error) => resultOfError(error, wasDenied),
+    );
     signal.removeEventListener("abort", noteHung);
     this.#hung.delete(answer);
     return withText(result, instance.redact);

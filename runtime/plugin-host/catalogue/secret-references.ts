@@ -35,6 +35,12 @@ export interface ResolvedParameters<Value> {
   readonly secrets: readonly string[];
 }
 
+interface MissingSecret {
+  readonly text: string;
+  /** The file that the parameter names, if it does. */
+  readonly file: string | undefined;
+}
+
 /**
  * `who` begins the error message; without it, unresolvable parameters are omitted. `owner` is the id of the resource or device, if `who` is not. Throws
  * AgentError `not-installed`: another node may have the secret.
@@ -68,14 +74,14 @@ export class ResourceSecrets {
   async resolve(
     resource: string,
     given: Readonly<Record<string, string>>,
-  ): Promise<ResolvedParameters<string> & { readonly missing?: string }> {
-    const problems: string[] = [];
+  ): Promise<ResolvedParameters<string> & { readonly missing?: MissingSecret }> {
+    const problems: MissingSecret[] = [];
     const former: string[] = [];
 
     const resolved = await resolveWith(given, async (name, value) => {
       const found = await lookUp(value, name, resource, this.#sources);
       if (found === undefined) return undefined;
-      if ("problem" in found) problems.push(formatMissing(name, found.problem));
+      if ("problem" in found) problems.push({ text: formatMissing(name, found.problem), file: referencedFile(value) });
 
       const [secret = "problem" in found ? found.former : undefined, before] = this.#remember(
         resource,
@@ -138,6 +144,11 @@ async function resolveWith<Value>(
 
 function formatMissing(name: string, problem: string): string {
   return `the secret of parameter ${name} cannot be used here: ${problem}`;
+}
+
+function referencedFile(value: string): string | undefined {
+  const [, kind, where = ""] = REFERENCE.exec(value) ?? [];
+  return kind !== "env" && isAbsolute(where) ? where : undefined;
 }
 
 async function lookUp(

@@ -57,6 +57,8 @@ write(
       if (does === "start") await daemon.start("sleep", ["1"]);
       if (does === "score") await promotionScore(1);
       if (does === "deny") await run("false");
+      if (does === "reword") await run("false").catch(() => { throw new AgentError("not-installed", "no false"); });
+      if (does === "resemble") throw new AgentError("privileges", "it may not log in: check its permissions");
       if (does === "throw") throw new Error("oops");
       if (does === "refuse") throw new AgentError("not-installed", "no login with " + word);
       if (does === "hang") await new Promise(() => {});
@@ -120,6 +122,11 @@ test("a refusal is not ready and keeps secrets, and a fault of the check is unkn
   const { result } = await find("told", { does: "refuse" });
   assert.deepEqual(result, { notReady: "no login with ******", cause: "file" });
   for (const does of ["throw", "deny", "babble"]) assert.equal(await check("told", { does }), "unknown", does);
+});
+
+test("a denial counts by what has happened, whatever the agent's message says", async () => {
+  assert.equal(await check("told", { does: "reword" }), "unknown");
+  assert.equal(await check("told", { does: "resemble" }), "file");
 });
 
 test("agent run preflight exits by the result", async () => {
