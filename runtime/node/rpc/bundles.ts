@@ -2,6 +2,7 @@
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
+import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import type { FetchedBundle } from "../../plugin-host/contracts.ts";
 import { RPC_METHODS, type RpcResult } from "../../protocol/peer/rpc.ts";
@@ -45,7 +46,9 @@ export function bundleFetcher(rpc: PeerRpc): (sha512: string) => Promise<Fetched
     requests.set(key, request);
     clearTimeout(request.expiry);
 
-    const response = await within(request.response, WAIT_MS);
+    const response = await withDeadline(WAIT_MS, (signal) => unlessAborted(request.response, signal)).catch(
+      () => "late" as const,
+    );
     if (response === "late") {
       request.expiry = setTimeout(() => requests.delete(key), WAIT_MS + LATE_RESPONSE_MS).unref();
       return "fetching";
@@ -70,11 +73,4 @@ export function bundleFetcher(rpc: PeerRpc): (sha512: string) => Promise<Fetched
     pending.set(sha512, fetched);
     return fetched;
   };
-}
-
-function within<Result>(work: Promise<Result>, timeoutMs: number): Promise<Result | "late"> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => resolve("late"), timeoutMs).unref();
-    work.then(resolve, reject).finally(() => clearTimeout(timer));
-  });
 }
