@@ -11,7 +11,7 @@ import { given } from "../kernel/objects.ts";
 import { runsServices } from "../kernel/quorum/unfenced.ts";
 import { FEATURES } from "../kernel/release.ts";
 import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
-import { implyingBundle } from "../model/cib/implied-primitives.ts";
+import { implyingBundle } from "../model/cib/implicit-resources.ts";
 import type { Moment } from "../model/cib/moment.ts";
 import { agentOf, baseId } from "../model/cib/resources.ts";
 import { prerequisitesOf } from "../model/dependencies.ts";

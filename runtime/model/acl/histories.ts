@@ -2,7 +2,7 @@
 
 import { childNamed, childrenNamed, type Element, sameElement } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../cib/configuration.ts";
-import { implyingBundle } from "../cib/implied-primitives.ts";
+import { implyingBundle } from "../cib/implicit-resources.ts";
 import { lastWritten } from "../cib/moment.ts";
 import { remoteNodes } from "../cib/remote-nodes.ts";
 import { baseId, type ConfiguredResource } from "../cib/resources.ts";

@@ -1,8 +1,9 @@
 // The resources that a bundle implies: an address, a container and a connection for each replica. The status names them, but the configuration does not.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
+import type { Configuration } from "./configuration.ts";
 import { engineOf, replicaAddress, replicaHosts } from "./replicas.ts";
-import { isResource, primitiveIds } from "./resources.ts";
+import { type ConfiguredResource, isResource, primitiveIds, readResource } from "./resources.ts";
 import { configSection } from "./sections.ts";
 
 export interface ImplicitResource {
@@ -37,11 +38,11 @@ export function implicitResource(cib: Element, id: string): ImplicitResource | u
   if (resources === undefined) return undefined;
 
   const { bundles, written } = indexOf(resources);
-  for (const element of written.has(id) ? [] : bundles) {
-    const bundle = element.attributes["id"] ?? "";
+  for (const config of written.has(id) ? [] : bundles) {
+    const bundle = config.attributes["id"] ?? "";
     if (!id.startsWith(bundle)) continue;
     const [kind] = SUFFIXES.find(([, suffix]) => suffix.test(id.slice(bundle.length))) ?? [];
-    if (kind !== undefined && (kind !== "connection" || hasContent(element))) return { bundle, kind };
+    if (kind !== undefined && (kind !== "connection" || hasContent(config))) return { bundle, kind };
   }
   return undefined;
 }
@@ -51,13 +52,50 @@ export function recordedIds(resource: Element): string[] {
   const engine = resource.name === "bundle" ? engineOf(resource) : undefined;
   if (engine === undefined) return primitiveIds(resource);
 
-  const network = childNamed(resource, "network")?.attributes ?? {};
-  const implicit = replicaHosts(resource, engine).flatMap(({ name, ip, container }) => [
-    ...(ip === undefined ? [] : [replicaAddress(resource.attributes["id"] ?? "", ip, network).id]),
+  const implicit = replicasOf(resource, engine).flatMap(({ name, address, container }) => [
+    ...(address === undefined ? [] : [address.id]),
     container,
     ...(hasContent(resource) ? [name] : []),
   ]);
   return [...new Set(implicit), ...primitiveIds(resource)];
+}
+
+/** A bundle's addresses and containers, for readers other than the scheduler. Of its parameters, a container has only those that concern its image. */
+export function impliedPrimitives(configuration: Configuration, bundle: ConfiguredResource): ConfiguredResource[] {
+  const engine = engineOf(bundle.config);
+  const image = engine?.attributes["image"];
+  if (engine === undefined || image === undefined) return [];
+
+  const primitive = (id: string, type: string, parameters: Readonly<Record<string, string>>): ConfiguredResource => {
+    const pairs = Object.entries(parameters).map(([name, value]) =>
+      element("nvpair", { id: `${id}-${name}`, name, value }),
+    );
+    const set = element("instance_attributes", { id: `${id}-instance_attributes` }, pairs);
+    return readResource(
+      configuration,
+      element("primitive", { id, class: "ocf", provider: "heartbeat", type }, [set]),
+      bundle,
+    );
+  };
+  return replicasOf(bundle.config, engine).flatMap(({ address, container }) => [
+    ...(address === undefined ? [] : [primitive(address.id, "IPaddr2", address.parameters)]),
+    primitive(container, engine.name, { image, allow_pull: "true" }),
+  ]);
+}
+
+/** Undefined for a resource that is written in the configuration. */
+export function implyingBundle(resource: ConfiguredResource): ConfiguredResource | undefined {
+  return resource.parent?.children.includes(resource) === false ? resource.parent : undefined;
+}
+
+function replicasOf(bundle: Element, engine: Element) {
+  const id = bundle.attributes["id"] ?? "";
+  const network = childNamed(bundle, "network")?.attributes ?? {};
+  return replicaHosts(bundle, engine).map(({ name, ip, container }) => ({
+    name,
+    container,
+    address: ip === undefined ? undefined : replicaAddress(id, ip, network),
+  }));
 }
 
 function hasContent(bundle: Element): boolean {

@@ -1,5 +1,5 @@
-// Formats and parses Pacemaker's operation keys (RESOURCE_OPERATION_INTERVAL), transition keys (ACTION:TRANSITION:EXPECTED:UUID) and transition magic
-// (STATUS:CODE;KEY).
+// Formats and parses Pacemaker's operation keys (RESOURCE_OPERATION_INTERVAL) and transition keys
+// (ACTION:TRANSITION:EXPECTED:UUID).
 // Source of the formats: `operation_key` and `transition-key` in the lrm_rsc_op elements of any CIB.
 
 export interface OperationKey {

@@ -3,7 +3,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { REMOTE_AGENT } from "../agent-names.ts";
 import { configurationAt } from "../cib/configuration.ts";
-import { implyingBundle } from "../cib/implied-primitives.ts";
+import { implyingBundle } from "../cib/implicit-resources.ts";
 import type { Moment } from "../cib/moment.ts";
 import { ruleAttributes } from "../cib/node-attributes.ts";
 import { propertiesIn } from "../cib/properties.ts";

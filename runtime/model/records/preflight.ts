@@ -8,7 +8,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { groupBy, isRecord } from "../../kernel/objects.ts";
 import { cachedPerConfiguration, configurationAt } from "../cib/configuration.ts";
-import { impliedPrimitives } from "../cib/implied-primitives.ts";
+import { impliedPrimitives } from "../cib/implicit-resources.ts";
 import type { Moment } from "../cib/moment.ts";
 import { parametersByNode } from "../cib/node-attributes.ts";
 import {
