@@ -140,8 +140,8 @@ export class AgentCalls {
       const { missing, ...resolved } = await this.#secrets.resolve(resource.id, parameters);
       lifetime.throwIfOver();
       if (missing !== undefined && !invocation.isLenient)
-        throw new AgentError("not-installed", `${resource.id}: ${missing.text}`);
-      this.#warnOfSecret(resource.id, missing?.text);
+        throw new AgentError("not-installed", `${resource.id}: ${missing}`);
+      this.#warnOfSecret(resource.id, missing);
 
       const { listWatches, ...attempt } = isNative(resource)
         ? await this.#plugins.run(invocation, resolved, lifetime, endsMs)

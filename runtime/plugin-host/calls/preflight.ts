@@ -132,10 +132,9 @@ export class PreflightCalls {
   async #resultOf(call: PreflightCall, signal: AbortSignal): Promise<PreflightResult> {
     const { resource, parameters } = call;
     const secrets = new ResourceSecrets(this.#deps.readSecret);
-    const { missing, ...resolved } = await secrets.resolve(resource.id, parameters);
+    const { missing, missingFile: path, ...resolved } = await secrets.resolve(resource.id, parameters);
     if (missing !== undefined) {
-      const notReady = missing.text.replace(/^the/, "The");
-      const path = missing.file;
+      const notReady = missing.replace(/^the/, "The");
       return path === undefined ? { notReady, cause: "local" } : { notReady, cause: "file", path };
     }
 

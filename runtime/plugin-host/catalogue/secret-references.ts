@@ -70,11 +70,14 @@ export class ResourceSecrets {
     this.#sources = { readSecret, pacemakerDirectory };
   }
 
-  /** `missing` describes the first secret that could not be read. Such a parameter has its last value, or is omitted from `given`. */
+  /**
+   * `missing` describes the first secret that could not be read, and `missingFile` is its file. Such a parameter has its
+   * last value, or is omitted from `given`.
+   */
   async resolve(
     resource: string,
     given: Readonly<Record<string, string>>,
-  ): Promise<ResolvedParameters<string> & { readonly missing?: MissingSecret }> {
+  ): Promise<ResolvedParameters<string> & { readonly missing?: string; readonly missingFile?: string | undefined }> {
     const problems: MissingSecret[] = [];
     const former: string[] = [];
 
@@ -94,7 +97,7 @@ export class ResourceSecrets {
 
     const all = { given: resolved.given, secrets: [...resolved.secrets, ...former] };
     const [missing] = problems;
-    return missing === undefined ? all : { ...all, missing };
+    return missing === undefined ? all : { ...all, missing: missing.text, missingFile: missing.file };
   }
 
   forget(resource: string): void {

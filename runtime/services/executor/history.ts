@@ -50,7 +50,8 @@ export function isFailure(result: OperationResult): boolean {
 /** A probe has found the resource running or promoted. The plan and the history take that as unexpected, as Pacemaker's do, but nothing has failed. */
 export function isFoundActive({ operation, status, rc }: OperationResult): boolean {
   const isProbe = operation.action === "monitor" && operation.intervalMs === 0;
-  return isProbe && status === "done" && [OCF.ok, OCF.promoted].includes(withoutDegradation(rc));
+  const code = withoutDegradation(rc);
+  return isProbe && status === "done" && (code === OCF.ok || code === OCF.promoted);
 }
 
 /** Recurring monitors end with any deliberate state change. */

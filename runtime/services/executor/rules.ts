@@ -6,6 +6,8 @@ import type { Operation } from "../operation.ts";
 import type { ExitStatus } from "./ocf.ts";
 import type { Next } from "./run.ts";
 
+const ACTIVE_CODES: readonly number[] = [OCF.ok, OCF.promoted, OCF.failedPromoted];
+
 /** The operation was not started because the view is not primary. */
 export const NOT_PRIMARY: ExitStatus = {
   rc: OCF.genericError,
@@ -56,7 +58,7 @@ export function activeAfter(before: boolean, operation: Operation, exit: ExitSta
   if (operation.action === "notify") return before;
   if (operation.action === "monitor") {
     if (exit.rc === OCF.notRunning) return false;
-    return before || [OCF.ok, OCF.promoted, OCF.failedPromoted].includes(withoutDegradation(exit.rc));
+    return before || ACTIVE_CODES.includes(withoutDegradation(exit.rc));
   }
   // Only a successful stop or departure proves that nothing runs; a failed start may have left something.
   const isEnding = operation.action === "stop" || operation.action === "migrate_to";

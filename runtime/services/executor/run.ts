@@ -13,7 +13,7 @@
 // done, and keeps the error as its reason (model/failed-reload.ts).
 
 import { backoff } from "../../kernel/backoff.ts";
-import { OCF } from "../../model/cib/ocf-codes.ts";
+import { isPlainState, OCF } from "../../model/cib/ocf-codes.ts";
 import { isReload } from "../../model/history/failed-reload.ts";
 import type { AgentCall, AgentOutcome, AgentVerb, Outdated, ResourceIdentity } from "../calls.ts";
 import type { Operation, OperationResult } from "../operation.ts";
@@ -274,7 +274,7 @@ function isFinalFailure(action: string, state: AgentState): boolean {
 export function observedAfter(operation: Operation, exit: ExitStatus, nowMs: number): Observation | undefined {
   if (exit.status !== "done") return undefined;
   if (operation.action === "monitor") {
-    const known = [OCF.ok, OCF.notRunning, OCF.promoted, OCF.failedPromoted].includes(exit.rc);
+    const known = isPlainState(exit.rc) || exit.rc === OCF.failedPromoted;
     return known ? { rc: exit.rc, atMs: nowMs } : undefined;
   }
   if (!isNative(operation.resource) || exit.rc !== OCF.ok) return undefined;
