@@ -179,11 +179,11 @@ function withProcess(plugins: Pick<PluginPool, "load">): Pick<PluginPool, "load"
 }
 
 function agentPlanner(agents: AgentCalls, probes: Probes, residency: Residency): Planners["resource-agent"] {
-  return (call) => {
+  return (call, options) => {
     probes.noteAgent(call);
     // Nothing has announced this move. The rest of a group need not wait for its agents in turn.
     if (call.isPartOfStart === true && residency.isIdle(call.resource)) residency.expectResources();
-    return agents.plan(call);
+    return agents.plan(call, options);
   };
 }
 

@@ -78,7 +78,10 @@ export interface ParameterNotes {
   readonly secret?: readonly string[];
 }
 
-/** The plugin's sandbox is still starting. Only the executor gets this outcome, and retries. */
+/**
+ * The plugin's sandbox is still starting, or a monitor was lost with the spawner. Only the executor gets this outcome.
+ * It retries, and does not count the lost time.
+ */
 export interface StillStarting {
   readonly outcome: "timeout";
   readonly reason: string;

@@ -45,7 +45,7 @@ test("the spawner has the node's priority, and its children inherit nothing", { 
   const spawner = await freshSpawner();
   t.after(() => spawner.kill());
 
-  const context = { signal: t.signal, childEnvironment: {}, forResource: "app" };
+  const context = { signal: t.signal, childEnvironment: {}, forResource: "app", isRepeatable: true };
   const { stdout } = await runCommand("sh", ["-c", `${PRINT_SETTINGS}; echo $PPID`], {}, context);
 
   assert.equal(stdout, `${ordinarySettings}${spawner.pid}\n`);

@@ -77,7 +77,7 @@ export function lostError(program: string): AgentError {
 export async function startChild(
   program: string,
   request: ChildRequest,
-  { signal, forResource: resource }: Pick<RunContext, "signal" | "forResource">,
+  { signal, forResource: resource, isRepeatable }: Pick<RunContext, "signal" | "forResource" | "isRepeatable">,
 ): Promise<Child> {
   signal.throwIfAborted();
   const search = { program, directory: request.directory, path: request.env["PATH"] };
@@ -94,7 +94,7 @@ export async function startChild(
     const start = isIndirect ? indirectStart(request) : request;
     const child = await (resource === undefined
       ? spawnChild(start)
-      : resourceStarts.start(start, { resource, signal }));
+      : resourceStarts.start(start, { resource, signal, isRepeatable }));
     if (request.role === "program") trackProgram(child);
     return child;
   } catch (cause) {
@@ -134,6 +134,8 @@ export interface RunContext {
   readonly isAgent?: boolean;
   /** The resource whose agent runs it, if any. Such starts are queued. */
   readonly forResource?: string | undefined;
+  /** The caller repeats its call if the spawner dies. Otherwise the node starts the program itself. */
+  readonly isRepeatable?: boolean | undefined;
   /** Receives stderr as it arrives. */
   readonly onErrorOutput?: (chunk: Buffer) => void;
 }

@@ -5,7 +5,8 @@ import { AgentError } from "../../../sdk/mod.ts";
 import { parseWatches, type Watch } from "../../../sdk/watch.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { errorText } from "../../os/errors.ts";
-import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
+import { resourceStarts } from "../../os/programs/spawner/start-queue.ts";
+import type { AgentCall, AgentOutcome, StillStarting } from "../../services/calls.ts";
 import { isNative } from "../../services/executor/ocf.ts";
 import { type Dispatch, Dispatcher } from "../../services/start-records/dispatcher.ts";
 import type { Attempt, Invocation } from "../../services/start-records/invocation.ts";
@@ -13,12 +14,11 @@ import { readingOf } from "../../services/start-records/readings.ts";
 import { agentName, type StartRecords } from "../../services/start-records/records.ts";
 import { type ResolvedParameters, ResourceSecrets } from "../catalogue/secret-references.ts";
 import type { Lifetime } from "../lifetime.ts";
-import type { CallPlan } from "./calls.ts";
+import type { CallPlan, PlanOptions } from "./calls.ts";
 import { type DescribeService, TimeoutDiagnosis, withCause } from "./failure-cause.ts";
 import type { InstanceDeps } from "./instance.ts";
 import { type ConfiguredValue, followMovedSecrets } from "./moved-secrets.ts";
 import { type AgentSource, failureOutcome, PluginAgents } from "./plugin-agents.ts";
-import { repeatedAfterSpawnerLoss } from "./spawner-loss.ts";
 import { openStartRecords } from "./started.ts";
 import type { Watched, Watches } from "./watches.ts";
 
@@ -34,6 +34,12 @@ export interface ScriptRunner {
 
 /** Verbs after which the service is not meant to run here. */
 const ENDING: ReadonlySet<AgentCall["verb"]> = new Set(["stop", "migrateTo", "release"]);
+
+const LOST_WITH_SPAWNER: StillStarting = {
+  outcome: "timeout",
+  reason: "The spawner process ended during the monitor.",
+  isStarting: true,
+};
 
 export class AgentCalls {
   readonly #deps: InstanceDeps;
@@ -74,7 +80,9 @@ export class AgentCalls {
     return followMovedSecrets(this.#records, configuredValue, this.#deps.readSecret);
   }
 
-  plan(call: AgentCall): CallPlan<AgentOutcome> {
+  plan(call: AgentCall, options?: PlanOptions): CallPlan<AgentOutcome> {
+    // Any other call could be left half done.
+    const isRepeatable = options?.mayDefer === true && call.verb === "monitor";
     const dispatch = this.#dispatcher.dispatch(call);
     const diagnosis = new TimeoutDiagnosis();
     return {
@@ -85,7 +93,7 @@ export class AgentCalls {
         const describe: DescribeService = async () =>
           this.#scripts?.describe(id) ?? (await this.#deps.daemons.describe(id));
         diagnosis.watch(call, lifetime, describe, (cause) => this.#deps.onDiagnosis?.(call.id, cause));
-        return this.#perform(call, dispatch, lifetime);
+        return this.#perform(call, dispatch, lifetime, isRepeatable);
       },
       failed: failureOutcome,
       timedOut: (reason) => {
@@ -96,21 +104,26 @@ export class AgentCalls {
     };
   }
 
-  async #perform(call: AgentCall, { steps }: Dispatch, lifetime: Lifetime): Promise<AgentOutcome> {
+  async #perform(
+    call: AgentCall,
+    { steps }: Dispatch,
+    lifetime: Lifetime,
+    isRepeatable: boolean,
+  ): Promise<AgentOutcome> {
     const { id } = call.resource;
     const endsMs = performance.now() + call.timeoutMs;
     const hadFailedReload = this.#records.of(id)?.failedReload !== undefined;
     if (ENDING.has(call.verb)) this.#watches?.end(id);
     else if (call.verb !== "monitor" && call.verb !== "notify") this.#watches?.invalidate(id);
 
+    const { lostSpawners } = resourceStarts;
     let step = steps.next();
     while (step.done !== true) {
-      const invocation = step.value;
-      const attempt = await repeatedAfterSpawnerLoss(invocation.call, lifetime, () =>
-        this.#attempt(invocation, lifetime, endsMs),
-      );
+      const attempt = await this.#attempt({ ...step.value, isRepeatable }, lifetime, endsMs);
       // The next operation may have begun, and a late answer must not change its record.
       if (lifetime.isOver) return attempt.outcome;
+      // Whatever its outcome: an agent may have taken a lost program for a negative answer.
+      if (isRepeatable && resourceStarts.lostSpawners !== lostSpawners) return LOST_WITH_SPAWNER;
       step = steps.next(attempt);
     }
 

@@ -33,8 +33,16 @@ export interface CallPlan<Outcome> {
   aborted(reason: string): Outcome;
 }
 
+export interface PlanOptions {
+  /** The caller handles StillStarting. */
+  readonly mayDefer: boolean;
+}
+
 export type Planners = {
-  readonly [Kind in CalledKind]: (call: PluginCalls[Kind]["call"]) => CallPlan<PluginCalls[Kind]["outcome"]>;
+  readonly [Kind in CalledKind]: (
+    call: PluginCalls[Kind]["call"],
+    options?: PlanOptions,
+  ) => CallPlan<PluginCalls[Kind]["outcome"]>;
 };
 
 /** The calls in flight. */

@@ -11,7 +11,7 @@ import type { Report } from "../../model/records/resource-report.ts";
 import { type PluginUse, proposedLine } from "../capabilities/audit.ts";
 import { type CapabilityCall, createTracer } from "../capabilities/call-trace.ts";
 import { ownAttribute } from "../capabilities/cluster.ts";
-import { type Caller, type ContextParts, createContext } from "../capabilities/context.ts";
+import { type Caller, type ContextParts, createContext, type MonitorParts } from "../capabilities/context.ts";
 import type { Daemons } from "../capabilities/daemons.ts";
 import { createGrants } from "../capabilities/grants.ts";
 import { type InProcessContext, inProcessContext } from "../capabilities/in-process.ts";
@@ -51,8 +51,8 @@ export interface InstanceDeps
 
 export interface Instance {
   readonly params: Readonly<Record<string, unknown>>;
-  /** `endsMs`: the deadline, by `performance.now()`. `intervalMs`: of a recurring monitor. */
-  readonly caller: (lifetime: Lifetime, endsMs?: number, intervalMs?: number) => Caller;
+  /** `endsMs`: the deadline, by `performance.now()`. */
+  readonly caller: (lifetime: Lifetime, endsMs?: number, monitor?: MonitorParts) => Caller;
   /** The number of allowed requests with side effects. At zero, the instance has started nothing. */
   readonly sideEffects: () => number;
   readonly redact: (text: string) => string;
@@ -212,10 +212,10 @@ export function bindInstance(
   const traceCall = onCapabilityCall && createTracer(resource, clean, onCapabilityCall);
   return {
     params: values,
-    caller: (lifetime, endsMs, intervalMs) => ({
+    caller: (lifetime, endsMs, monitor) => ({
       lifetime,
       contextOf: (attempt) =>
-        createContext(parts, { lifetime: attempt, endsMs, intervalMs, traceCall: isTracing() ? traceCall : undefined }),
+        createContext(parts, { ...monitor, lifetime: attempt, endsMs, traceCall: isTracing() ? traceCall : undefined }),
     }),
     sideEffects: () => sideEffects,
     redact: clean,

@@ -108,7 +108,7 @@ export class PluginAgents {
     lifetime: Lifetime,
     endsMs: number,
   ): Promise<PluginAttempt> {
-    const { call, configured } = invocation;
+    const { call, configured, isRepeatable } = invocation;
     const { id, type } = call.resource;
     let bound: BoundInstance | undefined;
     let attempt: PluginAttempt;
@@ -128,7 +128,7 @@ export class PluginAgents {
         defaultsAmong(manifest.parameters, instance.params, resolved.given),
       );
 
-      const caller = instance.caller(lifetime, endsMs, call.intervalMs);
+      const caller = instance.caller(lifetime, endsMs, { intervalMs: call.intervalMs, isRepeatable });
       const invoke = (path: string, args: readonly unknown[]) => pluginProcess.call(path, args, 0, caller);
       const listWatches = () =>
         invoke("watch", []).catch((error: unknown) => Promise.reject(new Error(instance.redact(errorText(error)))));

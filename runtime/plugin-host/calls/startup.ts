@@ -68,7 +68,7 @@ function deferDeviceCall(
 export function deferringStartup(planners: Planners, plugins: Plugins): Planners {
   return {
     ...planners,
-    "resource-agent": (call) => deferAgentCall(call, planners["resource-agent"](call), plugins),
+    "resource-agent": (call) => deferAgentCall(call, planners["resource-agent"](call, { mayDefer: true }), plugins),
     "fence-device": (call) => deferDeviceCall(call, planners["fence-device"](call), plugins),
   };
 }

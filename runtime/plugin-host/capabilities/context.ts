@@ -74,12 +74,17 @@ export interface Caller {
   readonly contextOf: (attempt: Lifetime) => HostContext;
 }
 
-export interface CallParts {
+export interface MonitorParts {
+  /** Of a recurring monitor. */
+  readonly intervalMs?: number | undefined;
+  /** See `RunContext`. */
+  readonly isRepeatable?: boolean | undefined;
+}
+
+export interface CallParts extends MonitorParts {
   readonly lifetime: Lifetime;
   /** The deadline, by `performance.now()`. */
   readonly endsMs?: number | undefined;
-  /** Of a recurring monitor. */
-  readonly intervalMs?: number | undefined;
   readonly traceCall?: TraceCall | undefined;
 }
 
@@ -114,7 +119,7 @@ const MIN_RECHECK_MS = 100;
 
 export function createContext(shared: ContextParts, call: CallParts): HostContext {
   const resolved = new ResolvedNames();
-  const parts = { ...shared, grants: withResolvedNames(shared.grants, resolved) };
+  const parts = { ...shared, grants: withResolvedNames(shared.grants, resolved), isRepeatable: call.isRepeatable };
   const { permissions, grants, limits, node, resource, cluster: view } = parts;
   const { lifetime, endsMs = Number.POSITIVE_INFINITY } = call;
   const guard = lifetimeGuard(lifetime);
@@ -165,15 +170,17 @@ function grantedSchedule({ resource, limits, onRecheck }: ContextParts, call: Ca
   };
 }
 
-function grantedRun(parts: ContextParts, lifetime: Lifetime): Run {
-  const { grants, limits, childEnvironment, forResource } = parts;
+function grantedRun(parts: ContextParts & Pick<CallParts, "isRepeatable">, lifetime: Lifetime): Run {
+  const { grants, limits, childEnvironment, forResource, isRepeatable } = parts;
   return async (program, args = [], options = {}) => {
     grants.check({ kind: "run", program, args });
     await checkProgramOptions(parts, options);
 
     const { timeoutMs } = options;
     const run = (signal: AbortSignal) =>
-      limits.during("run", () => runCommand(program, args, options, { signal, childEnvironment, forResource }));
+      limits.during("run", () =>
+        runCommand(program, args, options, { signal, childEnvironment, forResource, isRepeatable }),
+      );
     if (timeoutMs === undefined) return await run(lifetime.signal);
 
     const runInTime = (signal: AbortSignal) =>

@@ -253,6 +253,10 @@ function yieldToEventLoop(): Promise<void> {
   return oneAtATime(() => new Promise((resolve) => setImmediate(resolve)));
 }
 
+function isLostWithSpawner(error: unknown): boolean {
+  return error instanceof Error && error.cause instanceof SpawnerLostError;
+}
+
 /** Records the intent, spawns, then records the identity, so that the daemon never runs unrecorded. */
 async function launch(
   program: string,
@@ -283,7 +287,7 @@ async function launch(
     const request = { role: "service", ...started, directory, mark, output: descriptor ?? path } as const;
     child = await startChild(program, request, { signal, forResource }).catch((error: unknown) => {
       // If the process may exist, the intent stays, and the next call searches for it.
-      const mayRun = signal.aborted || (error instanceof Error && error.cause instanceof SpawnerLostError);
+      const mayRun = signal.aborted || isLostWithSpawner(error);
       if (!mayRun) state.remove(RECORD_KEY);
       throw error;
     });
@@ -418,7 +422,17 @@ export function openDaemons(deps: DaemonDeps): Daemons {
       })
       .finally(() => launches.delete(state));
     launches.set(state, Promise.allSettled([launched]));
-    return await launched;
+    try {
+      return await launched;
+    } catch (error) {
+      if (!isLostWithSpawner(error)) throw error;
+
+      // The recorded intent finds the process if it has started. Otherwise the node launches it itself.
+      const identity = await start(program, args, options, call);
+      redactors.set(instance, redact);
+      guardOutput(instance);
+      return identity;
+    }
   };
 
   const stop = async (instance: string, options: DaemonStop, signal: AbortSignal, call?: StopCall): Promise<void> => {

@@ -33,6 +33,8 @@ export interface ProgramDeps {
   readonly childEnvironment: Readonly<Record<string, string>>;
   /** The resource, if the plugin is a resource agent. */
   readonly forResource?: string | undefined;
+  /** See `RunContext`. */
+  readonly isRepeatable?: boolean | undefined;
 }
 
 export async function checkProgramOptions({ params, grants }: ProgramDeps, options: ProgramOptions): Promise<void> {
@@ -142,7 +144,7 @@ async function start(
 
   const { lifetime } = scope;
   try {
-    const context = { signal: lifetime.signal, forResource: parts.forResource };
+    const context = { signal: lifetime.signal, forResource: parts.forResource, isRepeatable: parts.isRepeatable };
     child = await startChild(found, { role: "program", ...started, directory, hasInput: true, awaitedOutput }, context);
   } catch (error) {
     release();

@@ -107,7 +107,8 @@ export class ScriptAgents implements ScriptRunner {
     if (verb === "action") throw new AgentError("unimplemented", `${plugin} has no operator actions.`);
 
     const { childEnvironment } = this.#deps;
-    const deps = { signal: lifetime.signal, childEnvironment, isAgent: true, forResource: resource.id };
+    const { isRepeatable } = invocation;
+    const deps = { signal: lifetime.signal, childEnvironment, isAgent: true, forResource: resource.id, isRepeatable };
     const command = await kind.command(
       call,
       (program, args) => runCommand(program, args, { allowFailure: true }, deps),

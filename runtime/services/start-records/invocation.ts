@@ -15,6 +15,8 @@ export interface Invocation {
   readonly defaults?: StartRecord["defaults"];
   /** The resource may be running, so neither a missing secret nor an invalid parameter may prevent the call. */
   readonly isLenient: boolean;
+  /** Set by the host: it has the call repeated if one of its programs is lost. */
+  readonly isRepeatable?: boolean;
   /** The configured parameters, if they differ from those of `call`. */
   readonly configured?: AgentCall["parameters"];
   /** Must be called just before the agent runs, with its current permissions and the defaults that it gets. If it throws, the agent must not run. */

@@ -1,6 +1,9 @@
 // Queues the starts of resources' services and programs, and decides who spawns them. A spawn blocks its thread, so a node with many hands them to a helper
 // process, the spawner. A small node spawns them itself, and saves that memory.
 //
+// The spawner can die, so it gets only what survives that: services, which can be found again, and the programs of
+// calls that can be repeated.
+//
 // Fence agents, alert programs and sandboxes bypass the queue, so that they never wait behind resources.
 //
 // A thread would not do: a mark is a limit of the whole process, `fork` blocks all threads, and a hung thread cannot be
@@ -50,6 +53,7 @@ const RETRY_MS = 60_000;
 interface Caller {
   readonly resource: string;
   readonly signal: AbortSignal;
+  readonly isRepeatable?: boolean | undefined;
 }
 
 interface QueuedStart extends Caller {
@@ -91,7 +95,8 @@ export class StartQueue {
     }
   }
 
-  #enqueue(request: ChildRequest, { resource, signal }: Caller): Promise<Child> {
+  #enqueue(request: ChildRequest, caller: Caller): Promise<Child> {
+    const { signal } = caller;
     signal.throwIfAborted();
     const started = new Promise<Child>((resolve, reject) => {
       const leave = (): void => {
@@ -106,7 +111,7 @@ export class StartQueue {
         leave();
         resolve(result);
       };
-      const queued = { request, resource, signal, begin };
+      const queued = { ...caller, request, begin };
       this.#queue.add(queued);
       signal.addEventListener("abort", onAbort);
     });
@@ -142,9 +147,10 @@ export class StartQueue {
   }
 
   /** Opens a spawner if the load calls for one. Nothing waits for its start. */
-  #spawnerFor({ role }: ChildRequest): Spawner | undefined {
+  #spawnerFor({ request: { role }, isRepeatable = false }: QueuedStart): Spawner | undefined {
     const options = this.#options;
-    if (options === undefined) return undefined;
+    if (options === undefined || (role === "program" && !isRepeatable)) return undefined;
+
     const { programs, programsBefore } = this.#currentBurst();
     // A service keeps the spawner alive, so a burst of programs is no reason to send one there.
     const load = role === "service" ? this.#services : Math.max(this.#services, programs, programsBefore);
@@ -172,7 +178,7 @@ export class StartQueue {
 
   #dispatch(): void {
     for (const next of this.#queue) {
-      const spawner = this.#spawnerFor(next.request);
+      const spawner = this.#spawnerFor(next);
       if (spawner === undefined ? this.#hasSpawnedThisTurn : spawner.isFull) return;
       next.begin(spawner === undefined ? this.#spawnHere(next) : this.#spawnIn(spawner, next));
     }

@@ -28,7 +28,12 @@ after(async () => {
 });
 
 async function bash(script: string): Promise<number> {
-  const context = { signal: AbortSignal.timeout(PATIENCE.timeoutMs), childEnvironment: {}, forResource: "app" };
+  const context = {
+    signal: AbortSignal.timeout(PATIENCE.timeoutMs),
+    childEnvironment: {},
+    forResource: "app",
+    isRepeatable: true,
+  };
   return Number((await runCommand("bash", ["-c", script], {}, context)).stdout);
 }
 

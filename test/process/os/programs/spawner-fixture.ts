@@ -8,9 +8,14 @@ import { eventually } from "../../../eventually.ts";
 
 export const PATIENCE = { timeoutMs: 30_000 };
 
-/** The pid of the process that starts a program of a resource now. */
+/** The pid of the process that starts the program of a monitor now. */
 export async function startedBy(): Promise<number> {
-  const context = { signal: new AbortController().signal, childEnvironment: {}, forResource: "probe" };
+  const context = {
+    signal: new AbortController().signal,
+    childEnvironment: {},
+    forResource: "probe",
+    isRepeatable: true,
+  };
   return Number((await runCommand("sh", ["-c", "echo $PPID"], {}, context)).stdout);
 }
 

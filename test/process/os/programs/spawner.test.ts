@@ -11,10 +11,10 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { claimNode, markOf } from "../../../../runtime/os/processes/marks.ts";
 import { allPids, isAlive, processFacts, procText } from "../../../../runtime/os/processes/proc.ts";
+import { spawnChild } from "../../../../runtime/os/programs/child.ts";
 import { type RunContext, runCommand, startChild } from "../../../../runtime/os/programs/run.ts";
-import { resourceStarts, StartQueue } from "../../../../runtime/os/programs/spawner/start-queue.ts";
+import { resourceStarts, SpawnerLostError, StartQueue } from "../../../../runtime/os/programs/spawner/start-queue.ts";
 import { createCalls } from "../../../../runtime/plugin-host/calls/calls.ts";
-import { repeatedAfterSpawnerLoss } from "../../../../runtime/plugin-host/calls/spawner-loss.ts";
 import { openDaemons } from "../../../../runtime/plugin-host/capabilities/daemons.ts";
 import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
 import { StreamReader } from "../../../../runtime/plugin-host/capabilities/stream-reader.ts";
@@ -30,7 +30,7 @@ after(() => rmSync(root, { recursive: true, force: true }));
 
 const never = new AbortController().signal;
 setMaxListeners(0, never);
-const forResource = { signal: never, childEnvironment: {}, forResource: "r" };
+const forResource = { signal: never, childEnvironment: {}, forResource: "r", isRepeatable: true };
 const sh = (script: string, context: Partial<RunContext> = {}, input?: string) =>
   runCommand("sh", ["-c", script], { allowFailure: true, ...(input && { input }) }, { ...forResource, ...context });
 const runs = (pid: number): boolean => processFacts(pid)?.ended === false;
@@ -201,26 +201,50 @@ test(
   },
 );
 
-test("the death of the spawner fails its calls, and loses no service", LIMIT, async (t) => {
-  const { spawner, daemons } = await setUp(t);
-  const identity = await daemons.of("a").start("sleep", ["100"]);
-  const seconds = `101.${process.pid}`;
-  const program = assert.rejects(sh(`exec sleep ${seconds}`), { code: "generic", message: /spawner/ });
-  // Answers come in order, so the program is reported by then.
-  await sh("true");
-  await spawner.stop();
-  const pending = assert.rejects(daemons.of("b").start("sleep", ["100"]), { code: "generic", message: /spawner/ });
-  await until(() => daemons.has("b"), "the start is sent");
-  await spawner.kill();
-  await Promise.all([program, pending]);
-  assert.deepEqual(withArgument(seconds), []);
-  assert.equal(spawner.problems.length, 1);
-  assert.deepEqual(await daemons.of("a").adopt(), { identity, leftBehind: [] });
-  assert.equal(daemons.has("b"), true, "the intent stays until a search has found nothing");
-  assert.deepEqual(await daemons.of("b").adopt(), { leftBehind: [] });
-  assert.equal(await startedBy(), process.pid);
-  await daemons.of("a").stop();
-  assert.equal(isAlive(identity), false);
+test(
+  "the death of the spawner fails its programs, and neither loses a service nor fails its start",
+  LIMIT,
+  async (t) => {
+    const { spawner, daemons } = await setUp(t);
+    const identity = await daemons.of("a").start("sleep", ["100"]);
+    const seconds = `101.${process.pid}`;
+    const program = assert.rejects(sh(`exec sleep ${seconds}`), { code: "generic", message: /spawner/ });
+    // Answers come in order, so the program is reported by then.
+    await sh("true");
+    await spawner.stop();
+    const pending = daemons.of("b").start("sleep", ["100"]);
+    await until(() => daemons.has("b"), "the start is sent");
+    await spawner.kill();
+    await program;
+    assert.deepEqual(withArgument(seconds), []);
+    assert.equal(spawner.problems.length, 1);
+    assert.deepEqual(await daemons.of("a").adopt(), { identity, leftBehind: [] });
+    assert.equal(processFacts((await pending).pid)?.parent, process.pid);
+    assert.equal(await startedBy(), process.pid);
+    await daemons.of("a").stop();
+    assert.equal(isAlive(identity), false);
+  },
+);
+
+test("a service that a dying spawner has started, but not reported, is not started twice", LIMIT, async (t) => {
+  const seconds = `102.${process.pid}`;
+  resourceStarts.useSpawner({
+    threshold: 0,
+    onProblem: () => undefined,
+    open: (onEnd) => ({
+      isReady: true,
+      isFull: false,
+      async start(request) {
+        await spawnChild(request);
+        onEnd("SIGKILL");
+        throw new SpawnerLostError();
+      },
+    }),
+  });
+
+  const { pid } = await daemonsIn(t).of("a").start("sleep", [seconds]);
+
+  assert.deepEqual(withArgument(seconds), [pid]);
 });
 
 test(
@@ -236,36 +260,6 @@ test(
     assert.deepEqual([identity, late].map(isAlive), [true, true]);
   },
 );
-
-for (const [verb, outcome, attempts] of [
-  ["stop", "done", 2],
-  ["start", "unknown", 1],
-] as const)
-  test(`a ${verb} whose program is lost with the spawner is attempted ${attempts} times`, LIMIT, async (t) => {
-    const { spawner } = await setUp(t);
-    const flag = join(mkdtempSync(join(root, "call-")), "began");
-    const unknown = (reason: unknown) => ({ outcome: "unknown", reason: String(reason) }) as const;
-    const perform = t.mock.fn(async () => {
-      await sh(`test -e ${flag} || { touch ${flag}; exec sleep 100; }`);
-      return { outcome: "done" } as const;
-    });
-    const resource = { id: "a", class: "ocf", provider: "test", type: "test" };
-    const call = { id: 1, verb, timeoutMs: 60_000, intervalMs: 0, resource, parameters: {}, meta: {} };
-    const attempt = () => perform().catch(unknown);
-    const plan = { subject: "a", plugin: "test", failed: unknown, timedOut: unknown, aborted: unknown };
-    const calls = createCalls(() => undefined);
-    const made = calls.make("resource-agent", call, {
-      ...plan,
-      perform: (lifetime) => repeatedAfterSpawnerLoss(call, lifetime, attempt),
-    });
-    await until(() => existsSync(flag), "the program runs");
-    // Answers come in order, so the program is reported by then.
-    await sh("true");
-    await spawner.kill();
-    assert.equal((await made).outcome, outcome);
-    assert.equal(perform.mock.callCount(), attempts);
-    await calls.close(0);
-  });
 
 test(
   "a node that is killed takes its spawner and the pending starts along, and leaves its services",
@@ -309,7 +303,7 @@ test("a few starts open no spawner, and a burst of programs sends no service the
   queue.useSpawner({ threshold: 3, open, onProblem: assert.fail });
   const [common, caller] = [
     { file: "/bin/true", args: [], env: {}, directory: "/" },
-    { resource: "r", signal: never },
+    { resource: "r", signal: never, isRepeatable: true },
   ];
   const program = () => queue.start({ ...common, role: "program", hasInput: false }, caller);
   const service = () => queue.start({ ...common, role: "service", mark: undefined, output: 2 }, caller);
