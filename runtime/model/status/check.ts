@@ -1,6 +1,8 @@
 // `systole status --check`: the problems as findings, and the counts, for monitoring systems.
 
+import { commandLine } from "../command-line.ts";
 import { isLeaf, isRemote, promotablePrimitives } from "./kinds.ts";
+import { type Problem, sentence } from "./problems/problem.ts";
 import { problemsOf } from "./problems/problems.ts";
 import type { ClusterStatus, NodeStatus, ResourceStatus } from "./schema.ts";
 
@@ -15,10 +17,14 @@ export interface Finding {
 
 /** Most severe first. */
 export function findingsOf(status: ClusterStatus): Finding[] {
-  return problemsOf(status).map(({ level, title, cause, message }) => ({
-    level,
-    text: message ?? (cause === undefined ? title : `${title}. ${cause}`),
-  }));
+  return problemsOf(status).map((problem) => ({ level: problem.level, text: problem.message ?? lineOf(problem) }));
+}
+
+/** A fail count lasts until its cleanup, so whoever gets the alert must learn of that. */
+function lineOf({ title, cause, resource, needsCleanup }: Problem): string {
+  const text = cause === undefined ? title : `${title}. ${cause}`;
+  if (!needsCleanup || resource === undefined) return text;
+  return `${sentence(text)} After the fix: ${commandLine("resource", "cleanup", resource)}`;
 }
 
 /** A node that could host a replica. */
