@@ -5,6 +5,7 @@ import { quotedOutput } from "../../../sdk/quoted-output.ts";
 import type { Watch } from "../../../sdk/watch.ts";
 import { assert } from "../../kernel/assert.ts";
 import { given } from "../../kernel/objects.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { oneLine, plainText } from "../../model/one-line.ts";
 import { isDistinctive, secretsInParameter } from "../../model/secrets.ts";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
@@ -18,7 +19,6 @@ import { redact } from "../catalogue/redact.ts";
 import type { ResolvedParameters } from "../catalogue/secret-references.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { PreflightCall } from "../types.ts";
-import { NOT_RUNNING, OK } from "./service-common.ts";
 
 export interface ScriptCommand {
   readonly path: string;
@@ -71,7 +71,7 @@ const EXPLAIN_TIMEOUT_MS = 1_000;
 const KEPT_ERROR_BYTES = 16_384;
 
 /** Monitor results of a healthy or cleanly stopped service. */
-const IS_STATE = new Set([OK, NOT_RUNNING, 8, 190, 191]);
+const IS_STATE = new Set<number>([OCF.ok, OCF.notRunning, OCF.promoted, OCF.degraded, OCF.degradedPromoted]);
 
 export class ScriptAgents implements ScriptRunner {
   readonly #classes: ReadonlyMap<string, AgentClass>;
@@ -132,7 +132,7 @@ export class ScriptAgents implements ScriptRunner {
     const { code, reason } = kind.interpret(result, call);
     this.#log(call, result, code, hidden);
 
-    const explanation = code === OK ? undefined : await explanationOf(kind, result, call, deps);
+    const explanation = code === OCF.ok ? undefined : await explanationOf(kind, result, call, deps);
     const limit = explanation === undefined ? MAX_REASON_CHARACTERS : MAX_EXPLANATION_CHARACTERS;
     return {
       outcome: "exit",
@@ -189,7 +189,7 @@ export class ScriptAgents implements ScriptRunner {
   }
 
   #log({ resource, verb, intervalMs }: AgentCall, result: RunResult, code: number, secrets: readonly string[]): void {
-    const isGood = verb === "monitor" ? IS_STATE.has(code) : code === OK;
+    const isGood = verb === "monitor" ? IS_STATE.has(code) : code === OCF.ok;
     const level = !isGood ? "warn" : intervalMs > 0 ? "debug" : "info";
     const lines = `${result.stderr}\n${result.stdout}`.split("\n").filter((line) => line.trim() !== "");
     const plugin = agentName(resource);

@@ -2,11 +2,7 @@
 
 import { AgentError, type RunResult } from "../../../sdk/mod.ts";
 import { serviceNameProblem } from "../../model/agent-names.ts";
-import { OCF } from "../../model/cib/ocf-codes.ts";
 import type { AgentCall, AgentVerb } from "../../services/calls.ts";
-
-export const OK: number = OCF.ok;
-export const NOT_RUNNING: number = OCF.notRunning;
 
 /** Translates the verb. Throws AgentError if it is unsupported, or the service name is invalid. */
 export function verbFor(
