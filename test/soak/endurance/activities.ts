@@ -101,7 +101,7 @@ export class Activities {
       { name: "moves", pauseMs: 60_000, run: () => this.#move() },
       { name: "secrets", pauseMs: 60_000, run: () => this.#useSecret() },
       { name: "plugin updates", pauseMs: 120_000, run: () => this.#installPlugin("update") },
-      { name: "standbys and node failures", pauseMs: 90_000, run: () => this.#standbyThenFailure() },
+      { name: "standbys and fenced failures", pauseMs: 90_000, run: () => this.#standbyThenFailure() },
     ];
   }
 
@@ -182,9 +182,10 @@ export class Activities {
     await this.#systole(`online ${node.name} --yes`);
 
     const victim = cluster.machine(cluster.node(VICTIM));
-    const fences = power.fenced.length;
+    const { daemonPid } = victim;
     await this.#random.pick([() => victim.freeze(), () => power.cut(victim)])();
-    await eventually(() => power.fenced.length > fences, `${VICTIM} is fenced`);
+    // Only a fence reboots it.
+    await eventually(() => (victim.daemonPid ?? daemonPid) !== daemonPid, `${VICTIM} is fenced`);
     await this.#site.waitForRecovery();
   }
 }

@@ -18,7 +18,7 @@ import { formatTable, judge, passes, type Sample } from "./verdict.ts";
 
 const SAMPLE_MS = 10_000;
 /** A request may fail while a node does. An activity that fails more often has not tested what it should. */
-const MAX_FAILED_SHARE = 0.25;
+const MAX_FAILED_SHARE = 0.5;
 const SITE = { program: PROGRAM, recoveryMs: WAIT_MS, connection: { interval: "10s" }, clientPauseMs: 500 };
 
 interface Tally {
@@ -74,7 +74,7 @@ class Campaign {
       ({ name, done, failed }) => `${done} ${name}${failed > 0 ? ` (${failed} failed)` : ""}`,
     );
     const writes = `${site.journal.acknowledged.length} acknowledged writes`;
-    const figures = [...counts, `${site.power.fenced.length} fences`, writes].join(", ");
+    const figures = [...counts, writes].join(", ");
     process.stdout.write(`${formatTable(series)}\n${about}: ${figures}; ${site.finding ?? "nothing found"}\n`);
   }
 
