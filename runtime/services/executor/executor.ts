@@ -93,6 +93,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
 
   step(input: ExecutorInput, nowMs: number): ExecutorEffect[] {
     this.#effects = [];
+
     switch (input.type) {
       case "tick":
         break;
@@ -136,6 +137,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         this.#effects.push({ type: "operations-under-way", operations: this.#pendingOperations() });
         break;
     }
+
     this.#wake(nowMs);
     this.#requests.advance(this.#allowed, nowMs);
     return this.#effects;
@@ -363,6 +365,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   #proceed(managed: ResourceState, next: Next, nowMs: number): void {
     const { running } = managed;
     assert(running !== undefined, `a step of an operation of ${managed.id} that is not running`);
+
     if (next.next === "end") {
       this.#end(managed, next.exit, nowMs);
       return;
@@ -371,15 +374,18 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       running.pauseUntilMs = next.untilMs;
       return;
     }
+
     const unchecked = isBugInjected(this.#config, "action-without-quorum");
     if (this.#allowed !== true && !unchecked && activates(running.run.operation, next.verb)) {
       running.held = next;
       if (this.#allowed === false) this.#end(managed, NOT_PRIMARY, nowMs);
       return;
     }
+
     const id = this.#config.nextCallId();
     running.callId = id;
     this.#calls.set(id, managed);
+
     const { operation } = running.run;
     const { resource, parameters } = operation;
     if (resource.class === "stonith") {
@@ -428,12 +434,14 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     assert(running !== undefined, `the end of an operation of ${managed.id} that is not running`);
     managed.running = undefined;
     this.hasProbed = true;
+
     const { operation } = running.waiting;
     managed.observed = operation.action === "notify" ? managed.observed : observedAfter(operation, exit, nowMs);
     if (exit.status !== "cancelled") {
       managed.promoted = promotedAfter(managed.promoted, operation, exit);
       managed.active = activeAfter(managed.active, operation, exit);
     }
+
     if (running.waiting.recurring) {
       const recurring = managed.recurring.get(operation.operationKey);
       // Cancelled or replaced while it ran.
@@ -444,6 +452,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       recurring.last = exit;
       if (last !== undefined && last.rc === exit.rc && last.status === exit.status) return;
     }
+
     const { startedMs, outdated } = running.run;
     const reported =
       outdated === undefined

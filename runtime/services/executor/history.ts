@@ -152,6 +152,7 @@ export function recordResult(
     [ORPHAN_TIMEOUT]: previous?.attributes[ORPHAN_TIMEOUT],
     [ORPHAN_ON_FAIL]: previous?.attributes[ORPHAN_ON_FAIL],
   };
+
   let entries = [...(previous?.children ?? [])];
   if (endsRecurring(result.operation)) entries = entries.filter((entry) => !isRecurring(entry));
   if (endsRecurring(result.operation)) entries = withOutdatedStart(entries, result, nodeName, digest);
@@ -163,6 +164,7 @@ export function recordResult(
       else entries[at] = entry;
     }
   }
+
   return element("lrm_resource", attributes, entries);
 }
 

@@ -54,12 +54,14 @@ export function ownNodeState(
 export function mergeNodeState(recorded: Element, own: Element, options: BugInjection = {}): Element {
   const isOtherIncarnation = recorded.attributes[INCARNATION] !== own.attributes[INCARNATION];
   if (isOtherIncarnation && !isBugInjected(options, "missing-incarnation-check")) return own;
+
   const ownResources = childNamed(childNamed(own, "lrm"), "lrm_resources");
   const lrm = childNamed(recorded, "lrm");
   if (lrm === undefined) {
     const ownLrm = childNamed(own, "lrm");
     return ownLrm === undefined ? recorded : withChildren(recorded, [...recorded.children, ownLrm]);
   }
+
   const recordedResources = childNamed(lrm, "lrm_resources");
   const newest = newestCallId(recordedResources);
   const resources = [...(recordedResources?.children ?? [])];
@@ -70,11 +72,13 @@ export function mergeNodeState(recorded: Element, own: Element, options: BugInje
     if (at < 0) resources.push(merged);
     else resources[at] = merged;
   }
+
   const remembered = resources.flatMap((resource) => {
     const reported = childNamed(ownResources, "lrm_resource", resource.attributes["id"] ?? "");
     if (reported !== undefined) return [withoutEnded(resource, reported)];
     return isOtherIncarnation ? [resource] : [];
   });
+
   if (recordedResources === undefined) {
     return ownResources === undefined ? recorded : replaced(recorded, lrm, withChildren(lrm, [ownResources]));
   }

@@ -66,6 +66,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
   step(input: ConnectionsInput, nowMs: number): ConnectionsEffect[] {
     this.#effects = [];
     this.#nowMs = nowMs;
+
     switch (input.type) {
       case "tick":
         this.#wake(nowMs);
@@ -103,6 +104,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
         this.#absent.setCib(input.cib, nowMs);
         break;
     }
+
     return this.#effects;
   }
 

@@ -64,16 +64,19 @@ async function perform({ name, agent }: Exported, wanted: string): Promise<numbe
     await new Promise((resolve) => process.stdout.write(metadataText(loaded.manifest), resolve));
     return OCF.ok;
   }
+
   const parameters = valuesOf(PARAMETER, (key) => !key.startsWith(META) && key !== "OCF_RESKEY_crm_feature_set");
   if (action === "validate-all") return validate(loaded, parameters);
   if (verbOf(action) === undefined) {
     printExitReason(`${name} has no action "${wanted}".`);
     return OCF_EXIT_CODES.unimplemented;
   }
+
   const meta = valuesOf(META);
   const { around, daemons } = instanceDeps(name, meta["on_node"] ?? hostname());
   const calls = new AgentCalls({ load: async () => loaded }, around);
   const operation = operationOf(name, action, parameters, meta);
+
   // The agent reports its role with each monitor.
   const ending = await runOperation(operation, false, async (call) => {
     const plan = calls.plan(call);
@@ -81,6 +84,7 @@ async function perform({ name, agent }: Exported, wanted: string): Promise<numbe
       (error: unknown) => plan.failed(error),
     );
   });
+
   daemons.close();
   printExitReason(ending.rc === OCF.ok ? "" : ending.reason);
   return ending.rc;
@@ -133,6 +137,7 @@ function instanceDeps(name: string, nodeName: string) {
     join(directory, `record-${encodeURIComponent(process.env["OCF_RESOURCE_INSTANCE"] ?? "")}`),
   );
   const cluster = { ...clusterOfPacemaker(), record: record.read };
+
   const around: InstanceDeps = {
     nodeName,
     states,

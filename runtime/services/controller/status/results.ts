@@ -101,6 +101,7 @@ export function failureEdits(
   if (!isFailure(result)) return [];
   const value = countFor(operation.action, operation.intervalMs, offsets);
   if (value === undefined) return [];
+
   const nodeId = `${result.node}`;
   const suffix = `${operation.resource.id}#${operation.action}_${operation.intervalMs}`;
   const last = transientAttribute(cib, nodeId, `last-failure-${suffix}`);
@@ -108,6 +109,7 @@ export function failureEdits(
   // The previous coordinator already counted this result.
   const endedSeconds = Math.floor((result.startedEpochMs + result.execTimeMs) / 1000);
   if (context.inherited && count !== undefined && Number(last ?? 0) > endedSeconds) return [];
+
   const edits: (CibEdit | undefined)[] = [];
   if (!context.ignored) {
     const next = value === "INFINITY" || count === "INFINITY" ? "INFINITY" : `${Number(count ?? 0) + 1}`;
@@ -119,6 +121,7 @@ export function failureEdits(
     const crashes = nextCrashes(transientAttribute(cib, nodeId, name), sinceSeconds, operation.intervalMs);
     edits.push(attributeEdit(cib, nodeId, name, crashes));
   }
+
   edits.push(attributeEdit(cib, nodeId, `last-failure-${suffix}`, `${context.nowEpochSeconds}`));
   return edits.filter((edit) => edit !== undefined);
 }
