@@ -9,6 +9,7 @@ import { groupName } from "../os/group-name.ts";
 import { LineReader, writeLine } from "../protocol/control/lines.ts";
 import type { ApiMethod, ApiParams, ApiResult, Hello, Push } from "../protocol/control/schema.ts";
 import { thisUser } from "./caller.ts";
+import { failsSchemaByText } from "./older-texts.ts";
 import { isLine, isResult, knownPartOf } from "./responses/check.ts";
 import { API_LIMITS, API_VERSION, REFUSAL_ID } from "./responses/compiled.ts";
 
@@ -237,9 +238,7 @@ class SocketConnection implements Connection {
   }
 
   #mayBeTooOld({ code, message }: SystoleError, method: ApiMethod): boolean {
-    const isRejected =
-      code === "request-unknown" ||
-      (code === "request-invalid" && message.startsWith(`The request "${method}" is not valid`));
+    const isRejected = code === "request-unknown" || (code === "request-invalid" && failsSchemaByText(message, method));
     return isRejected && (this.hello.featureLevel ?? 0) < FEATURE_LEVEL;
   }
 

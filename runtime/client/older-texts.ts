@@ -9,3 +9,13 @@ export function advisesRecoveryByText(reason: string): boolean {
 export function skippedByText(text: string): readonly string[] {
   return /Not probed again.*/.exec(text) ?? [];
 }
+
+/** For a status report without `quorum`. `text`: that of the problem `two-nodes`. */
+export function hasTieBreakerByText(text: string): boolean {
+  return text.startsWith("With the tie breaker");
+}
+
+/** For the error `request-invalid`: true if the node's schema rejected the parameters, and not the method's handler. */
+export function failsSchemaByText(message: string, method: string): boolean {
+  return message.startsWith(`The request "${method}" is not valid`);
+}

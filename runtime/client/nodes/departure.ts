@@ -4,7 +4,6 @@ import { childNamed } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
-import { noFailoverText } from "../../model/two-nodes.ts";
 import { isTrue } from "../../model/values/text.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
@@ -13,6 +12,7 @@ import { INCARNATION } from "../../services/controller/status/node-states.ts";
 import { fenceTargets, usableLevels } from "../../services/fence-coverage.ts";
 import type { ApplyOptions } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
+import { hasTieBreakerByText } from "../older-texts.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { observationsOf } from "../what-if/observations.ts";
 import { type JoinedReport, membersOf, type QuorumInput, survivorsOf } from "../what-if/survivors.ts";
@@ -44,14 +44,14 @@ export async function quorumInputOf(
   return { report: { ...report, ...given({ quorum }) }, moment: momentAt(report.epochMs, localZone), observations };
 }
 
-/** An earlier release reveals the quorum rules of two nodes only in the problem `two-nodes`. */
+/** Feature level 5 reveals the quorum rules of two nodes only in the problem `two-nodes`. Lower levels, which the hello omits, never report it. */
 async function rulesOfOlderNode(
   connection: Connection,
   { nodes, standing, arbiter, cib }: JoinedReport,
 ): Promise<StatusReport["quorum"]> {
   const configuration = childNamed(cib, "configuration");
   const isPair = nodes.length === 2 && standing.expectedVotes === 2 && arbiter === undefined;
-  if (!isPair || configuration === undefined) return undefined;
+  if (!isPair || configuration === undefined || connection.hello.featureLevel === undefined) return undefined;
 
   const checked = await connection
     .call("cib-check", { configuration }, { timeoutMs: QUERY_TIMEOUT_MS })
@@ -59,8 +59,8 @@ async function rulesOfOlderNode(
   if (checked === undefined) return undefined;
 
   const text = checked.problems.find(({ code }) => code === "two-nodes")?.text;
-  const [twoNode, autoTieBreaker] = [text === undefined, text === noFailoverText(true)];
-  if (!twoNode && !autoTieBreaker && text?.startsWith(noFailoverText(false)) !== true) return undefined;
+  const twoNode = text === undefined;
+  const autoTieBreaker = !twoNode && hasTieBreakerByText(text);
   return { neededVotes: twoNode ? 1 : 2, twoNode, waitForAll: twoNode, autoTieBreaker };
 }
 
