@@ -1,7 +1,7 @@
 // Verifies a CIB without a cluster: its grammar, its agents, the programs that this machine lacks, and quorum.
 
 import { existsSync } from "node:fs";
-import { join, normalize } from "node:path";
+import { join } from "node:path";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { serviceNameProblem } from "../../model/agent-names.ts";
 import { capacityProblems } from "../../model/capacity.ts";
@@ -14,7 +14,7 @@ import { quorumProblemsOfFile } from "../../model/two-nodes.ts";
 import { type Problem, Problems } from "../../model/validate/problem.ts";
 import { foundNamed, surveyConfiguration } from "../../model/validate/structure.ts";
 import { validateCib } from "../../model/validate.ts";
-import { ALERT_DIRECTORIES } from "../../node/config/config.ts";
+import { ALERT_DIRECTORIES, isInAlertDirectory } from "../../node/config/config.ts";
 import { AGENT_DIRECTORIES, FENCE_DIRECTORIES } from "../../os/paths.ts";
 import {
   bundledManifest,
@@ -73,7 +73,7 @@ function missingProgram(attributes: Element["attributes"], exists: Exists): stri
 function unusableAlert(alert: Element, exists: Exists): string | undefined {
   const { path = "" } = alert.attributes;
   if (path === "" || KINDS.alert.usedBy(alert) !== undefined) return undefined;
-  if (!ALERT_DIRECTORIES.some((directory) => normalize(path).startsWith(`${directory}/`)))
+  if (!isInAlertDirectory(path))
     return `The alert program ${path} runs only if "alertFolders" in each node's configuration has its directory. The default is ${ALERT_DIRECTORIES.join(", ")}.`;
   return exists(path)
     ? undefined

@@ -6,6 +6,8 @@ import { oneLine } from "../one-line.ts";
 import type { Report } from "../records/resource-report.ts";
 
 const MAX_REASON_CHARACTERS = 400;
+
+/** Never reword it: the reports in the CIB, also those of earlier releases, record the fact only as this text. The model cannot import `client/older-texts.ts`. */
 const FAILED = "Reload failed, and the service keeps running";
 
 const RECORDED_AS = ["start", "promote"];

@@ -2,7 +2,7 @@
 // Each error is one line that says where it is, what follows, and what to write instead.
 
 import { isIP } from "node:net";
-import { dirname, resolve } from "node:path";
+import { dirname, normalize, resolve } from "node:path";
 import type { Static, TSchema } from "typebox";
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
@@ -29,6 +29,11 @@ const MAX_CONFIG_BYTES = 1024 * 1024;
 
 /** Pacemaker's alert agents: the installed ones, and those that administrators add. */
 export const ALERT_DIRECTORIES = ["/usr/share/pacemaker/alerts", "/var/lib/pacemaker"];
+
+/** True for an alert program that runs without an entry in `alertFolders`. */
+export function isInAlertDirectory(path: string): boolean {
+  return ALERT_DIRECTORIES.some((directory) => normalize(path).startsWith(`${directory}/`));
+}
 
 const DEFAULT_WATCHDOG = "/dev/watchdog";
 

@@ -48,15 +48,17 @@ export type Privileges = Pick<DaemonOptions, "user" | "group" | "limits">;
 
 /**
  * The command line that runs the program with these privileges. `environment` builds the environment from the user's variables.
+ * `outcome` ends the error for an unknown user or group.
  * @throws AgentError
  */
 export function startWith(
   { user, group, limits = {} }: Privileges,
   { program, args }: { readonly program: string; readonly args: readonly string[] },
   environment: (variables: Variables) => Variables,
+  outcome: "was not started" | "cannot be started" = "was not started",
 ): ProgramStart {
   const unknown = (what: string, file: string) =>
-    new AgentError("not-installed", `This node has no ${what} in ${file}, so ${program} was not started.`);
+    new AgentError("not-installed", `This node has no ${what} in ${file}, so ${program} ${outcome}.`);
   const account = user === undefined ? undefined : findAccount(user);
   if (user !== undefined && account === undefined) throw unknown(`user ${JSON.stringify(user)}`, PASSWD);
   const gid = group === undefined ? undefined : findGroupId(group);

@@ -15,11 +15,11 @@ function missing(path: string, notReady: string): NotReady {
 
 function privilegeProblem(program: string, options: DaemonOptions): string | undefined {
   try {
-    startWith(options, { program, args: [] }, (variables) => variables);
+    startWith(options, { program, args: [] }, (variables) => variables, "cannot be started");
     return undefined;
   } catch (error) {
     if (!isAgentError(error)) throw error;
-    return error.message.replace(" was not started", " cannot be started");
+    return error.message;
   }
 }
 

@@ -6,7 +6,7 @@ import { withSettings } from "../../../client/cluster/settings.ts";
 import { childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { given } from "../../../kernel/objects.ts";
 import { configSection } from "../../../model/cib/sections.ts";
-import { ALERT_DIRECTORIES, parseConfigFile } from "../../../node/config/config.ts";
+import { ALERT_DIRECTORIES, isInAlertDirectory, parseConfigFile } from "../../../node/config/config.ts";
 import { formatNodeFile } from "../../../node/config/node-file.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import { DEFAULT_DIRECTORY } from "../../../os/paths.ts";
@@ -40,7 +40,7 @@ function addressesByName(corosync: CorosyncSettings, cib: Element): GivenAddress
 function alertFolders(draft: Draft): string[] | undefined {
   const added = childrenNamed(configSection(draft.cib, "alerts"), "alert")
     .map(({ attributes: { path = "" } }) => normalize(path))
-    .filter((path) => isAbsolute(path) && !ALERT_DIRECTORIES.some((directory) => path.startsWith(`${directory}/`)))
+    .filter((path) => isAbsolute(path) && !isInAlertDirectory(path))
     .map((path) => dirname(path));
   if (added.length === 0) return undefined;
 

@@ -10,7 +10,7 @@ import { configSection } from "../../../model/cib/sections.ts";
 import { recordedResult } from "../../../model/history/entries.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import { WATCHDOG } from "../../../model/watchdog.ts";
-import { ALERT_DIRECTORIES } from "../../../node/config/config.ts";
+import { isInAlertDirectory } from "../../../node/config/config.ts";
 import { needsPacemaker } from "../../../plugin-host/describing.ts";
 import { configuredPrimitives, isFenceDevice } from "../source/primitives.ts";
 import { blocking, type Choices, type Finding, note, type Survey } from "../types.ts";
@@ -30,13 +30,20 @@ function runsOn(cib: Element, node: string, id: string): boolean {
     .some(({ children }) => children.some((entry) => recordedResult(entry) !== OCF.notInstalled));
 }
 
+/** The conversion adds the directory of such an alert's program to `alertFolders`. */
+function needsAlertFolder(cib: Element, id: string): boolean {
+  return childrenNamed(configSection(cib, "alerts"), "alert").some(
+    ({ attributes }) => attributes["id"] === id && !isInAlertDirectory(attributes["path"] ?? ""),
+  );
+}
+
 export function problemFindings(draft: Draft, survey: Survey, surveyed: Element, choices: Choices): Finding[] {
   const primitives = new Map(configuredPrimitives(draft.cib).map((primitive) => [primitive.id, primitive]));
 
   const judge = ({ severity, code, element, id = "", text }: Problem): Finding[] => {
     const primitive = element === "primitive" ? primitives.get(id) : undefined;
     const agent = primitive?.config.attributes ?? {};
-    const isAllowedNow = element === "alert" && text.includes(ALERT_DIRECTORIES.join(", "));
+    const isAllowedNow = element === "alert" && code === "program-missing" && needsAlertFolder(surveyed, id);
     if (CONVERTED.has(code) || agent["type"] === WATCHDOG || isAllowedNow) return [];
 
     const named = id === "" ? text : `${id}: ${text}`;

@@ -19,12 +19,14 @@ function pattern(reason: Reason): string {
   return sentence.replace(new RegExp(`(?<![\\w.-])${name}(?![\\w-])`, "g"), NODE);
 }
 
-/** One sentence for reasons with the same pattern. If it begins with the node, it gets a plural `subject`. */
+/**
+ * One sentence for reasons with the same pattern. If it begins with the node, it gets a plural `subject`.
+ * This inflects the sentences of `reasons/`, and reads no fact from them.
+ */
 function commonText(first: Reason, reasons: readonly Reason[], subject: string): string {
   const text = pattern(first);
   const [, verb, rest = ""] = new RegExp(`^${NODE} (is|was|has) (.*)$`, "s").exec(text) ?? [];
   const plural = rest
-    .replace(/ or is /, " or are ")
     .replace(/, and has /, ", and have ")
     .replace(/^a remote or guest node, /, "remote or guest nodes, ");
   const sentence = verb === undefined ? text : `${subject} ${PLURAL[verb]} ${plural}`;

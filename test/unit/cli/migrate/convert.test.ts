@@ -202,6 +202,21 @@ test("an alert program outside the usual directories is allowed", async () => {
   assert.ok(nodeFile?.alertFolders?.includes("/opt/ha"));
 });
 
+test("an alert program is reported as missing only if no added directory allows it", async () => {
+  const sections =
+    '<alerts><alert id="a" path="/opt/ha/page.sh"/><alert id="b" path="/var/lib/pacemaker/page.sh"/></alerts>';
+  const problems = ["a", "b"].map(
+    (id) => ({ severity: "warning", code: "program-missing", element: "alert", id, path: "", text: "" }) as const,
+  );
+
+  const { findings } = await convert(surveyOf({ sections, problems }));
+  const missing = findings.filter(({ code }) => code === "program-missing");
+  assert.deepEqual(
+    missing.map(({ text }) => text.split(":")[0]),
+    ["b"],
+  );
+});
+
 test("what would not run or not fence blocks", async () => {
   const resources = SWITCH + SBD + WEB + primitive("dlm", "ocf:pacemaker:controld");
   const blocksOf = async (

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
-import { failedReloads } from "../../../../runtime/model/history/failed-reload.ts";
+import { failedReloads, hasFailedReload } from "../../../../runtime/model/history/failed-reload.ts";
 import type { AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { recordResult } from "../../../../runtime/services/executor/history.ts";
 import type { ExitStatus } from "../../../../runtime/services/executor/ocf.ts";
@@ -92,4 +92,9 @@ test("scripts, and agents that cannot reload, fail as under Pacemaker", () => {
   assert.equal(exitStatusAfter(script, { outcome: "exit", code: 1, reason: "" }).rc, 1);
   assert.deepEqual(recorded(script, exitStatusAfter(script, { outcome: "exit", code: 0, reason: "chatter" })), []);
   assert.equal(exitStatusAfter(reload(), { outcome: "error", code: "unimplemented", reason: "" }).rc, 3);
+});
+
+test("a failed reload is recognised in the report that an earlier release has stored", () => {
+  const degraded = "Reload failed, and the service keeps running: typo. Correct it, then reload or restart.";
+  assert.equal(hasFailedReload({ degraded }), true);
 });
