@@ -3,7 +3,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { resolve } from "node:path";
 import type { RunningNode } from "./main.ts";
-import { closeInTime, guardStart, prepareProcess, STOP_SIGNALS } from "./node/node-process.ts";
+import { closeInTime, guardStart, logPriority, prepareProcess, STOP_SIGNALS } from "./node/node-process.ts";
 import { EXIT } from "./os/errors.ts";
 import { clearExitReason, saveExitReason } from "./os/exit-reason.ts";
 import { killNodeProcesses } from "./os/processes/kill-all.ts";
@@ -27,12 +27,7 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   const onStarted = await prepareProcess(config.stateDirectory);
   let node = await startNode(audit === undefined ? config : { ...config, audit: resolve(audit) });
   if (twins !== undefined) node.log.write("warn", twins.message, { code: twins.code });
-  if (priority.problem !== undefined && config.warnWithoutPriority)
-    node.log.write("warn", priority.problem, { code: "priority-denied" });
-  if (!config.realTimePriority)
-    node.log.write("info", 'This node does not raise its priority, because "realTimePriority" is false.', {
-      code: "ordinary-priority",
-    });
+  logPriority(node.log, config, priority);
   clearExitReason(config.socket);
   const onRestarted = handleSignals(node);
   onStarted(node.log);

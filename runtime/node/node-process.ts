@@ -5,14 +5,16 @@ import { EXIT, errorText, systemCode } from "../os/errors.ts";
 import { openFileHelper } from "../os/files/helper-process.ts";
 import { Mounts } from "../os/files/mounts.ts";
 import { isolateForeignFiles } from "../os/files/resource-files.ts";
-import type { ProcessLog } from "../os/log.ts";
+import type { Log, ProcessLog } from "../os/log.ts";
 import { exitImmediately, nativeProblem } from "../os/native.ts";
 import { adoptOrphans } from "../os/orphans.ts";
 import { watchMarks } from "../os/processes/lost-marks.ts";
 import { claimNode } from "../os/processes/marks.ts";
 import { SpawnerProcess } from "../os/programs/spawner/spawner-process.ts";
 import { resourceStarts } from "../os/programs/spawner/start-queue.ts";
+import type { GrantedPriority } from "../os/scheduling-priority.ts";
 import { prepareControlGroups } from "../plugin-host/mod.ts";
+import type { MachineSettings } from "./config/config.ts";
 import { isDelegated } from "./diagnostics/own-unit.ts";
 
 /** Exit codes after a forced stop: 128 plus the signal number, as in shells. */
@@ -92,4 +94,12 @@ function allowSpawner(log: ProcessLog): void {
     open: (onEnd) => new SpawnerProcess(onEnd),
     onProblem: (text) => log.write("warn", text, { code: "spawner-ended" }),
   });
+}
+
+export function logPriority(log: Log, settings: MachineSettings, { problem }: GrantedPriority): void {
+  if (problem !== undefined && settings.warnWithoutPriority) log.write("warn", problem, { code: "priority-denied" });
+  if (!settings.realTimePriority) {
+    const text = 'This node does not raise its priority, because "realTimePriority" is false.';
+    log.write("info", text, { code: "ordinary-priority" });
+  }
 }

@@ -2,15 +2,18 @@
 
 import { withoutMarked } from "../model/secrets.ts";
 import type { RemoteConfig } from "../node/config/remote-config.ts";
-import { closeInTime, guardStart, prepareProcess, STOP_SIGNALS } from "../node/node-process.ts";
+import { closeInTime, guardStart, logPriority, prepareProcess, STOP_SIGNALS } from "../node/node-process.ts";
 import { EXIT } from "../os/errors.ts";
 import { openLog, type ProcessLog } from "../os/log.ts";
+import { maintainPriority, raisePriority, yieldCpu } from "../os/scheduling-priority.ts";
 import { type ServiceManager, takeServiceManager } from "../os/sd-notify.ts";
 import { buildVersion } from "../os/version.ts";
 import { type RunningDaemon, startDaemon } from "./start.ts";
 
 /** How soon `systemctl status` shows a new owner. */
 const STATUS_INTERVAL_MS = 2_000;
+/** How long a new thread may have ordinary priority. Far below the kernel's limit for a thread that never blocks. */
+const PRIORITY_INTERVAL_MS = 1_000;
 
 /**
  * Runs the daemon until it stops. After SIGTERM or SIGINT the cluster moves its services away first, and a second one stops it at once. SIGUSR2 stops it for a
@@ -20,11 +23,16 @@ const STATUS_INTERVAL_MS = 2_000;
  */
 export async function runRemote(config: RemoteConfig): Promise<number> {
   guardStart();
+  // A daemon that load delays is fenced like a member.
+  const priority = raisePriority(config);
+  if (priority.cpu !== "ordinary") setInterval(renewPriority, PRIORITY_INTERVAL_MS).unref();
+
   const manager = takeServiceManager(process.env);
   const onStarted = await prepareProcess(config.stateDirectory);
   const log = openLog({ node: config.node, ...config.log, redact: withoutMarked });
   const daemon = await startDaemon(config, log);
   onStarted(log);
+  logPriority(log, config, priority);
   handleSignals(daemon, log, manager);
 
   const version = buildVersion();
@@ -37,6 +45,11 @@ export async function runRemote(config: RemoteConfig): Promise<number> {
   await closeInTime(daemon.close);
   log.flush();
   return code;
+}
+
+function renewPriority(): void {
+  yieldCpu();
+  maintainPriority();
 }
 
 function handleSignals(daemon: RunningDaemon, log: ProcessLog, manager: ServiceManager | undefined): void {

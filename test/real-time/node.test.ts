@@ -11,6 +11,7 @@ import { procText } from "../../runtime/os/processes/proc.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, configuration, pairs } from "../lab/cluster.ts";
 import { prefixedMachines } from "../lab/machine.ts";
+import { RemoteNodes } from "../lab/remote-nodes.ts";
 import { PRINT_SETTINGS, skip, threadPriorities } from "./scheduling.ts";
 
 const ordinarySettings = execSync(PRINT_SETTINGS, { encoding: "utf8" });
@@ -104,4 +105,14 @@ test("realTimePriority: false turns it off without a warning, even if the unit g
   assert.match(doctor.out, /n1/);
   assert.doesNotMatch(`${problem} ${doctor.out}`, /CAP_SYS_NICE|real-time/);
   assert.match(cluster.log(node, 1_000), /"level":30,.*"code":"ordinary-priority"/);
+});
+
+test("the daemon of a remote node has the same priority", { skip }, async (t) => {
+  const remotes = await RemoteNodes.create(await Cluster.create(t, { nodes: 1 }));
+  const [remote] = remotes.nodes;
+  assert.ok(remote);
+  await remotes.start(remote);
+
+  const pid = Number(/"code":"started".*"pid":(\d+)/.exec(remotes.machine(remote).log())?.[1]);
+  await eventually(() => threadPriorities(pid).join() === "10", "all threads have real-time priority");
 });
