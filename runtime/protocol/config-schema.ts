@@ -140,6 +140,8 @@ const machineSchema = Type.Pick(configSchema, [
   "agentEnvironment",
   "watchdog",
   "audit",
+  "realTimePriority",
+  "warnWithoutPriority",
   "sandbox",
   "pluginSignatures",
   "log",

@@ -324,8 +324,6 @@ function withDefaults(config: ConfigFile, text: string, file: string): NodeConfi
     quorum: quorum(config, nodes, file),
     ...arbiter(config, file),
     gatherMonitors: config.gatherMonitors ?? true,
-    realTimePriority: config.realTimePriority ?? true,
-    warnWithoutPriority: config.warnWithoutPriority ?? true,
     dropInDirectory: absolute(config.dropInDirectory ?? "plugins.d"),
     alertFolders: config.alertFolders?.map(absolute) ?? ALERT_DIRECTORIES,
     fenceFolders: config.fenceFolders?.map(absolute) ?? FENCE_DIRECTORIES,
@@ -352,6 +350,8 @@ export function machineSettings(config: MachineFile, file: string): MachineSetti
     agentEnvironment: config.agentEnvironment ?? {},
     watchdog: { ...config.watchdog, device: absolute(config.watchdog?.device ?? DEFAULT_WATCHDOG) },
     ...(config.audit === undefined ? {} : { audit: absolute(config.audit) }),
+    realTimePriority: config.realTimePriority ?? true,
+    warnWithoutPriority: config.warnWithoutPriority ?? true,
     sandbox: {
       requireSandbox: sandbox.requireSandbox ?? false,
       ...given({ wall: sandbox.bubblewrap ?? sandbox.wall, uid: sandbox.uid }),
