@@ -176,7 +176,8 @@ export async function startNode(config: NodeConfig): Promise<RunningNode> {
 }
 
 async function startIncarnation(config: NodeConfig, parts: ProcessParts): Promise<RunningNode> {
-  const [startedEpochMs, startedMs] = [epochMs(), nowMs()];
+  const startedEpochMs = epochMs();
+  const startedMs = nowMs();
   const keys = new KeyFiles(config.keyFile);
   // Fail on a missing key before touching anything.
   keys.read();
@@ -218,7 +219,10 @@ function openConfiguredAudit({ audit: file }: NodeConfig, log: Log, closers: Clo
   return audit;
 }
 
-/** The groups that may use the control socket. Without native calls the caller cannot be identified, so only the owner may. */
+/**
+ * The groups that may use the control socket. Without native calls the caller cannot be identified, so only the owner
+ * may.
+ */
 async function openAccess({ access }: NodeConfig, log: Log): Promise<Access> {
   const [readOnly, change] = await findGroups([access.readOnly, access.change]);
   const problem = readOnly === undefined && change === undefined ? undefined : nativeProblem();

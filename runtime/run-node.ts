@@ -10,8 +10,8 @@ import { killNodeProcesses } from "./os/processes/kill-all.ts";
 import { raisePriority } from "./os/scheduling-priority.ts";
 
 /**
- * Runs a node until it stops. The first SIGTERM or SIGINT stops it gracefully, a second one at once. SIGHUP reopens its log and audit file.
- * `audit` overrides the configured audit file.
+ * Runs a node until it stops. The first SIGTERM or SIGINT stops it gracefully, a second one at once. SIGHUP reopens its
+ * log and audit file. `audit` overrides the configured audit file.
  * @returns the exit code; the process must exit now.
  * @throws SystoleError when it cannot start.
  */

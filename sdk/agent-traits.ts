@@ -1,4 +1,5 @@
-// Validates what a resource agent declares: clone meta attributes, exclusivity, reloadable parameters and actions. Shared by the node and the conformance kit.
+// Validates what a resource agent declares: clone meta attributes, exclusivity, reloadable parameters and actions.
+// Shared by the node and the conformance kit.
 
 import type { TObject } from "typebox";
 import { renamesOf } from "./parameters.ts";

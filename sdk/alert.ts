@@ -1,8 +1,9 @@
 // The contract of an alert sink, which delivers cluster events to operators and external systems.
 //
-// The cluster never waits for a sink. The sending node keeps an ordered queue per recipient, and retries for a while when `deliver` rejects or times out. An
-// alert may therefore arrive twice, with the same `deliveryId`. It may also be lost: a node that dies loses its queue, and a long outage drops the oldest
-// alerts. The recipient then gets an alert of kind `dropped`.
+// The cluster never waits for a sink. The sending node keeps an ordered queue per recipient, and retries for a while
+// when `deliver` rejects or times out. An alert may therefore arrive twice, with the same `deliveryId`. It may also be
+// lost: a node that dies loses its queue, and a long outage drops the oldest alerts. The recipient then gets an alert
+// of kind `dropped`.
 
 import type { Static, TObject } from "typebox";
 import type { Context } from "./context.ts";
@@ -15,7 +16,10 @@ export interface AlertFacts {
   readonly deliveryId: string;
   /** Sequence number on the sending node, from 1 at each of its starts. (CRM_alert_node_sequence) */
   readonly sequence: number;
-  /** Time of the event on the sending node, in milliseconds since 1970. (CRM_alert_timestamp_epoch, CRM_alert_timestamp_usec) */
+  /**
+   * Time of the event on the sending node, in milliseconds since 1970. (CRM_alert_timestamp_epoch,
+   * CRM_alert_timestamp_usec)
+   */
   readonly epochMs: number;
   /** The same time, in the configured `timestamp-format`. (CRM_alert_timestamp) */
   readonly timestamp: string;
@@ -39,9 +43,15 @@ export interface NodeAlert extends AlertFacts {
   readonly state: "member" | "lost";
   /** Why a node is lost: it left, stopped responding, restarted, or is unreachable for some nodes. */
   readonly cause?: "left" | "silent" | "restarted" | "unreachable";
-  /** Whether the sender's partition may act. If false, the sender is in a minority, and a quorate partition may report the opposite. */
+  /**
+   * Whether the sender's partition may act. If false, the sender is in a minority, and a quorate partition may report
+   * the opposite.
+   */
   readonly primary: boolean;
-  /** Only in an alert about readiness, whose `node` is the sender: true when a new fault endangers a failover, false when none is left. */
+  /**
+   * Only in an alert about readiness, whose `node` is the sender: true when a new fault endangers a failover, false
+   * when none is left.
+   */
   readonly atRisk?: boolean;
 }
 
@@ -62,7 +72,10 @@ export interface FencingAlert extends AlertFacts {
   readonly reason: string;
 }
 
-/** A resource operation finished, or a recurring one changed its result. Sent by the node that ran it. Probes with the expected result are not sent. */
+/**
+ * A resource operation finished, or a recurring one changed its result. Sent by the node that ran it. Probes with the
+ * expected result are not sent.
+ */
 export interface ResourceAlert extends AlertFacts {
   readonly kind: "resource";
   /** The node that ran it. (CRM_alert_node) */
@@ -76,7 +89,9 @@ export interface ResourceAlert extends AlertFacts {
   /** The actual and the expected OCF exit code. (CRM_alert_rc, CRM_alert_target_rc) */
   readonly rc: number;
   readonly targetRc: number;
-  /** Execution status. `done`: it ran to completion, with `rc`. (CRM_alert_status as a number, CRM_alert_desc as text) */
+  /**
+   * Execution status. `done`: it ran to completion, with `rc`. (CRM_alert_status as a number, CRM_alert_desc as text)
+   */
   readonly status: "done" | "timeout" | "error" | "not-installed";
   /** Whether the result was the expected one. */
   readonly ok: boolean;
@@ -85,8 +100,8 @@ export interface ResourceAlert extends AlertFacts {
   /** The agent's message; may be empty. */
   readonly reason: string;
   /**
-   * Set only when a monitor's report has changed. True: the instance runs but is degraded; `ok` is false, and `rc` is 190, or 191 if it is promoted. False:
-   * it has recovered.
+   * Set only when a monitor's report has changed. True: the instance runs but is degraded; `ok` is false, and `rc` is
+   * 190, or 191 if it is promoted. False: it has recovered.
    */
   readonly degraded?: boolean;
 }
@@ -129,20 +144,23 @@ export interface AlertSinkSpec<Schema extends TObject = TObject, P extends Permi
   /** One line. */
   readonly summary: string;
   /**
-   * Schema of the alert's instance attributes, which those of the recipient override. The recipient's value is in the alert, and is `{recipient}` in
-   * permissions.
+   * Schema of the alert's instance attributes, which those of the recipient override. The recipient's value is in the
+   * alert, and is `{recipient}` in permissions.
    */
   readonly parameters: Schema;
   readonly permissions?: P;
-  /** The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it in every new plugin. */
+  /**
+   * The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it
+   * in every new plugin.
+   */
   readonly strict?: boolean;
   /** Memory limit of the plugin's process, for all instances together. It is restarted above that. Default 128. */
   readonly memoryLimitMiB?: number;
   /** Suggested timeout, such as "10s". The meta attribute `timeout` in the CIB applies (default 30s). */
   readonly timeouts?: Partial<Record<"deliver", string>>;
   /**
-   * Resolves when the recipient has the alert. A rejection is retried, except for an AgentError with a code other than `generic`, which drops the alert.
-   * `ctx.resource` is the id of the recipient, or of the alert if it has none.
+   * Resolves when the recipient has the alert. A rejection is retried, except for an AgentError with a code other than
+   * `generic`, which drops the alert. `ctx.resource` is the id of the recipient, or of the alert if it has none.
    */
   // biome-ignore lint/suspicious/noConfusingVoidType: most sinks return nothing, and say so.
   deliver(alert: Alert, ctx: Context<Static<Schema>, P>): Promise<NotDelivered | void>;

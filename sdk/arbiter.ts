@@ -1,7 +1,8 @@
 // The contract of an arbiter: a compare-and-swap register at a third site, which breaks the tie between two partitions.
 //
-// The cluster decides what it writes. The arbiter stores one text, and replaces it only if it is unchanged since it was read. The comparison must be atomic and
-// linearizable, and a write must be durable before it is acknowledged. Otherwise split brain is possible.
+// The cluster decides what it writes. The arbiter stores one text, and replaces it only if it is unchanged since it was
+// read. The comparison must be atomic and linearizable, and a write must be durable before it is acknowledged.
+// Otherwise split brain is possible.
 
 import type { Static, TObject } from "typebox";
 import type { Context } from "./context.ts";
@@ -25,14 +26,20 @@ export interface RegisterReplacement {
 
 /** The definition of an arbiter. */
 export interface ArbiterSpec<Schema extends TObject = TObject, P extends Permissions = Permissions> {
-  /** Also the file name: lower-case letters, digits and hyphens. It is `quorum.arbiter.plugin` in the node configuration. */
+  /**
+   * Also the file name: lower-case letters, digits and hyphens. It is `quorum.arbiter.plugin` in the node
+   * configuration.
+   */
   readonly name: string;
   /** One line. */
   readonly summary: string;
   /** Schema of `quorum.arbiter.parameters` in the node configuration. */
   readonly parameters: Schema;
   readonly permissions?: P;
-  /** The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it in every new plugin. */
+  /**
+   * The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it
+   * in every new plugin.
+   */
   readonly strict?: boolean;
   /** Memory limit of the plugin's process. It is restarted above that. Default 128. */
   readonly memoryLimitMiB?: number;
@@ -41,8 +48,8 @@ export interface ArbiterSpec<Schema extends TObject = TObject, P extends Permiss
   /** Returns the current content, or undefined only if the register is empty. Rejects when in doubt. */
   read(ctx: Context<Static<Schema>, P>): Promise<RegisterContent | undefined>;
   /**
-   * "replaced": the write is durable. "conflict": the content differs, and the write will never take effect. Rejects in every other case; the cluster then
-   * treats the outcome as unknown and reads again.
+   * "replaced": the write is durable. "conflict": the content differs, and the write will never take effect. Rejects in
+   * every other case; the cluster then treats the outcome as unknown and reads again.
    */
   replace(wanted: RegisterReplacement, ctx: Context<Static<Schema>, P>): Promise<"replaced" | "conflict">;
 }

@@ -1,7 +1,7 @@
 // The capabilities of `ctx`. Each exists only if the plugin declares its permission (permissions.ts).
 //
-// A capability is an asynchronous call with plain data, which the host performs after a permission check, so the plugin can run in another process. When
-// `ctx.signal` fires, pending calls reject, and what they started is terminated.
+// A capability is an asynchronous call with plain data, which the host performs after a permission check, so the plugin
+// can run in another process. When `ctx.signal` fires, pending calls reject, and what they started is terminated.
 
 import type { Dollar } from "./dollar.ts";
 import type { FileReader, FileWriter } from "./files.ts";
@@ -33,13 +33,17 @@ export interface RunOptions extends ProgramOptions {
   readonly input?: string;
   /** Resolves for any exit code. By default a non-zero code rejects with an AgentError that quotes stderr. */
   readonly allowFailure?: boolean;
-  /** Terminates the command after this time, and rejects with the system code `ETIMEDOUT`, also with `allowFailure`. Default: the call's deadline. */
+  /**
+   * Terminates the command after this time, and rejects with the system code `ETIMEDOUT`, also with `allowFailure`.
+   * Default: the call's deadline.
+   */
   readonly timeoutMs?: number;
 }
 
 /**
- * Runs a command without a shell, in its own process group, and waits for its exit. Rejects with AgentError: `not-installed` (no such program),
- * `privileges` (not executable), `generic` (non-zero exit code without `allowFailure`, or over 1 MiB of output), `denied`.
+ * Runs a command without a shell, in its own process group, and waits for its exit. Rejects with AgentError:
+ * `not-installed` (no such program), `privileges` (not executable), `generic` (non-zero exit code without
+ * `allowFailure`, or over 1 MiB of output), `denied`.
  */
 export type Run = (program: string, args?: readonly string[], options?: RunOptions) => Promise<RunResult>;
 
@@ -63,13 +67,14 @@ export interface DaemonStop {
   /** Sent first. Default SIGTERM. */
   readonly signal?: string;
   /**
-   * Target of the signal. `group` (default): all processes of the daemon. `leader`: only the started process, for programs that stop their own children,
-   * such as PostgreSQL. Remaining processes get the signal after the leader exits.
+   * Target of the signal. `group` (default): all processes of the daemon. `leader`: only the started process, for
+   * programs that stop their own children, such as PostgreSQL. Remaining processes get the signal after the leader
+   * exits.
    */
   readonly to?: "group" | "leader";
   /**
-   * Grace period before SIGKILL; 0 kills at once. Without it: 5,000, renewed for as long as the daemon visibly saves data. Either ends at 80% of the call's
-   * remaining time.
+   * Grace period before SIGKILL; 0 kills at once. Without it: 5,000, renewed for as long as the daemon visibly saves
+   * data. Either ends at 80% of the call's remaining time.
    */
   readonly graceMs?: number;
 }
@@ -82,22 +87,31 @@ export interface DaemonState {
   readonly leftBehind: readonly number[];
   /** Without `identity`: how it exited, as far as the host knows, with its last lines of output. */
   readonly ended?: string;
-  /** With `ended`: up to 16 KiB of its last output, for a program whose last lines do not name the cause. Quote it with `quotedOutput`. */
+  /**
+   * With `ended`: up to 16 KiB of its last output, for a program whose last lines do not name the cause. Quote it with
+   * `quotedOutput`.
+   */
   readonly output?: string;
 }
 
 /**
- * The instance's long-running process (at most one), in its own process group and session. It survives a planned restart of Systole: its identity is stored
- * in the instance's state and verified against the live process.
+ * The instance's long-running process (at most one), in its own process group and session. It survives a planned
+ * restart of Systole: its identity is stored in the instance's state and verified against the live process.
  */
 export interface Daemon {
   /** Starts the daemon, or returns the running one. Rejects like `run`. Does not wait for readiness. */
   start(program: string, args?: readonly string[], options?: DaemonOptions): Promise<ProcessIdentity>;
-  /** Whether `start` would find what it needs. Always present on a node; optional in fakes, so call it through `checkDaemon`. */
+  /**
+   * Whether `start` would find what it needs. Always present on a node; optional in fakes, so call it through
+   * `checkDaemon`.
+   */
   check?(program: string, args?: readonly string[], options?: DaemonOptions): Promise<PreflightResult>;
   /** Finds the recorded daemon, also after a restart of Systole. Costs one read below /proc while it is alive. */
   adopt(): Promise<DaemonState>;
-  /** Signals only the started process, typically to reload its files. Rejects with AgentError `generic` if it is not running. */
+  /**
+   * Signals only the started process, typically to reload its files. Rejects with AgentError `generic` if it is not
+   * running.
+   */
   signal(signal: "SIGHUP" | "SIGUSR1" | "SIGUSR2" | "SIGWINCH"): Promise<void>;
   /** Terminates the daemon and all its remaining processes. Resolves when they are gone. Idempotent. */
   stop(options?: DaemonStop): Promise<void>;
@@ -129,7 +143,9 @@ export type Fetch = (url: string, options?: FetchOptions) => Promise<FetchResult
 
 /** Selects processes. */
 export type ProcessQuery =
-  /** Processes with `NAME=value` in their environment, and their descendants unless these have another value for NAME. */
+  /**
+   * Processes with `NAME=value` in their environment, and their descendants unless these have another value for NAME.
+   */
   | { readonly marker: string }
   /** Those of these processes that are still alive. */
   | { readonly identities: readonly ProcessIdentity[] };
@@ -137,8 +153,8 @@ export type ProcessQuery =
 /** Processes of this machine. */
 export interface Processes {
   /**
-   * Returns live processes, without zombies. A scan takes a few milliseconds and can miss the child of a process that forks and exits meanwhile: scan twice
-   * before you conclude that none is left.
+   * Returns live processes, without zombies. A scan takes a few milliseconds and can miss the child of a process that
+   * forks and exits meanwhile: scan twice before you conclude that none is left.
    */
   find(query: ProcessQuery): Promise<readonly ProcessIdentity[]>;
   /** Sends SIGKILL, never to a reused pid. A process that has already exited is no error. */
@@ -174,8 +190,8 @@ export interface UdpLocal {
   /** Multicast groups to join. `permissions.net` must allow each of them with the port. */
   readonly groups?: readonly UdpGroup[];
   /**
-   * Outgoing interface for IPv4 broadcast and multicast, such as `eth0`. With it, `send` to 255.255.255.255 reaches that interface's network. While the
-   * interface has no address or no link, nothing is sent, and that is logged.
+   * Outgoing interface for IPv4 broadcast and multicast, such as `eth0`. With it, `send` to 255.255.255.255 reaches
+   * that interface's network. While the interface has no address or no link, nothing is sent, and that is logged.
    */
   readonly device?: string;
   /** Multicast TTL. Default 1. */
@@ -187,19 +203,21 @@ export interface Udp {
   /** Binds a socket. Rejects with AgentError `generic` (with address and reason), `denied`. */
   bind(local: UdpLocal, receive: (bytes: Uint8Array, address: string, port: number) => void): Promise<UdpSocket>;
   /**
-   * Resolves a host name that `permissions.net` allows with this port. Sockets of this call may then send to its addresses. Rejects with AgentError
-   * `generic` (unknown name), `denied`. Always present on a node; optional in fakes.
+   * Resolves a host name that `permissions.net` allows with this port. Sockets of this call may then send to its
+   * addresses. Rejects with AgentError `generic` (unknown name), `denied`. Always present on a node; optional in fakes.
    */
   resolve?(host: string, port: number): Promise<readonly string[]>;
 }
 
 /** Node attributes, for rules, operators and the other instances of a clone. */
 export interface Attributes {
-  /** The committed value on that node (default: this one); undefined if unset. A recent `set` may not be visible yet. */
+  /**
+   * The committed value on that node (default: this one); undefined if unset. A recent `set` may not be visible yet.
+   */
   get(name: string, node?: string): Promise<string | undefined>;
   /**
-   * Sets an attribute of this node until the node leaves. With `dampeningMs`, the cluster waits that long for the other nodes' values and commits all
-   * together, so nothing moves to a node that is about to report the same.
+   * Sets an attribute of this node until the node leaves. With `dampeningMs`, the cluster waits that long for the other
+   * nodes' values and commits all together, so nothing moves to a node that is about to report the same.
    */
   set(name: string, value: string, options?: { readonly dampeningMs?: number }): Promise<void>;
   remove(name: string): Promise<void>;
@@ -214,7 +232,10 @@ export interface ClusterNode {
   readonly remote?: true;
   /** Present while the node is in maintenance, also after `stop --keep-services`. Its resources are not monitored. */
   readonly maintenance?: true;
-  /** For a node that went offline unexpectedly: when this node lost it, in `Date.now()` time. Absent if this node did not observe that. */
+  /**
+   * For a node that went offline unexpectedly: when this node lost it, in `Date.now()` time. Absent if this node did
+   * not observe that.
+   */
   readonly lostAtMs?: number;
 }
 
@@ -236,22 +257,24 @@ export interface Cluster {
   /** All members, and the remote nodes on which this resource runs or may run. Sorted by name. */
   nodes(): Promise<readonly ClusterNode[]>;
   /**
-   * The running instances of this clone, including this one, sorted by node. An instance that is still starting is not listed. One on a lost node stays
-   * listed until that node is fenced.
+   * The running instances of this clone, including this one, sorted by node. An instance that is still starting is not
+   * listed. One on a lost node stays listed until that node is fenced.
    */
   instances(): Promise<readonly RunningInstance[]>;
 }
 
 /**
- * One text that all instances of a resource share, in the replicated configuration. It survives a restart of all nodes, and `undo`, `restore` and `apply`
- * never roll it back. Each change is written to every node's disk, so use it for facts that rarely change.
+ * One text that all instances of a resource share, in the replicated configuration. It survives a restart of all nodes,
+ * and `undo`, `restore` and `apply` never roll it back. Each change is written to every node's disk, so use it for
+ * facts that rarely change.
  */
 export interface SharedRecord {
   /** The last committed value that this node knows; undefined if it was never written. */
   get(): Promise<string | undefined>;
   /**
-   * Compare and swap; `value` has at most 16 KiB. True: it is committed. False: the record was not `expected`. Either way `get` is up to date
-   * afterwards. Rejects with AgentError `generic`: at once without quorum, and within 5 s if the outcome is unknown.
+   * Compare and swap; `value` has at most 16 KiB. True: it is committed. False: the record was not `expected`. Either
+   * way `get` is up to date afterwards. Rejects with AgentError `generic`: at once without quorum, and within 5 s if
+   * the outcome is unknown.
    */
   replace(expected: string | undefined, value: string): Promise<boolean>;
 }
@@ -260,7 +283,10 @@ export interface SharedRecord {
 export interface Schedule {
   /** The interval of a recurring monitor; 0 in a probe and in any other call. */
   intervalMs(): Promise<number>;
-  /** Runs the next recurring monitor after this delay (at least 100 ms), unless it is due earlier. For tracking work in progress. */
+  /**
+   * Runs the next recurring monitor after this delay (at least 100 ms), unless it is due earlier. For tracking work in
+   * progress.
+   */
   recheck(afterMs: number): Promise<void>;
 }
 
@@ -277,8 +303,9 @@ export interface HostCrypto {
 export interface State {
   get(key: string): Promise<string | undefined>;
   /**
-   * An instance can store at most 64 KiB in total. Only a change is written to the disk. Use `lazy` for a value that changes at each monitor, such as a time:
-   * it is written only with another change, or when the node stops. So after a crash, `get` may return an earlier value.
+   * An instance can store at most 64 KiB in total. Only a change is written to the disk. Use `lazy` for a value that
+   * changes at each monitor, such as a time: it is written only with another change, or when the node stops. So after a
+   * crash, `get` may return an earlier value.
    */
   set(key: string, value: string, options?: { readonly lazy?: boolean }): Promise<void>;
   remove(key: string): Promise<void>;
@@ -334,8 +361,8 @@ export type Capabilities<P> = If<Has<P, "run">, { readonly run: Run; readonly sp
     Has<P, "promotionScore">,
     {
       /**
-       * Sets this node's promotion score, from -1,000,000 to 1,000,000. A positive score allows promotion, and `undefined` removes it. It is stored in the
-       * node attribute `master-RESOURCE`. The host removes it after a stop.
+       * Sets this node's promotion score, from -1,000,000 to 1,000,000. A positive score allows promotion, and
+       * `undefined` removes it. It is stored in the node attribute `master-RESOURCE`. The host removes it after a stop.
        */
       readonly promotionScore: (score: number | undefined) => Promise<void>;
     }

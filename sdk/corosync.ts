@@ -1,6 +1,7 @@
 // The `ctx.corosync` capability: process groups, membership and quorum of the local corosync daemon.
 //
-// Only transports can have it (`permissions: { corosync: true }`), because they run inside the node and are trusted. The host loads the native libraries.
+// Only transports can have it (`permissions: { corosync: true }`), because they run inside the node and are trusted.
+// The host loads the native libraries.
 
 /** A member process of a group. */
 export interface CorosyncProcess {
@@ -43,7 +44,9 @@ export type CorosyncEvent =
 /** A joined process group. */
 export interface CorosyncGroup {
   readonly self: CorosyncProcess;
-  /** Multicasts to all members. Never blocks or throws. A message that cannot be sent for long is dropped and logged. */
+  /**
+   * Multicasts to all members. Never blocks or throws. A message that cannot be sent for long is dropped and logged.
+   */
   send(bytes: Uint8Array): void;
   /** Leaves the group. Idempotent. No events follow. */
   close(): Promise<void>;
@@ -54,8 +57,9 @@ export interface Corosync {
   /** The current nodes of corosync.conf. Rejects like `join`. */
   nodes(): Promise<readonly CorosyncNode[]>;
   /**
-   * Joins the named group (at most 128 bytes) as this node's only process. Events start after it resolves. Rejects with AgentError: `not-installed` (no
-   * libraries), `privileges` (user may not connect), `generic` (no daemon, or another local process is in the group).
+   * Joins the named group (at most 128 bytes) as this node's only process. Events start after it resolves. Rejects with
+   * AgentError: `not-installed` (no libraries), `privileges` (user may not connect), `generic` (no daemon, or another
+   * local process is in the group).
    */
   join(group: string, receive: (event: CorosyncEvent) => void): Promise<CorosyncGroup>;
 }

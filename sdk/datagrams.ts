@@ -31,7 +31,10 @@ export interface DatagramPeer {
 
 /** A UDP client for one device. */
 export interface UdpClient extends DatagramPeer {
-  /** Resolves with the response, or undefined after the last attempt. Rejects when the call is aborted. One request at a time. */
+  /**
+   * Resolves with the response, or undefined after the last attempt. Rejects when the call is aborted. One request at a
+   * time.
+   */
   request<Response>(request: UdpRequest<Response>): Promise<Response | undefined>;
   /** Sends a datagram without waiting for a response. */
   send(bytes: Uint8Array): void;
@@ -39,7 +42,9 @@ export interface UdpClient extends DatagramPeer {
   close(): Promise<void>;
 }
 
-/** The part of `ctx` that `connectUdp` needs. `permissions.net` must allow the peer, `0.0.0.0:0/udp` and `[::]:0/udp`. */
+/**
+ * The part of `ctx` that `connectUdp` needs. `permissions.net` must allow the peer, `0.0.0.0:0/udp` and `[::]:0/udp`.
+ */
 export type DatagramContext = Pick<BaseContext<unknown>, "sleep" | "signal"> & { readonly udp: Udp };
 
 const MAX_ADDRESSES = 4;
@@ -50,8 +55,8 @@ interface Route {
 }
 
 /**
- * Creates a client for an IP address or a host name. A device may respond on only one address of its name, so the first request goes to all of them, and
- * later ones to the address that responded.
+ * Creates a client for an IP address or a host name. A device may respond on only one address of its name, so the first
+ * request goes to all of them, and later ones to the address that responded.
  */
 export async function connectUdp(
   { udp, sleep, signal }: DatagramContext,

@@ -81,8 +81,8 @@ export interface Command extends Promise<CommandOutput>, AsyncIterable<string> {
 }
 
 /**
- * Runs a command, written as in zx: `` await $`zpool import ${pool}` ``. An interpolated value is always one argument. Commands and
- * pipelines need `permissions.run`; any other shell syntax needs `permissions.shell`.
+ * Runs a command, written as in zx: `` await $`zpool import ${pool}` ``. An interpolated value is always one argument.
+ * Commands and pipelines need `permissions.run`; any other shell syntax needs `permissions.shell`.
  */
 export interface Dollar extends CommandOptions {
   (pieces: TemplateStringsArray, ...values: readonly CommandValue[]): Command;

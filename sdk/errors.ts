@@ -53,7 +53,9 @@ export class AgentError extends Error {
   }
 }
 
-/** Tests for an AgentError. Unlike `instanceof`, it works across bundles, each of which has its own copy of the class. */
+/**
+ * Tests for an AgentError. Unlike `instanceof`, it works across bundles, each of which has its own copy of the class.
+ */
 export function isAgentError(error: unknown): error is AgentError {
   return (
     error instanceof Error &&

@@ -1,4 +1,5 @@
-// What a promoted instance reports about its own loss, and its parser. Shared by the node, the conformance kit and the prediction.
+// What a promoted instance reports about its own loss, and its parser. Shared by the node, the conformance kit and the
+// prediction.
 
 /**
  * Why no replica could be promoted. Any but `no-replica` is a fault in `status`.
@@ -15,7 +16,10 @@ export interface WriteQuorum {
   readonly nodes: readonly string[];
 }
 
-/** What would happen if the node of this promoted instance were lost now. It feeds predictions only: the promotion scores decide the real failover. */
+/**
+ * What would happen if the node of this promoted instance were lost now. It feeds predictions only: the promotion
+ * scores decide the real failover.
+ */
 export interface FailoverReport {
   /** The nodes whose replicas could be promoted. Each counts only while it runs and has a positive promotion score. */
   readonly candidates: readonly string[];

@@ -1,7 +1,7 @@
 // The contract of a fence device, which reads and switches the power of nodes.
 //
-// The cluster trusts only readings: after `setPower` off, it polls `power` until that returns "off" or the deadline passes. A device can fail, but it cannot
-// confirm a fence that it did not observe.
+// The cluster trusts only readings: after `setPower` off, it polls `power` until that returns "off" or the deadline
+// passes. A device can fail, but it cannot confirm a fence that it did not observe.
 
 import type { Static, TObject } from "typebox";
 import type { Context } from "./context.ts";
@@ -39,7 +39,10 @@ export interface FenceTarget {
   readonly name?: string;
 }
 
-/** The definition of a fence device. Every function must be idempotent. `target` is the node's entry in `pcmk_host_map`, or else its name. */
+/**
+ * The definition of a fence device. Every function must be idempotent. `target` is the node's entry in `pcmk_host_map`,
+ * or else its name.
+ */
 export interface FenceDeviceSpec<Schema extends TObject = TObject, P extends Permissions = Permissions> {
   /** Also the file name: lower-case letters, digits and hyphens. In the CIB: class `stonith`, type `systole:NAME`. */
   readonly name: string;
@@ -48,27 +51,38 @@ export interface FenceDeviceSpec<Schema extends TObject = TObject, P extends Per
   /** Schema of the instance parameters. The host handles `pcmk_*`. */
   readonly parameters: Schema;
   readonly permissions?: P;
-  /** The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it in every new plugin. */
+  /**
+   * The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it
+   * in every new plugin.
+   */
   readonly strict?: boolean;
   /** Memory limit of the plugin's process, for all instances together. It is restarted above that. Default 128. */
   readonly memoryLimitMiB?: number;
   /** Suggested timeouts, such as "5s". */
   readonly timeouts?: Partial<Record<"power" | "setPower" | "check", string>>;
   /**
-   * How long the machine may keep running after the device reads "off", such as "2s" for an outlet, because power supplies bridge short gaps. The node
-   * counts as fenced only after that. Default: none, as for a BMC. `pcmk_settle_time` overrides it.
+   * How long the machine may keep running after the device reads "off", such as "2s" for an outlet, because power
+   * supplies bridge short gaps. The node counts as fenced only after that. Default: none, as for a BMC.
+   * `pcmk_settle_time` overrides it.
    */
   readonly settleTime?: string;
-  /** How long the power stays off in a reboot, such as "5s" for an outlet. Recovery does not wait for it. `pcmk_min_off_time` overrides it. */
+  /**
+   * How long the power stays off in a reboot, such as "5s" for an outlet. Recovery does not wait for it.
+   * `pcmk_min_off_time` overrides it.
+   */
   readonly minOffTime?: string;
   /**
-   * Names the parameter with the addresses of BMCs, or of other devices that handle one session at a time. A node serializes its calls per address, across
-   * all devices, and a fence aborts a monitor. A target `ADDRESS` or `ADDRESS/ANYTHING` occupies only that address.
+   * Names the parameter with the addresses of BMCs, or of other devices that handle one session at a time. A node
+   * serializes its calls per address, across all devices, and a fence aborts a monitor. A target `ADDRESS` or
+   * `ADDRESS/ANYTHING` occupies only that address.
    */
   readonly bmcParameter?: string;
   /** Reads the power, without side effects. Rejects or returns "unknown" when in doubt. */
   power(target: string, ctx: Context<Static<Schema>, P>): Promise<Power>;
-  /** Switches the power. May return before the switch takes effect: the host polls `power`. Rejects with AgentError `unimplemented` if unsupported. */
+  /**
+   * Switches the power. May return before the switch takes effect: the host polls `power`. Rejects with AgentError
+   * `unimplemented` if unsupported.
+   */
   setPower(target: string, want: "on" | "off", ctx: Context<Static<Schema>, P>): Promise<void>;
   /** Lists all targets, if the device knows them. */
   list?(ctx: Context<Static<Schema>, P>): Promise<readonly FenceTarget[]>;

@@ -55,7 +55,10 @@ export interface FileStatus {
 export interface FileReader extends ReadFiles {
   /** At most 1 MiB. */
   readBytes(path: string): Promise<Uint8Array | undefined>;
-  /** Sorted by name. Needs a grant for the directory's content, and lists only readable entries and their parent directories. */
+  /**
+   * Sorted by name. Needs a grant for the directory's content, and lists only readable entries and their parent
+   * directories.
+   */
   list(path: string): Promise<readonly DirectoryEntry[] | undefined>;
   /** With `followLinks: false`, describes a symbolic link itself. */
   stat(path: string, options?: { readonly followLinks?: boolean }): Promise<FileStatus | undefined>;
@@ -70,13 +73,17 @@ export interface WriteOptions {
   /** Rejects with the system code `EEXIST` if the file exists. */
   readonly exclusive?: boolean;
   /**
-   * An existing file keeps its owner, group and mode, without setuid, setgid and sticky; `mode` is for a new file only. A symbolic link is
-   * followed or refused, never replaced. A file that cannot be replaced atomically, as in `/proc/sys`, is written in place.
+   * An existing file keeps its owner, group and mode, without setuid, setgid and sticky; `mode` is for a new file only.
+   * A symbolic link is followed or refused, never replaced. A file that cannot be replaced atomically, as in
+   * `/proc/sys`, is written in place.
    */
   readonly preserve?: boolean;
   /** Resolves only when the file and its name are on the disk. */
   readonly flush?: boolean;
-  /** A name for appends that belong together. One rejects with `unimplemented` if the file is not that of the previous one in this call. */
+  /**
+   * A name for appends that belong together. One rejects with `unimplemented` if the file is not that of the previous
+   * one in this call.
+   */
   readonly series?: string;
 }
 
@@ -94,6 +101,9 @@ export interface FileWriter extends WriteFiles {
   chmod(path: string, mode: number): Promise<void>;
   /** Changes the owner of what `chmod` may change. Always present on a node; optional in fakes. */
   chown?(path: string, owner: FileOwner): Promise<void>;
-  /** Like `remove` or `removeDirectory`, but a missing one rejects with the system code `ENOENT`. Always present on a node; optional in fakes. */
+  /**
+   * Like `remove` or `removeDirectory`, but a missing one rejects with the system code `ENOENT`. Always present on a
+   * node; optional in fakes.
+   */
   removeExisting?(path: string, type: "file" | "directory"): Promise<void>;
 }

@@ -7,14 +7,17 @@ const DELAYS = backoff(250, 4_000);
 /** Left of the call's time after the last delay, for one more request. */
 const RESERVE_MS = 1_000;
 
-/** The value of the header Authorization for HTTP Basic, in UTF-8. `btoa` alone fails for most characters beyond ASCII. */
+/**
+ * The value of the header Authorization for HTTP Basic, in UTF-8. `btoa` alone fails for most characters beyond ASCII.
+ */
 export function basicAuthorization(username: string, password: string): string {
   return `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(`${username}:${password}`)))}`;
 }
 
 /**
- * Repeats a request while the server is busy: by default, for the statuses 429 and 503. It waits with exponential backoff and jitter, and at least for the
- * seconds in Retry-After. Shortly before the call's deadline it resolves with the last response, so that the caller can report the reason.
+ * Repeats a request while the server is busy: by default, for the statuses 429 and 503. It waits with exponential
+ * backoff and jitter, and at least for the seconds in Retry-After. Shortly before the call's deadline it resolves with
+ * the last response, so that the caller can report the reason.
  */
 export async function retryWhileBusy(
   { sleep, remainingMs }: Pick<BaseContext<unknown>, "sleep" | "remainingMs">,

@@ -22,8 +22,8 @@ function conforms(schema: unknown, value: unknown): boolean {
 }
 
 /**
- * Whether a value has the type of a schema that was built with `Type`. Objects may have further members. Only types are checked, not constraints such as
- * `pattern` or `minimum`.
+ * Whether a value has the type of a schema that was built with `Type`. Objects may have further members. Only types are
+ * checked, not constraints such as `pattern` or `minimum`.
  */
 export function matchesSchema<Schema extends TSchema>(schema: Schema, value: unknown): value is Static<Schema> {
   return conforms(schema, value);

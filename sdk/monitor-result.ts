@@ -1,4 +1,5 @@
-// Parses the result of `monitor`. Shared by the node, the conformance kit and `testCluster`, so that they agree on its meaning.
+// Parses the result of `monitor`. Shared by the node, the conformance kit and `testCluster`, so that they agree on its
+// meaning.
 
 import { parseFailoverReport } from "./failover-report.ts";
 import type { ResourceReport } from "./resource-agent.ts";

@@ -1,5 +1,5 @@
-// Parameter types with units. The CIB stores only strings; these schemas make the host parse them into milliseconds, lists or signals. Each is a TypeBox schema
-// with one extra member, `systole`.
+// Parameter types with units. The CIB stores only strings; these schemas make the host parse them into milliseconds,
+// lists or signals. Each is a TypeBox schema with one extra member, `systole`.
 
 import * as Type from "typebox";
 
@@ -12,8 +12,8 @@ export function Secret(description: string, options: { readonly default?: string
 }
 
 /**
- * A duration, which the plugin gets as whole milliseconds. Written as `500ms`, `20s`, `5min`, `2h` or a number of seconds, as everywhere in the CIB.
- * `defaultMs` makes it optional.
+ * A duration, which the plugin gets as whole milliseconds. Written as `500ms`, `20s`, `5min`, `2h` or a number of
+ * seconds, as everywhere in the CIB. `defaultMs` makes it optional.
  */
 export function Duration(
   description: string,
@@ -32,8 +32,9 @@ export function Duration(
 export const MAXIMUM_DURATION_MS = 2_147_483_647;
 
 /**
- * A space-separated list, such as arguments or NAME=value pairs. Quotes ('...' or "...") keep spaces, and a backslash escapes the next character. No shell
- * is involved: `$x`, `*` and `;` are literal. `each`: a pattern that every word must match, and its title for the error message.
+ * A space-separated list, such as arguments or NAME=value pairs. Quotes ('...' or "...") keep spaces, and a backslash
+ * escapes the next character. No shell is involved: `$x`, `*` and `;` are literal. `each`: a pattern that every word
+ * must match, and its title for the error message.
  */
 export function Words(
   description: string,
@@ -52,8 +53,8 @@ export function Words(
 }
 
 /**
- * A parameter that had another name, or several: `directory: Renamed("dir", Type.String())`. Configurations and permissions may keep using those. The plugin
- * gets the value under the current name.
+ * A parameter that had another name, or several: `directory: Renamed("dir", Type.String())`. Configurations and
+ * permissions may keep using those. The plugin gets the value under the current name.
  */
 export function Renamed<Schema extends Type.TSchema>(from: string | readonly string[], schema: Schema): Schema {
   return annotated(schema, { renamedFrom: [from, formerNamesOf(schema)].flat() });

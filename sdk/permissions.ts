@@ -1,24 +1,26 @@
-// Plugin permissions. They determine the type of `ctx`: without `run` in `permissions`, `ctx.run` does not compile. At run time they are shown to the operator,
-// and each capability call is checked against them.
+// Plugin permissions. They determine the type of `ctx`: without `run` in `permissions`, `ctx.run` does not compile. At
+// run time they are shown to the operator, and each capability call is checked against them.
 
 /**
- * The permissions of a plugin. Each entry is a pattern. `{name}` stands for that parameter: a list gives one pattern per value, and an unset parameter
- * gives none. `*` is a wildcard within one argument or segment.
+ * The permissions of a plugin. Each entry is a pattern. `{name}` stands for that parameter: a list gives one pattern
+ * per value, and an unset parameter gives none. `*` is a wildcard within one argument or segment.
  *
- * Built-in placeholders: `{node}` (the local node) and `{resource}` (the resource id); for a transport also `{self}` and `{peers}` (the configured
- * addresses).
+ * Built-in placeholders: `{node}` (the local node) and `{resource}` (the resource id); for a transport also `{self}`
+ * and `{peers}` (the configured addresses).
  */
 export interface Permissions {
   /**
-   * Commands for `ctx.run`, `ctx.spawn` and `ctx.$`: a program's name or path, alone (any arguments) or with one pattern per argument: `"ip"`, `"systemctl
-   * is-active {unit}"`, `"ping -c 1 *"`. A final `...` allows any further arguments. `*` matches neither an option (`-x`) nor `..`.
+   * Commands for `ctx.run`, `ctx.spawn` and `ctx.$`: a program's name or path, alone (any arguments) or with one
+   * pattern per argument: `"ip"`, `"systemctl is-active {unit}"`, `"ping -c 1 *"`. A final `...` allows any further
+   * arguments. `*` matches neither an option (`-x`) nor `..`.
    */
   readonly run?: readonly string[];
   /** Programs for `ctx.daemon`, in the form of `run`. */
   readonly daemon?: readonly string[];
   /**
-   * Variables that `ctx.run` and `ctx.daemon` may set although they affect which code a program runs (PATH, LD_PRELOAD, BASH_ENV, PYTHONPATH, ...), as
-   * `NAME=value`: `"{environment}"`, `"PATH=/opt/tool/bin"`. Other variables need no permission.
+   * Variables that `ctx.run` and `ctx.daemon` may set although they affect which code a program runs (PATH, LD_PRELOAD,
+   * BASH_ENV, PYTHONPATH, ...), as `NAME=value`: `"{environment}"`, `"PATH=/opt/tool/bin"`. Other variables need no
+   * permission.
    */
   readonly env?: readonly string[];
   /** Users that `ctx.run` and `ctx.daemon` may start programs as: `"postgres"`, `"{user}"`. */
@@ -28,29 +30,39 @@ export interface Permissions {
   /** Resource limits that `ctx.daemon` may set, as `NAME=value`: `"nofile=*"`, `"core=0"`. */
   readonly limits?: readonly string[];
   /**
-   * Peers for `ctx.fetch`, `ctx.http`, `ctx.udp` and `ctx.tcp`: `"{address}:{port}/udp"`, `"{host}:443/tcp"`, or a URL, which grants its origin
-   * and its path: `"{readyUrl}"`, `"https://{address}/redfish/v1/*"`. A URL allows HTTP requests only, no socket. Each host may be queried
-   * with `node:dns`, and a name alone allows only that: `"_ldap._tcp.{domain}"`.
+   * Peers for `ctx.fetch`, `ctx.http`, `ctx.udp` and `ctx.tcp`: `"{address}:{port}/udp"`, `"{host}:443/tcp"`, or a URL,
+   * which grants its origin and its path: `"{readyUrl}"`, `"https://{address}/redfish/v1/*"`. A URL allows HTTP
+   * requests only, no socket. Each host may be queried with `node:dns`, and a name alone allows only that:
+   * `"_ldap._tcp.{domain}"`.
    */
   readonly net?: readonly string[];
   /** Local endpoints for `ctx.tcp.listen`: `"{address}:{port}/tcp"`. Port `0` is a free port that the system picks. */
   readonly listen?: readonly string[];
   /** Unix sockets for `ctx.unix.connect`, and for `ctx.http.request` with `socketPath`, in the form of `read`. */
   readonly unix?: readonly string[];
-  /** Files that `ctx.fs` may read, as absolute paths. `*` matches within one directory, and a final `/**` matches everything below. */
+  /**
+   * Files that `ctx.fs` may read, as absolute paths. `*` matches within one directory, and a final `/**` matches
+   * everything below.
+   */
   readonly read?: readonly string[];
   /** Files that `ctx.fs` may write and remove, in the form of `read`. Writing does not include reading. */
   readonly write?: readonly string[];
   /**
-   * Node attributes that `ctx.attributes` may read on all nodes and set on this one: `"ping-{resource}"`, `"disk-*"`. Here `{resource}` has no instance
-   * number, so all instances of a clone share the attribute.
+   * Node attributes that `ctx.attributes` may read on all nodes and set on this one: `"ping-{resource}"`, `"disk-*"`.
+   * Here `{resource}` has no instance number, so all instances of a clone share the attribute.
    */
   readonly attributes?: readonly string[];
-  /** Processes that `ctx.processes` may see and kill, by an environment marker: `"{marker}={value}"`, `"POWER_DOMAIN=*"`. */
+  /**
+   * Processes that `ctx.processes` may see and kill, by an environment marker: `"{marker}={value}"`,
+   * `"POWER_DOMAIN=*"`.
+   */
   readonly processes?: readonly string[];
   /** Scripts for `ctx.shell`, and any command. A plugin with this permission can run anything, as the node's user. */
   readonly shell?: true;
-  /** Allows TLS options that are unsafe today, for old devices: TLS 1.0 and 1.1, weak ciphers, small keys and unsafe renegotiation. */
+  /**
+   * Allows TLS options that are unsafe today, for old devices: TLS 1.0 and 1.1, weak ciphers, small keys and unsafe
+   * renegotiation.
+   */
   readonly legacyTls?: true;
   /** Enables `ctx.promotionScore`, which sets this node's promotion score. */
   readonly promotionScore?: true;

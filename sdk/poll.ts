@@ -18,7 +18,10 @@ export function backoff(initialMs: number, maxMs = Number.POSITIVE_INFINITY): Ba
   return (waitedMs) => Math.min(waitedMs + initialMs, maxMs);
 }
 
-/** Polls until `condition` is true. Resolves with false after `timeoutMs`. Rejects if `condition` rejects or the call's deadline passes. */
+/**
+ * Polls until `condition` is true. Resolves with false after `timeoutMs`. Rejects if `condition` rejects or the call's
+ * deadline passes.
+ */
 export async function pollUntil(
   { sleep }: Pick<BaseContext<unknown>, "sleep">,
   { interval, timeoutMs = Number.POSITIVE_INFINITY }: PollOptions,

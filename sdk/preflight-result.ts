@@ -1,7 +1,8 @@
 // The result of `preflight`, and its parser. Shared by the node and the conformance kit.
 
 /**
- * What a node lacks. The node reports "unknown" instead of "not ready" while a resource that could supply it does not run there.
+ * What a node lacks. The node reports "unknown" instead of "not ready" while a resource that could supply it does not
+ * run there.
  * - `file`: a file, directory or device
  * - `address`: a local IP address
  * - `interface`: a network interface

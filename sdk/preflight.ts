@@ -14,7 +14,10 @@ export async function checkAll(...checks: readonly (() => Promise<PreflightResul
   return "ready";
 }
 
-/** For `preflight`: whether `daemon.start` with these arguments would find its program, interpreter, user, group and directories. Starts nothing. */
+/**
+ * For `preflight`: whether `daemon.start` with these arguments would find its program, interpreter, user, group and
+ * directories. Starts nothing.
+ */
 export async function checkDaemon(
   { daemon }: { readonly daemon: Daemon },
   program: string,
@@ -29,7 +32,10 @@ export async function checkFile({ fs }: { readonly fs: FileReader }, path: strin
   return (await fs.stat(path)) === undefined ? { notReady: `${path} does not exist.`, cause: "file", path } : "ready";
 }
 
-/** For `start`, which can so share a check with `preflight`: throws an AgentError if the result is not ready. An unknown result passes. */
+/**
+ * For `start`, which can so share a check with `preflight`: throws an AgentError if the result is not ready. An unknown
+ * result passes.
+ */
 export function requireReady(result: PreflightResult): void {
   if (result === "ready" || "unknown" in result) return;
   throw new AgentError(result.cause === "file" ? "not-installed" : "generic", result.notReady);

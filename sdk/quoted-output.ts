@@ -1,4 +1,5 @@
-// Quotes the output of a service in a message. The node recognises this form, and shows the quote only to administrators (runtime/model/secrets.ts).
+// Quotes the output of a service in a message. The node recognises this form, and shows the quote only to
+// administrators (runtime/model/secrets.ts).
 
 /** Bounds what a failure adds to the CIB. */
 const QUOTED_CHARACTERS = 400;
@@ -17,7 +18,10 @@ export function asQuoted(text: string): string {
     .trim();
 }
 
-/** A clause that continues a sentence with the end of `output`, on one line. Read-only users do not see the quote. Empty if there is no output. */
+/**
+ * A clause that continues a sentence with the end of `output`, on one line. Read-only users do not see the quote. Empty
+ * if there is no output.
+ */
 export function quotedOutput(output: string): string {
   const line = asQuoted(output);
   if (line === "") return "";

@@ -9,21 +9,28 @@ import type { PreflightResult } from "./preflight-result.ts";
 import type { Watch } from "./watch.ts";
 
 /**
- * The result of `monitor`. `stopped` means cleanly stopped, with nothing left behind. A partly running or unhealthy service is `failed`, with a
- * one-sentence reason. `promoted` is running in the promoted role.
+ * The result of `monitor`. `stopped` means cleanly stopped, with nothing left behind. A partly running or unhealthy
+ * service is `failed`, with a one-sentence reason. `promoted` is running in the promoted role.
  *
- * After `start`, the node polls `monitor` until the service runs or the start times out. `final` marks a permanent failure, which fails the start at once.
+ * After `start`, the node polls `monitor` until the service runs or the start times out. `final` marks a permanent
+ * failure, which fails the start at once.
  */
 export type ResourceState = "running" | "promoted" | "stopped" | { readonly failed: string; readonly final?: boolean };
 
-/** A running service with details. `status`, alerts and metrics show the latest report of each instance. A report never causes a restart or a move. */
+/**
+ * A running service with details. `status`, alerts and metrics show the latest report of each instance. A report never
+ * causes a restart or a move.
+ */
 export interface ResourceReport {
   readonly state: "running" | "promoted";
-  /** Set if the service works but needs attention: what is wrong and what to do, in at most 600 characters. `status --check` warns until a monitor omits it. */
+  /**
+   * Set if the service works but needs attention: what is wrong and what to do, in at most 600 characters.
+   * `status --check` warns until a monitor omits it.
+   */
   readonly degraded?: string;
   /**
-   * Set if the service runs but does not serve, such as a database whose commits hang: why, and what to do. The time counts as downtime, and the instance
-   * as degraded.
+   * Set if the service runs but does not serve, such as a database whose commits hang: why, and what to do. The time
+   * counts as downtime, and the instance as degraded.
    */
   readonly unavailable?: string;
   /** At most 100 characters for the instance's line in `status`, such as "streaming" or "copying, 40%". */
@@ -40,15 +47,24 @@ export interface OperatorAction<Ctx> {
   readonly summary: string;
   /** Its risk. If set, the command shows it and asks for confirmation. */
   readonly warning?: string;
-  /** Never overlaps with another call of the instance. Resolves with a message for the operator. A rejection does not fail the resource. */
+  /**
+   * Never overlaps with another call of the instance. Resolves with a message for the operator. A rejection does not
+   * fail the resource.
+   */
   run(ctx: Ctx): Promise<string>;
 }
 
 /** A planned change that would demote this instance while the clone keeps running. */
 export interface Switchover {
-  /** The node that would be promoted, or that the operator named; undefined if there is none. It is this node if the instance is only restarted. */
+  /**
+   * The node that would be promoted, or that the operator named; undefined if there is none. It is this node if the
+   * instance is only restarted.
+   */
   readonly target: string | undefined;
-  /** True if no change follows, as with `--plan`. Otherwise the agent may make harmless preparations, such as a checkpoint. */
+  /**
+   * True if no change follows, as with `--plan`. Otherwise the agent may make harmless preparations, such as a
+   * checkpoint.
+   */
   readonly isPreview: boolean;
 }
 
@@ -71,8 +87,8 @@ export type AgentTimeouts = Partial<
 >;
 
 /**
- * The argument of `notify`, before or after instances of the clone change. The lists are sorted by node, and are the same in both notifications. After a
- * node was fenced, only `stopping` is filled.
+ * The argument of `notify`, before or after instances of the clone change. The lists are sorted by node, and are the
+ * same in both notifications. After a node was fenced, only `stopping` is filled.
  */
 export interface Notification {
   readonly type: "pre" | "post";
@@ -81,7 +97,10 @@ export interface Notification {
   readonly stopping: readonly CloneInstance[];
   readonly promoting: readonly CloneInstance[];
   readonly demoting: readonly CloneInstance[];
-  /** Those of `demoting` whose virtual IP has lost its carrier. They may be unable to reach their replicas. Absent if there are none. */
+  /**
+   * Those of `demoting` whose virtual IP has lost its carrier. They may be unable to reach their replicas. Absent if
+   * there are none.
+   */
   readonly cutOff?: readonly CloneInstance[];
   /** Instances that ran before the changes, in any role. */
   readonly active: readonly CloneInstance[];
@@ -92,8 +111,8 @@ export interface Notification {
 }
 
 /**
- * The definition of a resource agent. Every function must obey `ctx.signal` (capabilities do so automatically) and be idempotent: starting a running
- * service and stopping a stopped one both succeed.
+ * The definition of a resource agent. Every function must obey `ctx.signal` (capabilities do so automatically) and be
+ * idempotent: starting a running service and stopping a stopped one both succeed.
  */
 export interface ResourceAgentSpec<
   Schema extends TObject = TObject,
@@ -104,41 +123,54 @@ export interface ResourceAgentSpec<
   readonly name: string;
   /** One line. */
   readonly summary: string;
-  /** Schema of the instance parameters. The host validates them and fills in defaults; `systole plugin describe` shows them. */
+  /**
+   * Schema of the instance parameters. The host validates them and fills in defaults; `systole plugin describe` shows
+   * them.
+   */
   readonly parameters: Schema;
   readonly permissions?: P;
-  /** The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it in every new plugin. */
+  /**
+   * The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it
+   * in every new plugin.
+   */
   readonly strict?: boolean;
   /** Memory limit of the plugin's process, for all instances together. It is restarted above that. Default 128. */
   readonly memoryLimitMiB?: number;
   /** Timeouts to suggest to configuration tools, such as "20s". The operation's timeout in the CIB applies. */
   readonly timeouts?: AgentTimeouts;
-  /** Meta attributes that a clone of this agent needs, such as `{ notify: "true" }`. Commands set them, and flag a configuration without them. */
+  /**
+   * Meta attributes that a clone of this agent needs, such as `{ notify: "true" }`. Commands set them, and flag a
+   * configuration without them.
+   */
   readonly cloneMeta?: Readonly<Record<string, string>>;
   /** If set, a clone with more than one instance is refused. */
   readonly exclusive?: Exclusive;
   /**
-   * The parameters that change without a restart. `reload` is called, if there is one, and every later call gets the new values. Default: all if the agent has
-   * `reload`, otherwise none.
+   * The parameters that change without a restart. `reload` is called, if there is one, and every later call gets the
+   * new values. Default: all if the agent has `reload`, otherwise none.
    */
   readonly reloadable?: readonly string[];
-  /** Reads the state, without side effects. Called on every node; returns `stopped` where the software is not installed. */
+  /**
+   * Reads the state, without side effects. Called on every node; returns `stopped` where the software is not installed.
+   */
   monitor(ctx: Context<Static<Schema>, P>): Promise<Answer>;
   /**
-   * Lists what the node should watch while the service runs: a change triggers the recurring monitor at once. `ctx.daemon` is watched without this. Called
-   * after a monitor has found the service running: first, and again after each event or change. Changes no state.
+   * Lists what the node should watch while the service runs: a change triggers the recurring monitor at once.
+   * `ctx.daemon` is watched without this. Called after a monitor has found the service running: first, and again after
+   * each event or change. Changes no state.
    */
   watch?(ctx: Context<Static<Schema>, P>): Promise<readonly Watch[]>;
   /**
-   * Tells whether `start` could succeed on this node. Called periodically where the service does not run, also while its dependencies do not. Changes
-   * nothing. An AgentError that would ban the resource in a start counts as not ready, and any other error as unknown. The result is only reported.
+   * Tells whether `start` could succeed on this node. Called periodically where the service does not run, also while
+   * its dependencies do not. Changes nothing. An AgentError that would ban the resource in a start counts as not ready,
+   * and any other error as unknown. The result is only reported.
    */
   preflight?(ctx: Context<Static<Schema>, P>): Promise<PreflightResult>;
   /** Resolves when the service works. A promotable service ends unpromoted. */
   start(ctx: Context<Static<Schema>, P>): Promise<void>;
   /**
-   * Resolves when nothing of the service is left, by force if necessary. The node is fenced if this times out, or if it rejects and `monitor` does not then
-   * return `stopped`.
+   * Resolves when nothing of the service is left, by force if necessary. The node is fenced if this times out, or if it
+   * rejects and `monitor` does not then return `stopped`.
    */
   stop(ctx: Context<Static<Schema>, P>): Promise<void>;
   /** For services with a promoted role. */
@@ -146,9 +178,15 @@ export interface ResourceAgentSpec<
     promote(ctx: Context<Static<Schema>, P>): Promise<void>;
     /** Leaves the service running, unpromoted. */
     demote(ctx: Context<Static<Schema>, P>): Promise<void>;
-    /** Called on the promoted instance before a planned switchover begins. Resolves with a reason to refuse it, or undefined. Changes no state. */
+    /**
+     * Called on the promoted instance before a planned switchover begins. Resolves with a reason to refuse it, or
+     * undefined. Changes no state.
+     */
     veto?(ctx: Context<Static<Schema>, P>, switchover: Switchover): Promise<string | undefined>;
-    /** Called on the promoted instance before a planned stop of instances that it may need, such as its last synchronous replica. Otherwise like `veto`. */
+    /**
+     * Called on the promoted instance before a planned stop of instances that it may need, such as its last synchronous
+     * replica. Otherwise like `veto`.
+     */
     vetoStop?(ctx: Context<Static<Schema>, P>, stop: PlannedStop): Promise<string | undefined>;
   };
   /** For live migration: `to` on the source, then `from` on the target, then `stop` on the source. */
@@ -157,8 +195,9 @@ export interface ResourceAgentSpec<
     from(ctx: Context<Static<Schema>, P>, source: string): Promise<void>;
   };
   /**
-   * Applies changed parameters without a restart. If it fails and `monitor` still reads running with the previous parameters, the service keeps running and
-   * `status` shows the error. Otherwise it is recovered like any failure. So validate the new configuration before you touch the service.
+   * Applies changed parameters without a restart. If it fails and `monitor` still reads running with the previous
+   * parameters, the service keeps running and `status` shows the error. Otherwise it is recovered like any failure. So
+   * validate the new configuration before you touch the service.
    */
   reload?(ctx: Context<Static<Schema>, P>): Promise<void>;
   /** Operator actions by name: lower case and hyphens. */

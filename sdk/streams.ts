@@ -1,4 +1,5 @@
-// The capabilities of `ctx` that stream bytes: programs, connections and HTTP. Whatever a call opens is closed when it ends.
+// The capabilities of `ctx` that stream bytes: programs, connections and HTTP. Whatever a call opens is closed when it
+// ends.
 
 /** A source of bytes with backpressure: while it is not read, its sender is blocked. */
 export interface ByteReader {
@@ -21,17 +22,23 @@ export interface ProgramOptions {
   /** Working directory: a parameter's value, or a directory in `permissions.read`. Default `/`. */
   readonly directory?: string;
   /**
-   * The user to run as, with that user's groups, HOME, USER and LOGNAME. Needs `permissions.user` and a node that runs as root; otherwise it rejects with
-   * AgentError `privileges`. Default: the node's user.
+   * The user to run as, with that user's groups, HOME, USER and LOGNAME. Needs `permissions.user` and a node that runs
+   * as root; otherwise it rejects with AgentError `privileges`. Default: the node's user.
    */
   readonly user?: string;
 }
 
 /** Options of `ctx.shell` and `ctx.spawn`. */
 export interface SubprocessOptions extends ProgramOptions {
-  /** With false, the program gets `env` instead of the node's environment. In another `directory` than `/`, it still gets `PATH`. */
+  /**
+   * With false, the program gets `env` instead of the node's environment. In another `directory` than `/`, it still
+   * gets `PATH`.
+   */
   readonly inheritEnv?: boolean;
-  /** These streams end only when the processes that the program leaves running have closed them too. Others end soon after its exit. */
+  /**
+   * These streams end only when the processes that the program leaves running have closed them too. Others end soon
+   * after its exit.
+   */
   readonly awaitedOutput?: readonly ("stdout" | "stderr")[];
 }
 
@@ -43,7 +50,9 @@ export interface ShellOptions extends SubprocessOptions {
 
 /** Options of `ctx.spawn`. */
 export interface SpawnOptions extends SubprocessOptions {
-  /** The other commands of a pipeline, each as program and arguments. Nothing is started unless all of them are granted. */
+  /**
+   * The other commands of a pipeline, each as program and arguments. Nothing is started unless all of them are granted.
+   */
   readonly pipeline?: readonly (readonly string[])[];
 }
 
@@ -80,7 +89,10 @@ export type TlsVersion = "TLSv1" | "TLSv1.1" | "TLSv1.2" | "TLSv1.3";
 export interface TlsOptions {
   /** CA certificates in PEM that replace the system's. */
   readonly ca?: string;
-  /** Pins the server's certificate, whoever signed it: its SHA-256 in hexadecimal, as `openssl x509 -fingerprint -sha256` prints it. */
+  /**
+   * Pins the server's certificate, whoever signed it: its SHA-256 in hexadecimal, as
+   * `openssl x509 -fingerprint -sha256` prints it.
+   */
   readonly pinSha256?: string;
   /** False accepts any certificate: the connection is encrypted, but the server is not authenticated. */
   readonly verify?: boolean;
@@ -98,7 +110,9 @@ export interface TlsOptions {
   /** Default TLSv1.2. */
   readonly minVersion?: TlsVersion;
   readonly maxVersion?: TlsVersion;
-  /** Lists in OpenSSL's syntax, as for `node:tls`. A weak cipher or a lower `@SECLEVEL` needs `permissions.legacyTls`. */
+  /**
+   * Lists in OpenSSL's syntax, as for `node:tls`. A weak cipher or a lower `@SECLEVEL` needs `permissions.legacyTls`.
+   */
   readonly ciphers?: string;
   readonly ecdhCurve?: string;
   readonly sigalgs?: string;
@@ -106,7 +120,10 @@ export interface TlsOptions {
   readonly minDHSize?: number;
   /** Accepts a server without secure renegotiation (RFC 5746). Needs `permissions.legacyTls`. */
   readonly unsafeRenegotiation?: boolean;
-  /** For old devices: also accepts TLS 1.0 and 1.1, old signatures, small keys and unsafe renegotiation. Needs `permissions.legacyTls`. */
+  /**
+   * For old devices: also accepts TLS 1.0 and 1.1, old signatures, small keys and unsafe renegotiation. Needs
+   * `permissions.legacyTls`.
+   */
   readonly legacy?: boolean;
 }
 
@@ -120,12 +137,18 @@ export interface TcpRoute {
 
 /** The target of a TCP connection. */
 export interface TcpPeer extends TcpRoute {
-  /** Host name or address. A name that resolves to this machine or to a link-local address may need a grant for that address too. */
+  /**
+   * Host name or address. A name that resolves to this machine or to a link-local address may need a grant for that
+   * address too.
+   */
   readonly host: string;
   readonly port: number;
   /** Enables TLS; an empty object is enough. */
   readonly tls?: TlsOptions;
-  /** Connect timeout, which rejects with the system code `ETIMEDOUT`. Default: the call's deadline or the system's timeout. */
+  /**
+   * Connect timeout, which rejects with the system code `ETIMEDOUT`. Default: the call's deadline or the system's
+   * timeout.
+   */
   readonly timeoutMs?: number;
 }
 

@@ -1,17 +1,24 @@
-// Orders a cluster-managed systemd unit against the node's unit, so that the cluster stops it during a shutdown. Shared by the class `systemd` and agents that
-// run units.
+// Orders a cluster-managed systemd unit against the node's unit, so that the cluster stops it during a shutdown. Shared
+// by the class `systemd` and agents that run units.
 //
-// systemd stops units in reverse start order. It breaks an ordering cycle by dropping an arbitrary stop job, possibly the node's, and then unmounts file
-// systems under running services. So no ordering is added that would close a cycle. Sources: systemd.unit(5), systemd.mount(5), systemd.special(7).
+// systemd stops units in reverse start order. It breaks an ordering cycle by dropping an arbitrary stop job, possibly
+// the node's, and then unmounts file systems under running services. So no ordering is added that would close a cycle.
+// Sources: systemd.unit(5), systemd.mount(5), systemd.special(7).
 
-/** Runs `systemctl` with these arguments, and resolves to its output. Needs the permission `systemctl show --property=* -- ...`. */
+/**
+ * Runs `systemctl` with these arguments, and resolves to its output. Needs the permission
+ * `systemctl show --property=* -- ...`.
+ */
 export type Systemctl = (args: readonly string[]) => Promise<string>;
 
 type Direction = "After" | "Before";
 
 const NODE_UNIT = "systole.service";
 
-/** Units that the node's unit is ordered after. A unit that precedes one of them stops after the node, with or without a drop-in. */
+/**
+ * Units that the node's unit is ordered after. A unit that precedes one of them stops after the node, with or without a
+ * drop-in.
+ */
 const EARLY_UNITS = [
   ...["sysinit.target", "basic.target", "local-fs.target", "remote-fs-pre.target", "remote-fs.target"],
   ...["network.target", "network-online.target", "resource-agents-deps.target"],
@@ -76,8 +83,8 @@ export async function orderingCycle(systemctl: Systemctl, unit: string): Promise
 }
 
 /**
- * Builds the drop-in for a unit that the cluster is about to start: systemd does not restart the unit, and leaves its stop to the cluster during a
- * shutdown. `warning`: why the latter is impossible. Remove the drop-in before the stop.
+ * Builds the drop-in for a unit that the cluster is about to start: systemd does not restart the unit, and leaves its
+ * stop to the cluster during a shutdown. `warning`: why the latter is impossible. Remove the drop-in before the stop.
  */
 export async function planUnitDropIn(
   systemctl: Systemctl,
@@ -101,8 +108,8 @@ export async function planUnitDropIn(
 }
 
 /**
- * The `systemctl` arguments that stop a unit whose drop-in is gone. They avoid a deadlock during a shutdown: the queued stop of an early unit, such as a
- * mount, waits for the node, which waits for this stop.
+ * The `systemctl` arguments that stop a unit whose drop-in is gone. They avoid a deadlock during a shutdown: the queued
+ * stop of an early unit, such as a mount, waits for the node, which waits for this stop.
  */
 export async function unitStopArguments(systemctl: Systemctl, unit: string): Promise<readonly string[]> {
   const shown = await systemctl(["show", "--property=Job,Before", "--", unit]);

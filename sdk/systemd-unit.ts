@@ -14,7 +14,10 @@ export interface SystemdAccess {
   journalctl?(args: readonly string[]): Promise<string>;
   /** Undefined if the file does not exist. */
   readText(path: string): Promise<string | undefined>;
-  /** Also creates the directory. False if that is not allowed: a node that is not root may still be allowed to start units. */
+  /**
+   * Also creates the directory. False if that is not allowed: a node that is not root may still be allowed to start
+   * units.
+   */
   writeDropIn(directory: string, path: string, text: string): Promise<boolean>;
   remove(path: string): Promise<unknown>;
   warn(text: string): void;
@@ -38,10 +41,16 @@ export function checkUnit(unit: string, shown: RunResult): PreflightResult {
 /** By `ExecMainCode`, which is the `si_code` of waitid(2). */
 const ENDINGS: Readonly<Record<string, string>> = { 1: "with exit code", 2: "by signal", 3: "by signal" };
 
-/** By unit name. A unit is active while its main process lives, and reading /proc costs a thirtieth of a query to systemd. */
+/**
+ * By unit name. A unit is active while its main process lives, and reading /proc costs a thirtieth of a query to
+ * systemd.
+ */
 const mainProcesses = new Map<string, { readonly pid: string; readonly startTicks: string }>();
 
-/** A systemd unit that the cluster runs. A drop-in keeps systemd from restarting it, and from stopping it before the node at shutdown. */
+/**
+ * A systemd unit that the cluster runs. A drop-in keeps systemd from restarting it, and from stopping it before the
+ * node at shutdown.
+ */
 export class SystemdUnit {
   readonly #name: string;
   readonly #access: SystemdAccess;
@@ -56,7 +65,10 @@ export class SystemdUnit {
     this.#dropIn = `${this.#directory}/50-systole.conf`;
   }
 
-  /** Runs `systemctl show`. Retries while systemd is busy: systemctl gives up after 25 s, whatever the operation's timeout is. */
+  /**
+   * Runs `systemctl show`. Retries while systemd is busy: systemctl gives up after 25 s, whatever the operation's
+   * timeout is.
+   */
   async show(): Promise<RunResult> {
     const properties =
       "--property=LoadState,ActiveState,SubState,UnitFileState,Result,MainPID,ExecMainCode,ExecMainStatus,InvocationID";
@@ -78,7 +90,8 @@ export class SystemdUnit {
 
   /** Says how the unit has failed, with the last output of that run. `shown` is the result of `show`. */
   async describeFailure(shown: RunResult): Promise<string> {
-    const [how, status] = [ENDINGS[unitProperty(shown, "ExecMainCode")], unitProperty(shown, "ExecMainStatus")];
+    const how = ENDINGS[unitProperty(shown, "ExecMainCode")];
+    const status = unitProperty(shown, "ExecMainStatus");
     const ending = how === undefined || status === "0" ? "" : `: its main process ended ${how} ${status}`;
 
     const invocation = unitProperty(shown, "InvocationID");
@@ -100,7 +113,10 @@ export class SystemdUnit {
     return ["start", this.#name];
   }
 
-  /** Removes the drop-in, and returns the arguments that stop the unit. With the drop-in, a stopping node and the unit would wait for each other. */
+  /**
+   * Removes the drop-in, and returns the arguments that stop the unit. With the drop-in, a stopping node and the unit
+   * would wait for each other.
+   */
   async prepareStop(): Promise<readonly string[]> {
     mainProcesses.delete(this.#name);
     if ((await this.#access.readText(this.#dropIn)) !== undefined) {
@@ -110,7 +126,10 @@ export class SystemdUnit {
     return await unitStopArguments(this.#output, this.#name);
   }
 
-  /** Returns the arguments that reload the unit. The next monitor queries systemd, as a reload may fail or replace the main process. */
+  /**
+   * Returns the arguments that reload the unit. The next monitor queries systemd, as a reload may fail or replace the
+   * main process.
+   */
   prepareReload(): readonly string[] {
     mainProcesses.delete(this.#name);
     return ["reload", this.#name];

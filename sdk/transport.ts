@@ -1,7 +1,8 @@
 // The contract of a transport, which carries datagrams between the configured nodes.
 //
-// A transport runs in the network thread and must never block. It detects failures only if it declares `views: true`, as corosync does; the kernel supplies
-// whatever `provides` lacks. Datagrams are encrypted: a transport never sees plaintext.
+// A transport runs in the network thread and must never block. It detects failures only if it declares `views: true`,
+// as corosync does; the kernel supplies whatever `provides` lacks. Datagrams are encrypted: a transport never sees
+// plaintext.
 
 import type { Static, TObject } from "typebox";
 import type { BaseContext, Capabilities } from "./context.ts";
@@ -28,8 +29,8 @@ export interface TransportView {
   /** Id of this node's ring (its configuration or partition): the same on all its members, and never reused. */
   readonly ring: string;
   /**
-   * The configured nodes whose Systole process is in the ring, including this one. A process that has exited is no member, even if the backend still lists
-   * its node. Report its exit before its next start.
+   * The configured nodes whose Systole process is in the ring, including this one. A process that has exited is no
+   * member, even if the backend still lists its node. Report its exit before its next start.
    */
   readonly members: readonly string[];
   /** Whether the backend has quorum. Systole counts votes too, and acts only when both agree. */
@@ -48,8 +49,8 @@ export interface TransportView {
 /** The sink of a transport with `views: true`. */
 export interface TransportViewSink extends TransportSink {
   /**
-   * Report every view in the backend's order, starting with the first: no other failure detector runs. If the backend itself is lost, report a view of this
-   * node alone, without quorum.
+   * Report every view in the backend's order, starting with the first: no other failure detector runs. If the backend
+   * itself is lost, report a view of this node alone, without quorum.
    */
   view(view: TransportView): void;
 }
@@ -72,7 +73,10 @@ export interface TransportProvides<Views extends boolean = boolean> {
   readonly maxBytes: number;
   /** Datagrams of one sender on one link arrive in the order in which they were sent. */
   readonly ordered: boolean;
-  /** True: the backend agrees on views and reports them to `sink.view`. False: the kernel runs its own membership protocol. */
+  /**
+   * True: the backend agrees on views and reports them to `sink.view`. False: the kernel runs its own membership
+   * protocol.
+   */
   readonly views: Views;
 }
 
@@ -98,12 +102,15 @@ export interface TransportSpec<
   /** Schema of the transport's settings in the node configuration. */
   readonly parameters: Schema;
   readonly permissions?: P;
-  /** The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it in every new plugin. */
+  /**
+   * The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it
+   * in every new plugin.
+   */
   readonly strict?: boolean;
   readonly provides: TransportProvides<Views>;
   /**
-   * Binds and starts receiving. `ctx.signal` fires when the node stops. If it cannot start, it rejects with one sentence that names the address and the
-   * remedy. Later socket errors must be logged, never thrown.
+   * Binds and starts receiving. `ctx.signal` fires when the node stops. If it cannot start, it rejects with one
+   * sentence that names the address and the remedy. Later socket errors must be logged, never thrown.
    */
   open(
     sink: Views extends true ? TransportViewSink : TransportSink,

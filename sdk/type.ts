@@ -2,7 +2,10 @@
 
 import * as TypeBox from "typebox";
 
-/** Builds parameter schemas: `Type.Object({ port: Type.Integer({ default: 80 }) })`. See also Secret, Duration and Words. */
+/**
+ * Builds parameter schemas: `Type.Object({ port: Type.Integer({ default: 80 }) })`. See also Secret, Duration and
+ * Words.
+ */
 export const Type = {
   Array: TypeBox.Array,
   Boolean: TypeBox.Boolean,

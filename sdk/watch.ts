@@ -1,9 +1,10 @@
 // What an agent can have its node watch, and the parser of that list. Shared by the node and the conformance kit.
 
 /**
- * Something whose change triggers a monitor at once. `process`: a pid, until it exits. `unit`: a systemd unit with its suffix, when it stops or starts.
- * `link`: a network interface, when it loses or regains its carrier. `address`: an IP address without a prefix length, when it is removed or its interface
- * loses or regains its carrier. `mount`: a mount point without symbolic links, when it is unmounted.
+ * Something whose change triggers a monitor at once. `process`: a pid, until it exits. `unit`: a systemd unit with its
+ * suffix, when it stops or starts. `link`: a network interface, when it loses or regains its carrier. `address`: an IP
+ * address without a prefix length, when it is removed or its interface loses or regains its carrier. `mount`: a mount
+ * point without symbolic links, when it is unmounted.
  */
 export type Watch =
   | { readonly process: number }

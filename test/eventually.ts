@@ -24,8 +24,8 @@ export interface EventuallyOptions {
 type NotYet = false | undefined | null;
 
 /**
- * Polls until `condition` returns anything but false, undefined or null, and resolves to that value. A failed assertion in `condition` also means
- * "not yet"; the last one is part of the failure message. Any other error fails at once.
+ * Polls until `condition` returns anything but false, undefined or null, and resolves to that value. A failed assertion
+ * in `condition` also means "not yet"; the last one is part of the failure message. Any other error fails at once.
  */
 export async function eventually<T>(
   condition: () => T | NotYet | Promise<T | NotYet>,

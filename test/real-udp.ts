@@ -5,7 +5,10 @@ import { once } from "node:events";
 import type { TestContext } from "node:test";
 import type { Udp } from "systole/sdk";
 
-/** The sockets close when the test ends, as a node closes them when the call ends. `isLost` decides for each datagram that is sent. */
+/**
+ * The sockets close when the test ends, as a node closes them when the call ends. `isLost` decides for each datagram
+ * that is sent.
+ */
 export const realUdp = (t: TestContext, isLost = (): boolean => false): Udp => ({
   async bind(_local, receive) {
     const socket = createSocket("udp4", (bytes, { address, port }) => receive(Uint8Array.from(bytes), address, port));

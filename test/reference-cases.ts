@@ -1,4 +1,5 @@
-// The reference cases of Pacemaker's scheduler. They are not part of this repository, and `npm test` does not read them.
+// The reference cases of Pacemaker's scheduler. They are not part of this repository, and `npm test` does not read
+// them.
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,6 @@
 // The size of a test run. `npm test` is the quick one; everything else, a single file included, runs in full.
-// A test file that uses `skipIfQuick` or `IS_QUICK`, however indirectly, runs again in full in CI (test/runner/suites.ts).
+// A test file that uses `skipIfQuick` or `IS_QUICK`, however indirectly, runs again in full in CI
+// (test/runner/suites.ts).
 
 /** Set by test/run.ts for `npm test`. */
 export const IS_QUICK = process.env["SYSTOLE_TEST_QUICK"] === "1";

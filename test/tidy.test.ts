@@ -1,4 +1,5 @@
-// Checks the project's conventions, which CONTRIBUTING.md states. The parts share a process, so that each source file is parsed once.
+// Checks the project's conventions, which CONTRIBUTING.md states. The parts share a process, so that each source file
+// is parsed once.
 
 import "./tidy/form.ts";
 import "./tidy/layers.ts";

@@ -1,6 +1,8 @@
-// Resource agent for a Podman container. Each start creates it, and each stop removes it, so nothing but the cluster can bring it back.
+// Resource agent for a Podman container. Each start creates it, and each stop removes it, so nothing but the cluster
+// can bring it back.
 //
-// It is not the instance's daemon: the node would count helpers that containers share, such as Podman's DNS server, among its processes.
+// It is not the instance's daemon: the node would count helpers that containers share, such as Podman's DNS server,
+// among its processes.
 
 import { defineResourceAgent, requireReady } from "systole/sdk";
 import { type Ctx, parameters, permissions } from "./shared/container/manifest.ts";

@@ -1,4 +1,5 @@
-// Dummy resource agent for trials and tests. Its service is a real sleeping process, which survives a restart of Systole and dies by fencing.
+// Dummy resource agent for trials and tests. Its service is a real sleeping process, which survives a restart of
+// Systole and dies by fencing.
 
 import { checkDaemon, Duration, defineResourceAgent, Type } from "systole/sdk";
 

@@ -1,6 +1,8 @@
-// Resource agent for HAProxy. The configuration is validated before each start and reload, so an invalid one never stops a running server.
+// Resource agent for HAProxy. The configuration is validated before each start and reload, so an invalid one never
+// stops a running server.
 //
-// The master process runs in the foreground. On a reload it passes its sockets to a new worker and lets the old one drain, so no connection is lost.
+// The master process runs in the foreground. On a reload it passes its sockets to a new worker and lets the old one
+// drain, so no connection is lost.
 
 import {
   checkAll,
@@ -49,7 +51,10 @@ async function readBinds(fs: ReadFiles, configuration: string): Promise<readonly
   return text === undefined ? undefined : haproxyBinds(text);
 }
 
-/** HAProxy's own check binds nothing. Only IPv4 is checked, and a listener may be transparent, so a missing address proves no failure. */
+/**
+ * HAProxy's own check binds nothing. Only IPv4 is checked, and a listener may be transparent, so a missing address
+ * proves no failure.
+ */
 async function checkAddresses(fs: ReadFiles, binds: readonly Bind[]): Promise<PreflightResult> {
   const hosts = binds.flatMap(({ host = "" }) => (/^(?!0\.|127\.)[\d.]+$/.test(host) ? host : []));
   if (hosts.length === 0 || (await fs.readText(NONLOCAL_BIND))?.trim() === "1") return "ready";

@@ -1,6 +1,8 @@
-// Resource agent that is healthy while a URL responds as expected, so that dependent resources run where the URL is reachable.
+// Resource agent that is healthy while a URL responds as expected, so that dependent resources run where the URL is
+// reachable.
 //
-// A sleeping process marks where it is active. Like a service, it dies with the machine and survives a restart of Systole.
+// A sleeping process marks where it is active. Like a service, it dies with the machine and survives a restart of
+// Systole.
 
 import { AgentError, Duration, defineResourceAgent, Type } from "systole/sdk";
 import { checkTimeMs, type ExpectedResponse, urlHealth, urlProblem } from "./shared/http.ts";
@@ -65,7 +67,8 @@ export default defineResourceAgent({
       : { notReady: `${params.url} does not respond as expected: ${problem.reason}` };
   },
   async start({ daemon, fetch, params, remainingMs, sleep }) {
-    // A server that comes up during the start may never answer an earlier request, so one request does not get all the time.
+    // A server that comes up during the start may never answer an earlier request, so one request does not get all the
+    // time.
     const requestMs = checkTimeMs(remainingMs() / START_REQUESTS);
     for (;;) {
       const problem = await urlProblem(

@@ -1,4 +1,5 @@
-// Resource agent for one MariaDB server on one data directory. The server is the instance's daemon, so its exit is an event.
+// Resource agent for one MariaDB server on one data directory. The server is the instance's daemon, so its exit is an
+// event.
 
 import { defineResourceAgent, requireReady } from "systole/sdk";
 import { checkTimeMs } from "./shared/http.ts";
@@ -59,7 +60,8 @@ export default defineResourceAgent({
   },
 
   async stop(ctx) {
-    // A shutdown has phases without writes, such as the wait for clients. So a server that answers gets all the time, and another only while it saves.
+    // A shutdown has phases without writes, such as the wait for clients. So a server that answers gets all the time,
+    // and another only while it saves.
     const isWell = (await ctx.daemon.adopt()).identity !== undefined && (await isResponsive(ctx));
     await ctx.daemon.stop(isWell ? { graceMs: gracePeriodMs(ctx) } : {});
 

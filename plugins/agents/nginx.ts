@@ -1,4 +1,5 @@
-// Resource agent for nginx. The configuration is validated before each start and reload, so an invalid one never stops a running server.
+// Resource agent for nginx. The configuration is validated before each start and reload, so an invalid one never stops
+// a running server.
 //
 // nginx runs in the foreground, so a monitor costs one read below /proc, and one request if there is a URL.
 
@@ -70,7 +71,10 @@ async function checkConfiguration(
   return args;
 }
 
-/** `nginx -t` gives the temporary directories to the configuration's user. It must not take them from another server that runs here. */
+/**
+ * `nginx -t` gives the temporary directories to the configuration's user. It must not take them from another server
+ * that runs here.
+ */
 async function testConfiguration(run: Run, params: Parameters): Promise<PreflightResult> {
   const isAlone = (await run("pgrep", FIND_SERVERS, { allowFailure: true })).code === 1;
   const withoutChown: Run = (program, args = [], options = {}) =>

@@ -1,7 +1,8 @@
-// Resource agent that publishes the number of reachable hosts as a node attribute, for location rules. Run it as a clone.
+// Resource agent that publishes the number of reachable hosts as a node attribute, for location rules. Run it as a
+// clone.
 //
-// An unreachable host is no resource failure: the attribute drops, and the rules move resources. A sleeping process marks where the agent is active, so that it
-// dies with the machine and survives a restart of Systole.
+// An unreachable host is no resource failure: the attribute drops, and the rules move resources. A sleeping process
+// marks where the agent is active, so that it dies with the machine and survives a restart of Systole.
 
 import { AgentError, type Context, Duration, defineResourceAgent, type Run, Type, Words } from "systole/sdk";
 

@@ -1,6 +1,8 @@
-// Resource agent for PostgreSQL with streaming replication. The promoted instance is the primary, and all others are its standbys.
+// Resource agent for PostgreSQL with streaming replication. The promoted instance is the primary, and all others are
+// its standbys.
 //
-// No instance starts as a primary; shared/replication/ decides which may be promoted. Needs PostgreSQL 13, which can change its primary without a restart.
+// No instance starts as a primary; shared/replication/ decides which may be promoted. Needs PostgreSQL 13, which can
+// change its primary without a restart.
 
 import {
   AgentError,
@@ -45,7 +47,10 @@ const SHORT_RECOVERY_MS = 5_000;
 const CONNECT_MS = 500;
 /** Time from a failed query to the exit of a dying server. */
 const EXIT_WAIT_MS = 500;
-/** State key: the node that is promoted after this one's demotion, or nothing if none is. Absent if that was not announced. */
+/**
+ * State key: the node that is promoted after this one's demotion, or nothing if none is. Absent if that was not
+ * announced.
+ */
 const SUCCESSOR = "successor";
 
 type Answer = ResourceState | ResourceReport;

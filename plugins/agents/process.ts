@@ -1,6 +1,7 @@
 // Resource agent for a program that runs in the foreground.
 //
-// A monitor costs one read below /proc, and one HTTP request if there is a URL. A start completes as soon as that URL responds.
+// A monitor costs one read below /proc, and one HTTP request if there is a URL. A start completes as soon as that URL
+// responds.
 
 import {
   AgentError,

@@ -26,7 +26,10 @@ const POLL_MS = 20;
 const RETRY_MS = 500;
 /** How long a start waits for the data to load. A longer load continues under the monitor. */
 const SHORT_LOAD_MS = 5_000;
-/** Time that a monitor reserves for reporting a server that has not answered: at most this long, and at most this share of its timeout. */
+/**
+ * Time that a monitor reserves for reporting a server that has not answered: at most this long, and at most this share
+ * of its timeout.
+ */
 const REPORTING_MS = 3_000;
 const REPORTING_SHARE = 0.15;
 /** A server that takes longer to log the agent in and describe itself is degraded. */
@@ -107,7 +110,10 @@ async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
   }
 }
 
-/** Without a grace period, the host waits while the server saves. A primary that could not be demoted first waits for its replicas, which nothing shows. */
+/**
+ * Without a grace period, the host waits while the server saves. A primary that could not be demoted first waits for
+ * its replicas, which nothing shows.
+ */
 async function gracePeriod(ctx: Ctx): Promise<{ readonly graceMs?: number }> {
   if (ctx.params.killAfter !== undefined) return { graceMs: ctx.params.killAfter };
   if (!(await isInPhase(ctx, "primary").catch(() => false))) return {};

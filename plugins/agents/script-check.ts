@@ -1,7 +1,8 @@
-// Resource agent that runs a command at each monitor, and publishes the result as a node attribute, for location rules. Run it as a clone.
+// Resource agent that runs a command at each monitor, and publishes the result as a node attribute, for location rules.
+// Run it as a clone.
 //
-// A failing command is no resource failure: the attribute drops, and the rules move resources. A sleeping process marks where the agent is active, so that it
-// dies with the machine and survives a restart of Systole.
+// A failing command is no resource failure: the attribute drops, and the rules move resources. A sleeping process marks
+// where the agent is active, so that it dies with the machine and survives a restart of Systole.
 
 import {
   type Context,

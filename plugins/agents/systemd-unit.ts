@@ -1,5 +1,5 @@
-// Resource agent for a systemd unit. Unlike the class `systemd`, it refuses an enabled unit (systemd would start it on several nodes), verifies that
-// a started unit stays active, and kills a unit that does not stop in time.
+// Resource agent for a systemd unit. Unlike the class `systemd`, it refuses an enabled unit (systemd would start it on
+// several nodes), verifies that a started unit stays active, and kills a unit that does not stop in time.
 
 import {
   AgentError,
@@ -14,7 +14,10 @@ import {
 } from "systole/sdk";
 
 const POLL_MS = 100;
-/** A unit of Type=simple is active before its program has done anything. One that fails within this time has not started. */
+/**
+ * A unit of Type=simple is active before its program has done anything. One that fails within this time has not
+ * started.
+ */
 const SETTLE_MS = 200;
 /** Recovery does not wait longer for the output of a failed unit. */
 const JOURNAL_TIMEOUT_MS = 1_000;
@@ -44,7 +47,8 @@ async function control(run: Run, args: readonly string[]): Promise<void> {
 
 function parseState(unit: string, shown: RunResult) {
   if (shown.code !== 0) throw new AgentError("generic", `systemctl cannot show ${unit}: ${shown.stderr.trim()}`);
-  const [active, result] = [unitProperty(shown, "ActiveState"), unitProperty(shown, "Result")];
+  const active = unitProperty(shown, "ActiveState");
+  const result = unitProperty(shown, "Result");
   return {
     load: unitProperty(shown, "LoadState"),
     active,
@@ -124,7 +128,8 @@ async function endProcesses(ctx: Ctx): Promise<void> {
   } = ctx;
   if (!(await hasProcesses(ctx))) return;
 
-  // In the mode control-group, systemd has signalled them all, and some programs give up their clean stop at a second signal.
+  // In the mode control-group, systemd has signalled them all, and some programs give up their clean stop at a second
+  // signal.
   const mode = unitProperty(await systemctl(run, ["show", "--property=KillMode", unit]), "KillMode");
   if (mode === "process" || mode === "none") await systemctl(run, ["kill", "--signal=SIGTERM", unit]);
   while (await hasProcesses(ctx)) await sleep(POLL_MS);

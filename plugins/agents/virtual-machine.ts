@@ -1,6 +1,7 @@
 // Resource agent for a QEMU domain of libvirt. The domain is transient, so nothing but the cluster can start it.
 //
-// libvirtd completes a request even if the call that made it has timed out. So no single request may leave a guest running where a stop has found none.
+// libvirtd completes a request even if the call that made it has timed out. So no single request may leave a guest
+// running where a stop has found none.
 
 import { AgentError, defineResourceAgent, requireReady } from "systole/sdk";
 import { checkTimeMs, urlHealth } from "./shared/http.ts";
@@ -14,7 +15,10 @@ import { stop } from "./shared/virtual-machine/stop.ts";
 /** Shares of a monitor's time. */
 const LIBVIRT_SHARE = 0.25;
 const HEALTH_SHARE = 0.75;
-/** Shares of a migration's time. After the first, the guest is paused so that the copy can finish. That is better than the reboot after a failure. */
+/**
+ * Shares of a migration's time. After the first, the guest is paused so that the copy can finish. That is better than
+ * the reboot after a failure.
+ */
 const LIVE_SHARE = 0.6;
 const MIGRATION_SHARE = 0.9;
 
@@ -43,7 +47,10 @@ async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation> {
   return { state: "running", degraded: `QEMU runs, but cannot be shut down or migrated: ${domain.message}` };
 }
 
-/** Without `--p2p`, virsh itself lets the guest continue on the target. Once it has ended, libvirt discards an incomplete copy there. */
+/**
+ * Without `--p2p`, virsh itself lets the guest continue on the target. Once it has ended, libvirt discards an
+ * incomplete copy there.
+ */
 async function migrate(ctx: Ctx, target: string): Promise<void> {
   const { name, migrationUri, memoryUri } = ctx.params;
   const uris = [migrationUri, memoryUri].flatMap((uri) => uri?.replaceAll("{node}", target) ?? []);

@@ -1,4 +1,5 @@
-// Alert sink for syslog (RFC 5424). Over TCP or TLS (RFC 6587 and 5425, octet counting) a failed delivery is retried; over UDP (RFC 5426) it goes unnoticed.
+// Alert sink for syslog (RFC 5424). Over TCP or TLS (RFC 6587 and 5425, octet counting) a failed delivery is retried;
+// over UDP (RFC 5426) it goes unnoticed.
 
 import { AgentError, type Alert, defineAlertSink, type Tcp, Type } from "systole/sdk";
 
@@ -33,7 +34,9 @@ function severityOf(alert: Alert): number {
   return alert.kind === "dropped" ? WARNING : NOTICE;
 }
 
-/** `<29>1 2026-01-04T15:07:09.042Z node1 systole - node [meta sequenceId="7"] shop: node2 is a member of the cluster` */
+/**
+ * `<29>1 2026-01-04T15:07:09.042Z node1 systole - node [meta sequenceId="7"] shop: node2 is a member of the cluster`
+ */
 function messageOf(alert: Alert, facility: string): Uint8Array {
   const priority = (FACILITIES[facility] ?? 0) * 8 + severityOf(alert);
   const time = new Date(alert.epochMs).toISOString();

@@ -1,5 +1,5 @@
-// Alert sink that POSTs each alert as JSON. 2xx is success, 410 stops delivery, and anything else is retried, honoring Retry-After.
-// With a key, each request is signed, so that the server can authenticate it.
+// Alert sink that POSTs each alert as JSON. 2xx is success, 410 stops delivery, and anything else is retried, honoring
+// Retry-After. With a key, each request is signed, so that the server can authenticate it.
 
 import { createHmac } from "node:crypto";
 import { AgentError, type Alert, defineAlertSink, Secret, Type } from "systole/sdk";

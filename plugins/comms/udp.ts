@@ -1,7 +1,8 @@
-// Unicast UDP transport with one or more links. Each node has one address per link and sends from it, so the source address identifies peer and link.
-// Datagrams from other addresses are dropped.
+// Unicast UDP transport with one or more links. Each node has one address per link and sends from it, so the source
+// address identifies peer and link. Datagrams from other addresses are dropped.
 //
-// A link whose address is missing (a dead card, a late DHCP lease) is down until the address appears. One link is enough to start.
+// A link whose address is missing (a dead card, a late DHCP lease) is down until the address appears. One link is
+// enough to start.
 
 import {
   type BaseContext,
@@ -19,7 +20,9 @@ interface Endpoint {
 }
 
 const REBIND_INTERVAL_MS = 1_000;
-/** The address, its interface (EINVAL for a link-local address) or its family is missing. Other errors are permanent. */
+/**
+ * The address, its interface (EINVAL for a link-local address) or its family is missing. Other errors are permanent.
+ */
 const ADDRESS_MISSING = /\b(EADDRNOTAVAIL|ENODEV|EINVAL|EAFNOSUPPORT)\b/;
 
 export default defineTransport({
@@ -27,7 +30,8 @@ export default defineTransport({
   summary: "Unicast UDP between the configured nodes, over one or several links",
   parameters: Type.Object({}),
   permissions: { net: ["{self}/udp", "{peers}/udp"] },
-  // The IPv4 maximum, less room for options. Small datagrams are never fragmented, and the kernel keeps bulk transfers small.
+  // The IPv4 maximum, less room for options. Small datagrams are never fragmented, and the kernel keeps bulk transfers
+  // small.
   provides: { maxBytes: 60_000, ordered: false, views: false },
   async open(sink, ctx) {
     const { self, peers, log, signal } = ctx;

@@ -94,7 +94,10 @@ function containsText(response: string, text: string, target: string): boolean {
   return new RegExp(before + wanted + after).test(response);
 }
 
-/** Either all requests name the plug, or none does (a switch with one plug). Otherwise one plug would be read after another was switched: a false "off". */
+/**
+ * Either all requests name the plug, or none does (a switch with one plug). Otherwise one plug would be read after
+ * another was switched: a false "off".
+ */
 function checkPlug({ powerPath, onText, offText, onPath, onBody = "", offPath, offBody = "" }: Settings): void {
   const requests = {
     "powerPath, or both onText and offText,": [powerPath, onText.includes(TARGET) ? offText : ""],

@@ -3,7 +3,10 @@
 import { AgentError, defineFenceDevice, type Run, type RunResult, Type } from "systole/sdk";
 
 const ON: ReadonlySet<string> = new Set(["running", "idle", "paused", "in shutdown", "pmsuspended"]);
-/** Shutoff reasons that count as off. A migrated machine runs on another host, and after a restart of libvirt the reason is unknown. */
+/**
+ * Shutoff reasons that count as off. A migrated machine runs on another host, and after a restart of libvirt the reason
+ * is unknown.
+ */
 const OFF_REASONS: ReadonlySet<string> = new Set(["destroyed", "shutdown", "crashed", "failed", "saved"]);
 const ALREADY_IN_STATE = /domain is (not|already) (running|active)/i;
 const NOT_FOUND = /failed to get domain|domain not found/i;
@@ -27,7 +30,10 @@ function fault({ uri }: VirshContext["params"], what: string, { stderr, code }: 
   return new AgentError("generic", `virsh cannot ${what} at ${uri}: ${excerpt}${gone}`);
 }
 
-/** Whether libvirt has a managed save image, which the next start would resume. Undefined if the driver does not report it. */
+/**
+ * Whether libvirt has a managed save image, which the next start would resume. Undefined if the driver does not report
+ * it.
+ */
 async function hasSavedState(ctx: VirshContext, target: string): Promise<boolean | undefined> {
   const { stdout } = await virsh(ctx, "dominfo", "--domain", target);
   const excerpt = /^Managed save:\s*(yes|no)\s*$/m.exec(stdout)?.[1];

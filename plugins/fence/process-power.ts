@@ -1,7 +1,9 @@
-// Fence device for nodes that are processes on this machine, for demonstrations and tests. It kills the target and everything that it started.
+// Fence device for nodes that are processes on this machine, for demonstrations and tests. It kills the target and
+// everything that it started.
 //
-// A target is identified by an environment variable of its node. The host finds its services even if they have overwritten their environment or left their
-// session, and the node is dead. "off" is observed: none of these processes is alive (a zombie is not).
+// A target is identified by an environment variable of its node. The host finds its services even if they have
+// overwritten their environment or left their session, and the node is dead. "off" is observed: none of these processes
+// is alive (a zombie is not).
 // A node on another machine would also look "off", hence the parameter bootId.
 
 import { AgentError, backoff, defineFenceDevice, type Processes, pollUntil, Type, Words } from "systole/sdk";
@@ -12,8 +14,8 @@ const EMPTY_SCANS = 2;
 const MAXIMUM_ROUNDS = 20;
 
 /**
- * When each target was last observed gone after a power-off. A process that appears later was restarted, perhaps by a supervisor:
- * the fence has succeeded, and the new process must not be killed in place of the old one.
+ * When each target was last observed gone after a power-off. A process that appears later was restarted, perhaps by a
+ * supervisor: the fence has succeeded, and the new process must not be killed in place of the old one.
  */
 const seenOffMs = new Map<string, number>();
 /** The reading after a power-off comes at once. A later one scans again. */

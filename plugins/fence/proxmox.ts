@@ -36,7 +36,10 @@ async function listGuests(api: Api) {
   return (await api.call("/cluster/resources?type=vm", Guests)).filter(({ template }) => template !== 1);
 }
 
-/** Looks the guest up at each call, because it can migrate. Not by name: names may repeat, and those on an offline host can be missing. */
+/**
+ * Looks the guest up at each call, because it can migrate. Not by name: names may repeat, and those on an offline host
+ * can be missing.
+ */
 async function findGuest(target: string, ctx: Context): Promise<Guest> {
   const api = await connect(ctx);
   const guest = (await listGuests(api)).find(({ vmid }) => `${vmid}` === target);
@@ -50,7 +53,10 @@ async function findGuest(target: string, ctx: Context): Promise<Guest> {
   return { api, vmid, node, path: `/nodes/${node}/${type}/${vmid}` };
 }
 
-/** Asks the guest's own host: the status in the list of guests is cached. Rejects if the guest is stopped, but may run again. */
+/**
+ * Asks the guest's own host: the status in the list of guests is cached. Rejects if the guest is stopped, but may run
+ * again.
+ */
 async function powerOf({ api, vmid, path }: Guest): Promise<Power> {
   const { status, lock, ha } = await api.call(`${path}/status/current`, Status);
   // A paused guest is "running".

@@ -1,6 +1,6 @@
 // Fence device for management controllers (BMC, iDRAC, iLO, XCC and others), by Redfish over HTTPS.
-// One device serves all nodes: pcmk_host_map maps each node to the address of its BMC, with /ID if the BMC has several systems.
-// Source: DMTF DSP0266 (protocol, sessions), DSP2046 (ComputerSystem: PowerState, Reset).
+// One device serves all nodes: pcmk_host_map maps each node to the address of its BMC, with /ID if the BMC has several
+// systems. Source: DMTF DSP0266 (protocol, sessions), DSP2046 (ComputerSystem: PowerState, Reset).
 
 import {
   AgentError,
@@ -116,8 +116,8 @@ class Bmc {
   }
 
   /**
-   * BMCs lock an account after a few wrong passwords. So if basic authentication has failed before, a call starts with a session login, which all BMCs
-   * accept, and a wrong password is sent only once.
+   * BMCs lock an account after a few wrong passwords. So if basic authentication has failed before, a call starts with
+   * a session login, which all BMCs accept, and a wrong password is sent only once.
    */
   async #begin(): Promise<void> {
     const { state } = this.#deps;
@@ -149,7 +149,8 @@ class Bmc {
     const plain = this.#login;
     this.#login = {};
     const { status, headers } = await this.#request("POST", SESSIONS, { UserName: username, Password: password });
-    const [token, location] = [headers["x-auth-token"], headers["location"]];
+    const token = headers["x-auth-token"];
+    const location = headers["location"];
     const isOpen = status === CREATED && token !== undefined;
     this.#login = isOpen ? { "x-auth-token": token } : plain;
     this.#session = isOpen && location !== undefined ? pathOf(location) : undefined;
@@ -333,7 +334,8 @@ export default defineFenceDevice({
   },
   identity: (target, ctx) =>
     withSystem(target, ctx, async (_bmc, system) => {
-      const [uuid, hostName] = [member(system, "UUID"), member(system, "HostName")];
+      const uuid = member(system, "UUID");
+      const hostName = member(system, "HostName");
       return {
         ...(typeof uuid === "string" ? { uuid } : {}),
         ...(typeof hostName === "string" ? { hostName } : {}),

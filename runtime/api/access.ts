@@ -104,13 +104,19 @@ export function socketGroups({ readOnly, change, booth }: Access): Group[] {
   return groups.filter(({ id }, at) => groups.findIndex((group) => group.id === id) === at);
 }
 
-/** Clients that share connections and time. It decides no permission. `agents`: whatever a node has started, including services. */
+/**
+ * Clients that share connections and time. It decides no permission. `agents`: whatever a node has started, including
+ * services.
+ */
 export type Pool = "agents" | "operators" | "booth" | "readers";
 
 /** What is known of a client as soon as it connects. */
 export interface Peer {
   readonly pool: Pool;
-  /** Whose share of the connections it takes: the user for a read-only client, and otherwise the process, because all agents run as root. */
+  /**
+   * Whose share of the connections it takes: the user for a read-only client, and otherwise the process, because all
+   * agents run as root.
+   */
   readonly owner: number;
   readonly caller: Promise<Caller> | Caller;
   readonly groupIds: readonly number[];

@@ -1,5 +1,6 @@
-// Commits the changes that agents make through Pacemaker's tools. The coordinator validates the whole configuration for each change, so hundreds at once
-// would time out. Those that arrive while one is pending are therefore committed as one.
+// Commits the changes that agents make through Pacemaker's tools. The coordinator validates the whole configuration for
+// each change, so hundreds at once would time out. Those that arrive while one is pending are therefore committed as
+// one.
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -59,7 +60,10 @@ export class AgentChanges {
     this.#isCommitting = false;
   }
 
-  /** Computes each change on top of those before it. Returns those that must be committed singly, so that each gets its own refusal. */
+  /**
+   * Computes each change on top of those before it. Returns those that must be committed singly, so that each gets its
+   * own refusal.
+   */
   async #commitTogether(batch: readonly Waiting[]): Promise<readonly Waiting[]> {
     const base = this.#host.cib;
     const plans = new Map<Waiting, EditPlan>();

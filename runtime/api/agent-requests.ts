@@ -1,4 +1,5 @@
-// Handler of `agent-request`: runs an operator action or a veto on any member. Actions and vetoed switchovers are recorded as events.
+// Handler of `agent-request`: runs an operator action or a veto on any member. Actions and vetoed switchovers are
+// recorded as events.
 
 import { given } from "../kernel/objects.ts";
 import { FEATURES } from "../kernel/release.ts";

@@ -1,4 +1,5 @@
-// Audit records of control API requests: caller, method, objects and outcome. Values are omitted, because some are secrets.
+// Audit records of control API requests: caller, method, objects and outcome. Values are omitted, because some are
+// secrets.
 
 import { isRecord } from "../kernel/objects.ts";
 import type { Caller } from "./access.ts";

@@ -1,4 +1,5 @@
-// Opens the control socket to booth's user as soon as the configuration uses tickets. booth ignores a failed crm_ticket, so a refusal would go unnoticed.
+// Opens the control socket to booth's user as soon as the configuration uses tickets. booth ignores a failed
+// crm_ticket, so a refusal would go unnoticed.
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { configSection } from "../model/cib/sections.ts";
@@ -13,7 +14,9 @@ import type { ApiServer } from "./server.ts";
 /** booth's default `site-user`. */
 const BOOTH_USER = "hacluster";
 
-/** Returns a function that ends the watch. The user is looked up at each change of the configuration, until it exists. */
+/**
+ * Returns a function that ends the watch. The user is looked up at each change of the configuration, until it exists.
+ */
 export function watchForBooth(
   host: Pick<NodeHost, "cib" | "events">,
   server: Pick<ApiServer, "admitBooth">,
@@ -52,7 +55,10 @@ export function watchForBooth(
   };
 }
 
-/** booth's changes run within the node, like those of an agent, even if no agent has started it. Its user may not make them from a process. */
+/**
+ * booth's changes run within the node, like those of an agent, even if no agent has started it. Its user may not make
+ * them from a process.
+ */
 export function withBoothAsAgent(call: ApiParams<"cluster-tool">, { role }: Caller): ApiParams<"cluster-tool"> {
   return role === "change" ? call : { resource: Buffer.from("booth").toString("hex"), ...call };
 }

@@ -1,5 +1,5 @@
-// Admission check of `cib-change`: refuses a change that adds or alters a resource, fence device or alert so that it cannot run.
-// Only new problems count, so a broken resource can always be stopped, moved or deleted.
+// Admission check of `cib-change`: refuses a change that adds or alters a resource, fence device or alert so that it
+// cannot run. Only new problems count, so a broken resource can always be stopped, moved or deleted.
 
 import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
@@ -72,7 +72,10 @@ function mayAffectAgents(edit: CibEdit): boolean {
   return top?.name === "configuration" && (section === undefined || AGENT_SECTIONS.includes(section.name));
 }
 
-/** The problems that did not exist before. Paths are ignored, because they change when a resource joins a group or a clone. */
+/**
+ * The problems that did not exist before. Paths are ignored, because they change when a resource joins a group or a
+ * clone.
+ */
 function introduced(problems: readonly Problem[], before: readonly Problem[]): Problem[] {
   const keyOf = ({ id, text }: Problem): string => `${id} ${text}`;
   const old = new Set(before.map(keyOf));

@@ -1,8 +1,9 @@
 // Narrows responses to what the client's release can parse.
 //
-// A client states its feature level in its requests. One that does not is from level 4 or 1, and the two send the same bytes. Programs get level 4 responses,
-// so that none loses a member that it reads. The `systole` command of level 1 rejects those, so a `systole` command gets level 1 responses until it uses a
-// newer method. The command of level 4 does that before it needs a newer member.
+// A client states its feature level in its requests. One that does not is from level 4 or 1, and the two send the same
+// bytes. Programs get level 4 responses, so that none loses a member that it reads. The `systole` command of level 1
+// rejects those, so a `systole` command gets level 1 responses until it uses a newer method. The command of level 4
+// does that before it needs a newer member.
 
 import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
@@ -62,7 +63,10 @@ export class ClientLevel {
 const oneAtATime = concurrencyLimit(1);
 let waiting = 0;
 
-/** Whether that process runs the `systole` command. True when that cannot be found out, since every client can read level 1. */
+/**
+ * Whether that process runs the `systole` command. True when that cannot be found out, since every client can read
+ * level 1.
+ */
 export async function runsCommand(pid: number | undefined): Promise<boolean> {
   if (pid === undefined || waiting >= API_LIMITS.readers + API_LIMITS.clients) return true;
   waiting += 1;

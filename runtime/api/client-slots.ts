@@ -1,6 +1,8 @@
-// The connections of one pool on the control socket (access.ts). Each pool has its own slots and memory, so its clients can take nothing from another.
+// The connections of one pool on the control socket (access.ts). Each pool has its own slots and memory, so its clients
+// can take nothing from another.
 //
-// A client that finds no slot waits for one, and never displaces another. Only a client that stalls in the middle of a request or response loses its slot.
+// A client that finds no slot waits for one, and never displaces another. Only a client that stalls in the middle of a
+// request or response loses its slot.
 
 /** A client that makes no progress on a request or a response for this long is disconnected. */
 const STALL_MS = 30_000;

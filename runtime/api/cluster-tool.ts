@@ -72,7 +72,8 @@ export async function runClusterTool(
   }
 
   const agent = isAgent ? agentAuthor(resource ?? name, deps.config.self.name) : undefined;
-  let [out, err] = ["", ""];
+  let out = "";
+  let err = "";
   const context: ToolContext = {
     resource,
     cib: nodeStore(deps, agent),
@@ -137,7 +138,8 @@ function localNode({ host, config, status, request }: ToolDeps, { caller, agent 
       const invalid = validateAttributeName(name);
       if (invalid !== undefined) throw refused("bad-value", invalid);
 
-      // An agent need not wait: the node resends the update until it is committed, and the operation's result does not overtake it.
+      // An agent need not wait: the node resends the update until it is committed, and the operation's result does not
+      // overtake it.
       if (node === config.self.name && (agent !== undefined || !quorate))
         return host.attribute(name, value, dampeningMs, increment);
       const body = {

@@ -1,5 +1,5 @@
-// Corrects the no-quorum advice when the peers are evidently running with another key, as after this node's removal and a key change.
-// The usual advice, to continue without them, would be wrong then.
+// Corrects the no-quorum advice when the peers are evidently running with another key, as after this node's removal and
+// a key change. The usual advice, to continue without them, would be wrong then.
 
 import type { QuorumState } from "../kernel/messages.ts";
 import type { PeerReport } from "../node/network/worker-protocol.ts";

@@ -1,4 +1,5 @@
-// Builds the result of the API method `fencing`: the power state of each node, as all members read it through their fence devices.
+// Builds the result of the API method `fencing`: the power state of each node, as all members read it through their
+// fence devices.
 
 import type { Element } from "../kernel/cib/element.ts";
 import type { NodeId } from "../kernel/membership/view.ts";

@@ -1,5 +1,6 @@
-// Invitations of members: while a token is valid, a new machine receives the key and the configuration, and is added to the roster.
-// The secret stays on the node that issued the token. The log names the one valid invitation, so a newer one or a new key revokes it everywhere.
+// Invitations of members: while a token is valid, a new machine receives the key and the configuration, and is added to
+// the roster. The secret stays on the node that issued the token. The log names the one valid invitation, so a newer
+// one or a new key revokes it everywhere.
 
 import { randomBytes, randomUUID } from "node:crypto";
 import { Compile } from "typebox/schema";

@@ -21,13 +21,16 @@ const UMASK_ONLY_OWNER = 0o177;
 /** Permission to traverse a directory, but not to list it. */
 const TRAVERSE = 0o011;
 
-/** The socket has this suffix until it accepts connections, so that whoever finds it under its real name can connect. */
+/**
+ * The socket has this suffix until it accepts connections, so that whoever finds it under its real name can connect.
+ */
 const NEW_SUFFIX = ".new";
 
 /**
  * Opens the socket for its owner and the members of `groups`. `warn` reports anything that still keeps them out.
  * Returns a function that replaces the groups.
- * @throws SystoleError `already-running` (another process listens there), `socket-path`, `directory-permission`, `disk-full`.
+ * @throws SystoleError `already-running` (another process listens there), `socket-path`, `directory-permission`,
+ * `disk-full`.
  */
 export async function listenForGroups(
   groups: readonly Group[],

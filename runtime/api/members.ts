@@ -1,5 +1,5 @@
-// Adds and removes nodes, changes their addresses and the key, and waits for the result. The roster service (services/roster/) decides and completes each change, even if this
-// node or the caller goes away.
+// Adds and removes nodes, changes their addresses and the key, and waits for the result. The roster service
+// (services/roster/) decides and completes each change, even if this node or the caller goes away.
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -127,7 +127,10 @@ async function runOnMembers(deps: MembersDeps, step: SettingsStep): Promise<stri
   return failures.length === 0 ? undefined : failures.join(" ");
 }
 
-/** Refuses a list that a member could not write to its file. If the cluster is full, the coordinator gives the better reason. */
+/**
+ * Refuses a list that a member could not write to its file. If the cluster is full, the coordinator gives the better
+ * reason.
+ */
 async function checkList(deps: MembersDeps, nodes: NodeList): Promise<void> {
   const outgrowsPair = deps.config.quorum.twoNode && nodes.length > 2;
   refuseUnready(deps, outgrowsPair ? FEATURES.liveRosterChanges : FEATURES.roster);
@@ -136,7 +139,10 @@ async function checkList(deps: MembersDeps, nodes: NodeList): Promise<void> {
   if (problem !== undefined) throw refused(`${problem} Nothing was changed.`);
 }
 
-/** Waits until every member's file has the changed entry. Returns the list, and the absent nodes that get it when they return. */
+/**
+ * Waits until every member's file has the changed entry. Returns the list, and the absent nodes that get it when they
+ * return.
+ */
 export async function waitUntilWritten(deps: MembersDeps, entry: NodeId): Promise<ApiResult<"member-remove">> {
   const isOutdated = (id: NodeId) => {
     const roster = rosterOf(deps.host.cib);
@@ -210,7 +216,10 @@ export async function removeMember(
   throw refused(`${why}. Run "systole stop" there now, and then this command again.`);
 }
 
-/** Changes the addresses of online nodes, or withdraws the change if they do not work. Those of offline nodes stay pending. */
+/**
+ * Changes the addresses of online nodes, or withdraws the change if they do not work. Those of offline nodes stay
+ * pending.
+ */
 export async function changeAddresses(
   deps: MembersDeps,
   { who, nodes: requests }: ApiParams<"member-address">,

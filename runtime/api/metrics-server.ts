@@ -1,4 +1,5 @@
-// HTTP server for Prometheus metrics: one read-only path and few concurrent clients. Its failure does not stop the node.
+// HTTP server for Prometheus metrics: one read-only path and few concurrent clients. Its failure does not stop the
+// node.
 
 import { createServer, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -86,7 +87,8 @@ export function openMetricsServer({ at, report, statistics, recorder, log }: Met
 
   const sockets = new Set<Socket>();
   server.on("connection", (socket) => {
-    // Evict the oldest connection, so that idle ones cannot lock Prometheus out. One that awaits its response goes last.
+    // Evict the oldest connection, so that idle ones cannot lock Prometheus out. One that awaits its response goes
+    // last.
     if (sockets.size >= MAX_CLIENTS) {
       const [first = socket] = sockets;
       const oldest = [...sockets].find((one) => !awaitingResponse.has(one)) ?? first;

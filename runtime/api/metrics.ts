@@ -1,4 +1,5 @@
-// Renders a node's metrics in the Prometheus text format. Metric names are stable, because alerting rules depend on them. Units come last.
+// Renders a node's metrics in the Prometheus text format. Metric names are stable, because alerting rules depend on
+// them. Units come last.
 
 import { stepsOfReport } from "../client/status-of-report.ts";
 import type { AvailabilityRecord } from "../model/availability/record.ts";

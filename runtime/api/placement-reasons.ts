@@ -30,7 +30,8 @@ export class PlacementExplainer {
   /** @throws SystoleError `not-found`, `internal-error` */
   async of(resource: string, cib: Element): Promise<ApiResult<"why">["placements"]> {
     const all = await this.#serialize(async () => {
-      // The thread has real-time priority like all threads of a node, so it leaves half of the CPU time to the services.
+      // The thread has real-time priority like all threads of a node, so it leaves half of the CPU time to the
+      // services.
       await sleep(Math.max(0, this.#pauseUntilMs - nowMs()));
       const beganMs = nowMs();
       const placements = await this.#planner.placements(cib, Math.floor(epochMs() / 1000));

@@ -64,14 +64,16 @@ export class ReadThrottle {
 const MAX_NAMES = 10_000;
 
 /**
- * Parsing cannot be interrupted, and its time and memory follow the number of values and names, not the number of bytes.
+ * Parsing cannot be interrupted, and its time and memory follow the number of values and names, not the number of
+ * bytes.
  * @throws SystoleError `request-too-large`
  */
 export function checkValueLimit(line: string): void {
   if (line.length <= MAX_NAMES) return;
   const names = new Set<string>();
   let values = 0;
-  let [stringStart, stringEnd] = [0, 0];
+  let stringStart = 0;
+  let stringEnd = 0;
   for (let at = 0; at < line.length; at += 1) {
     const character = line[at];
     if (character === '"') {

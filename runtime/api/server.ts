@@ -59,7 +59,10 @@ export interface ApiServerOptions {
   readonly events: EventLog;
   /** Redacts an event for read-only subscribers, and those to whom ACLs apply. Default: no redaction. */
   readonly redactEvent?: (event: ClusterEvent) => Promise<ClusterEvent>;
-  /** A request failed unexpectedly. The node keeps running: an error in a state machine never arrives here, because the driver exits the node. */
+  /**
+   * A request failed unexpectedly. The node keeps running: an error in a state machine never arrives here, because the
+   * driver exits the node.
+   */
   readonly onError: (error: unknown, method: string) => void;
   /** Groups that may use the socket besides its owner. Default: none. */
   readonly access?: Access;
@@ -94,7 +97,8 @@ const READ_ONLY: SlotLimits = { clients: API_LIMITS.readers, perOwner: API_LIMIT
 
 /**
  * Opens the control socket.
- * @throws SystoleError `already-running` (another process listens there), `socket-path`, `directory-permission`, `disk-full`.
+ * @throws SystoleError `already-running` (another process listens there), `socket-path`, `directory-permission`,
+ * `disk-full`.
  */
 export async function openApiServer(options: ApiServerOptions): Promise<ApiServer> {
   const openPool = (limits: SlotLimits): Shared => ({ slots: new ClientSlots(limits), throttle: new ReadThrottle() });

@@ -1,5 +1,5 @@
-// Spreads the work for clients with full access over turns of the event loop. Hundreds of calls can become ready at once, and a main thread that serves them
-// all without a break counts as hung.
+// Spreads the work for clients with full access over turns of the event loop. Hundreds of calls can become ready at
+// once, and a main thread that serves them all without a break counts as hung.
 
 import { SLICE_MS } from "../os/concurrency.ts";
 import type { Pool } from "./access.ts";
@@ -16,16 +16,16 @@ let skippedSlices = 0;
 const MAX_SKIPPED_SLICES = 32;
 
 /**
- * Call for each new connection. Node.js accepts one in each turn, so the next slice is skipped. Otherwise a client would wait in the kernel's queue, which all
- * pools share, until those before it have been served.
+ * Call for each new connection. Node.js accepts one in each turn, so the next slice is skipped. Otherwise a client
+ * would wait in the kernel's queue, which all pools share, until those before it have been served.
  */
 export function noteConnection(): void {
   hasAccepted = true;
 }
 
 /**
- * Await it before a costly step. The callers of a pool proceed in order, and the pools alternate: at once while the time slice of this turn lasts, and
- * otherwise in a later turn.
+ * Await it before a costly step. The callers of a pool proceed in order, and the pools alternate: at once while the
+ * time slice of this turn lasts, and otherwise in a later turn.
  */
 export function takeTurn(pool: Pool): Promise<void> {
   return new Promise((resolve) => {

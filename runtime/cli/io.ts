@@ -14,7 +14,10 @@ export interface CliIo {
   readonly columns: number;
   readonly rows: number;
   readonly inIsTerminal: boolean;
-  /** Prompts the user. Returns the line without its terminator, or undefined at the end of input. `isHidden` turns the echo off. */
+  /**
+   * Prompts the user. Returns the line without its terminator, or undefined at the end of input. `isHidden` turns the
+   * echo off.
+   */
   ask(question: string, options?: { readonly isHidden?: boolean }): Promise<string | undefined>;
   /** @throws TooLargeError as soon as the input exceeds `maxBytes`. */
   readStdin(maxBytes: number): Promise<Uint8Array>;

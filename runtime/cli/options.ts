@@ -26,7 +26,10 @@ export function nodeVerb(name: string, description: string, examples: readonly s
   );
 }
 
-/** A command that changes the configuration. Only a lone node of the unfenced mode needs --accept-loss, and its refusal names it. */
+/**
+ * A command that changes the configuration. Only a lone node of the unfenced mode needs --accept-loss, and its refusal
+ * names it.
+ */
 export function changeVerb(name: string, description: string, examples: readonly string[]): Command {
   return nodeVerb(name, description, examples)
     .option("--reason <text>", "the reason, recorded in systole cib history")
@@ -54,7 +57,10 @@ export function forceSwitchover(): Option {
   );
 }
 
-/** Offers that option as --force, unless --force already has a meaning: overriding a name check must not imply accepting data loss. */
+/**
+ * Offers that option as --force, unless --force already has a meaning: overriding a name check must not imply accepting
+ * data loss.
+ */
 export function offerForce(command: Command): void {
   const named = (flag: string) => command.options.find(({ long }) => long === flag);
   const option = named(FORCE_SWITCHOVER);

@@ -1,5 +1,5 @@
-// Assembles the `systole` command tree, runs it and reports failures. Only the command that is called is loaded, and its handlers only when they run:
-// see docs/internals/optimisations.md.
+// Assembles the `systole` command tree, runs it and reports failures. Only the command that is called is loaded, and
+// its handlers only when they run: see docs/internals/optimisations.md.
 
 import { Command, CommanderError } from "commander";
 import { EXIT } from "../os/errors.ts";

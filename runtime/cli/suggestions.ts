@@ -5,7 +5,10 @@ import type { Command } from "commander";
 import { nearest } from "../model/nearest.ts";
 import { aliasesAfter, withoutAlias } from "./aliases.ts";
 
-/** Commands that only read, or add something new. Any other counts as destructive, and so does a new one until it is listed. */
+/**
+ * Commands that only read, or add something new. Any other counts as destructive, and so does a new one until it is
+ * listed.
+ */
 const HARMLESS: ReadonlySet<string> = new Set([
   ...[
     "status",
@@ -39,10 +42,14 @@ function isHarmless(command: Command): boolean {
   return HARMLESS.has(command.name()) || (command.commands.length > 0 && command.registeredArguments.length === 0);
 }
 
-/** Whether `typed` is `name` with one letter missing, or two neighbours swapped. A substituted letter could be another word: top, shop, step. */
+/**
+ * Whether `typed` is `name` with one letter missing, or two neighbours swapped. A substituted letter could be another
+ * word: top, shop, step.
+ */
 function isTypoOf(typed: string, name: string): boolean {
   return [...name].some((letter, at) => {
-    const [before, after] = [name.slice(0, at), name.slice(at + 1)];
+    const before = name.slice(0, at);
+    const after = name.slice(at + 1);
     return at > 0 && (typed === before + after || typed === before + after.slice(0, 1) + letter + after.slice(1));
   });
 }

@@ -27,7 +27,9 @@ export interface Agent {
   readonly cloneMeta?: CloneMeta;
 }
 
-/** With `force`, also accepts an agent that is not installed yet. `candidates` stand in for the plugins of their names. */
+/**
+ * With `force`, also accepts an agent that is not installed yet. `candidates` stand in for the plugins of their names.
+ */
 export async function findAgent(
   connection: Connection,
   agentName: string,

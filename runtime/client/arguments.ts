@@ -27,7 +27,10 @@ function isEmpty({ ids, all, node, type, tag }: Selection): boolean {
   return ids.length === 0 && (all ?? node ?? type ?? tag) === undefined;
 }
 
-/** The outermost selected resources. A selection by node changes as resources move, so an operation with several steps resolves it once. */
+/**
+ * The outermost selected resources. A selection by node changes as resources move, so an operation with several steps
+ * resolves it once.
+ */
 export function resolveSelector(cib: Element, selector: Selector): readonly string[] {
   return outermostResources(cib, orThrow(selectResources(cib, toSelection(selector))));
 }

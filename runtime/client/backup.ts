@@ -26,7 +26,10 @@ export interface BackupSummary {
   readonly changes: number;
 }
 
-/** If `primary` is false, the node had no quorum and newer changes may exist elsewhere. `omittedSecrets`: a backup has the names of the cluster's secrets, but never their values. */
+/**
+ * If `primary` is false, the node had no quorum and newer changes may exist elsewhere. `omittedSecrets`: a backup has
+ * the names of the cluster's secrets, but never their values.
+ */
 export async function backup(
   connection: Connection,
   file: string,

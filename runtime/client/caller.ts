@@ -1,5 +1,5 @@
-// Identifies the caller for the history. The node learns the peer's user from the operating system (api/access.ts). A client may add
-// detail, such as who invoked sudo; that is recorded beside the verified user, never instead.
+// Identifies the caller for the history. The node learns the peer's user from the operating system (api/access.ts). A
+// client may add detail, such as who invoked sudo; that is recorded beside the verified user, never instead.
 
 import { hostname, userInfo } from "node:os";
 

@@ -1,4 +1,5 @@
-// Checks the arguments of library calls at run time. In plain JavaScript a wrong one would widen or change the operation.
+// Checks the arguments of library calls at run time. In plain JavaScript a wrong one would widen or change the
+// operation.
 
 import { IsOptional, type Static, type TSchema } from "typebox";
 import { Errors } from "typebox/schema";
@@ -21,7 +22,10 @@ type Fits<Method, S> = [Method, S] extends [(...args: infer Args) => unknown, re
   ? Same<Shape<Args>, Shape<Statics<Schemas>>>
   : never;
 
-/** Makes the named methods of `target` throw `usage` for wrong arguments. Compiles only if the schemas match their types. */
+/**
+ * Makes the named methods of `target` throw `usage` for wrong arguments. Compiles only if the schemas match their
+ * types.
+ */
 export function checkArguments<T extends object, const S extends Record<string, Signature>>(
   target: T,
   signatures: S & { [K in keyof S]: K extends keyof T ? Fits<T[K], S[K]> : never },

@@ -16,7 +16,9 @@ import { API_LIMITS, API_VERSION, REFUSAL_ID } from "./responses/compiled.ts";
 /** A busy node responds within this; a hung one never does. */
 const DEFAULT_HELLO_TIMEOUT_MS = 5_000;
 
-/** Linux refuses a non-blocking connection while the queue of the socket is full. A node empties it within milliseconds. */
+/**
+ * Linux refuses a non-blocking connection while the queue of the socket is full. A node empties it within milliseconds.
+ */
 const FULL_BACKLOG_RETRY_MS = 10;
 
 const GROUP_WRITE = 0o020;
@@ -112,7 +114,8 @@ function formatPermissionError(path: string): string {
   const stats = statOf(path);
   if (stats === undefined || (stats.mode & GROUP_WRITE) === 0)
     return `The control socket ${path} is accessible only to the user who runs the node. Run this command as that user.`;
-  const [group, user] = [groupName(stats.gid), thisUser().replace(/@.*/, "")];
+  const group = groupName(stats.gid);
+  const user = thisUser().replace(/@.*/, "");
   return `${user} may not use this node. This needs the group ${group}: have an administrator run "usermod -aG ${group} ${user}", and log in again.`;
 }
 
@@ -242,7 +245,9 @@ class SocketConnection implements Connection {
     return isRejected && (this.hello.featureLevel ?? 0) < FEATURE_LEVEL;
   }
 
-  /** When a node rejects a request that is valid in this release, the node is older, and the user has made no mistake. */
+  /**
+   * When a node rejects a request that is valid in this release, the node is older, and the user has made no mistake.
+   */
   async #withUpgradeHint(error: SystoleError, method: ApiMethod, params: unknown): Promise<SystoleError> {
     const { isParams } = await import("../protocol/control/request-line.ts");
     if (!isParams(method, params)) return error;

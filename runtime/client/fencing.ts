@@ -47,7 +47,8 @@ async function confirmedNode(
   { confirmNode, onDanger }: FenceOptions,
   isRemoved: boolean,
 ): Promise<string> {
-  // The CIB of a new cluster lists no nodes until it has had quorum; the configuration file does. An exact name never means another node.
+  // The CIB of a new cluster lists no nodes until it has had quorum; the configuration file does. An exact name never
+  // means another node.
   const report = await queryReport(connection);
   const { cib, nodes } = report;
   const node = nodes.some((one) => one.name === name) ? name : orThrow(findAnyNode(cib, name)).name;

@@ -29,7 +29,10 @@ export function refuseOlderNodes(names: readonly string[], what: string, remedy:
   throw new SystoleError("node-too-old", text);
 }
 
-/** Feature level 1 cannot check a configuration, and runs only plugins: no OCF, LSB or systemd resource and no `fence_*` agent. */
+/**
+ * Feature level 1 cannot check a configuration, and runs only plugins: no OCF, LSB or systemd resource and no `fence_*`
+ * agent.
+ */
 export function problemsAtLevelOne(each: Element, node: string): Problem[] {
   const { id = "", class: agentClass, provider, type = "" } = each.attributes;
   if (each.name !== "primitive" && each.name !== "template")

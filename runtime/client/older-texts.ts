@@ -1,4 +1,5 @@
-// Reads facts from the sentences of nodes up to feature level 5, which do not send them as data. Those sentences are released, so they no longer change.
+// Reads facts from the sentences of nodes up to feature level 5, which do not send them as data. Those sentences are
+// released, so they no longer change.
 
 /** For a quorum state without `advisesRecovery`. */
 export function advisesRecoveryByText(reason: string): boolean {

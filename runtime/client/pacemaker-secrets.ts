@@ -1,4 +1,5 @@
-// Pacemaker's secrets, which belong to a parameter of a resource: their names among the cluster's secrets, and Pacemaker's own files.
+// Pacemaker's secrets, which belong to a parameter of a resource: their names among the cluster's secrets, and
+// Pacemaker's own files.
 
 import { createHash } from "node:crypto";
 import { mkdir } from "node:fs/promises";
@@ -35,7 +36,10 @@ export function pacemakerSecretReference(secret: SecretParameter): string {
   return secretReference(pacemakerSecretName(secret));
 }
 
-/** Reads Pacemaker's file as a node does for `lrm://`. A missing file or a wrong MD5 sum gives a `problem`, which never quotes the value. */
+/**
+ * Reads Pacemaker's file as a node does for `lrm://`. A missing file or a wrong MD5 sum gives a `problem`, which never
+ * quotes the value.
+ */
 export async function readPacemakerSecret(
   secret: SecretParameter,
   directory = PACEMAKER_SECRETS_DIRECTORY,
@@ -51,7 +55,10 @@ export function pacemakerSecretFault(value: string): string | undefined {
   return Buffer.byteLength(value) > MAX_VALUE_BYTES ? `it has more than ${MAX_VALUE_BYTES} bytes` : undefined;
 }
 
-/** Writes the value and its MD5 sum on this machine, as Pacemaker's `cibsecret` does. @throws SystoleError `bad-value`, `file-unwritable` */
+/**
+ * Writes the value and its MD5 sum on this machine, as Pacemaker's `cibsecret` does. @throws SystoleError `bad-value`,
+ * `file-unwritable`
+ */
 export async function writePacemakerSecret(
   secret: SecretParameter,
   value: string,

@@ -22,7 +22,9 @@ export async function readStatus(connection: Connection, timeoutMs = QUERY_TIMEO
   }
 }
 
-/** Waits a moment for an assessment that is due, so that a change does not hide a fault from the check that follows it. */
+/**
+ * Waits a moment for an assessment that is due, so that a change does not hide a fault from the check that follows it.
+ */
 export async function withAssessment(connection: Connection, first: ClusterStatus): Promise<ClusterStatus> {
   const untilMs = performance.now() + ASSESSMENT_WAIT_MS;
   let status = first;

@@ -1,5 +1,5 @@
-// Detects that a node is in the normal wait for its peers after a start. Its quorum reason then ends with disaster recovery steps,
-// which the status should not show at every boot.
+// Detects that a node is in the normal wait for its peers after a start. Its quorum reason then ends with disaster
+// recovery steps, which the status should not show at every boot.
 
 import { hasRunningMember } from "../kernel/quorum/effective.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";

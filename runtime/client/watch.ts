@@ -14,7 +14,10 @@ export interface WatchOptions {
   readonly dueAtMs?: () => number | undefined;
 }
 
-/** Yields at once, and again whenever the cluster may have changed or the connection has closed. Ends on timeout or abort. */
+/**
+ * Yields at once, and again whenever the cluster may have changed or the connection has closed. Ends on timeout or
+ * abort.
+ */
 export async function* watch(connection: Connection, options: WatchOptions): AsyncGenerator<void> {
   const { timeoutMs, signal, throttleMs = 0, recheckMs = 2_000, dueAtMs } = options;
   const untilMs = performance.now() + timeoutMs;

@@ -1,5 +1,5 @@
-// Configuration as code: `import { cluster, resource } from "systole/config"`. These functions only build plain data, so a sandbox or a test can load the file.
-// runtime/model/as-code converts that data to a CIB.
+// Configuration as code: `import { cluster, resource } from "systole/config"`. These functions only build plain data,
+// so a sandbox or a test can load the file. runtime/model/as-code converts that data to a CIB.
 
 import type { Agents, Devices, MetaName, PropertyName } from "./known.ts";
 
@@ -122,7 +122,10 @@ export interface NodeOptions {
 export interface Pin {
   /** The digest of its bundle, as `systole plugin pack` prints it. */
   readonly sha512: string;
-  /** Where to get it if the cluster lacks it: an npm package such as `my-agent@1.2.0`, or a path from this file's directory. */
+  /**
+   * Where to get it if the cluster lacks it: an npm package such as `my-agent@1.2.0`, or a path from this file's
+   * directory.
+   */
   readonly from?: string;
   /** Permissions to withhold, as for `systole plugin approve --without`. If absent, those that are withheld stay so. */
   readonly without?: readonly string[];
@@ -130,7 +133,9 @@ export interface Pin {
   readonly signatures?: readonly string[];
 }
 
-/** A plugin that `config apply` installs. It takes the place of the name of an agent, a fence device or an alert sink. */
+/**
+ * A plugin that `config apply` installs. It takes the place of the name of an agent, a fence device or an alert sink.
+ */
 export interface PinnedPlugin<Kind extends string = string, Parameters = unknown> extends Pin {
   readonly name: string;
   /** Exists only for the type checker. */
@@ -179,7 +184,8 @@ function requireDefined(id: string, values: unknown = {}): unknown {
 
 /**
  * Pins a plugin. For typed parameters, import its type, which runs none of its code:
- * `import type Lamp from "lamp"; const lamp = plugin<typeof Lamp>("lamp", { from: "lamp@1.2.0", sha512: "sha512-..." })`.
+ * `import type Lamp from "lamp"; const lamp = plugin<typeof Lamp>("lamp", { from: "lamp@1.2.0", sha512: "sha512-..."
+ * })`.
  */
 export function plugin<Plugin extends { readonly kind: string } = { readonly kind: never }>(
   name: string,
@@ -188,7 +194,9 @@ export function plugin<Plugin extends { readonly kind: string } = { readonly kin
   return { ...pin, name, ...sourcePosition() };
 }
 
-/** The members that name the agent of a part, as `key`. A pinned plugin goes along, so that it need not be listed too. */
+/**
+ * The members that name the agent of a part, as `key`. A pinned plugin goes along, so that it need not be listed too.
+ */
 function named(key: string, agent: string | PinnedPlugin): object {
   return typeof agent === "object" ? { [key]: agent.name, plugin: agent } : { [key]: agent };
 }
@@ -210,7 +218,9 @@ export function resource<const Id extends string, Name extends AgentName | Pinne
   return part;
 }
 
-/** A fence device: `fenceDevice("pdu", "pdu", { address: "192.0.2.20", community: "secret:file:/etc/systole/pdu" })`. */
+/**
+ * A fence device: `fenceDevice("pdu", "pdu", { address: "192.0.2.20", community: "secret:file:/etc/systole/pdu" })`.
+ */
 export function fenceDevice<const Id extends string, Name extends DeviceName | PinnedPlugin<"fence-device">>(
   id: Id,
   type: Name,
@@ -257,7 +267,10 @@ export function promotable<const Id extends string, Inner extends string>(
   return part;
 }
 
-/** Podman containers: `bundle("web", { image: "localhost/web:1", replicas: 2, firstAddress: "192.0.2.30", ports: [80] })`. */
+/**
+ * Podman containers: `bundle("web", { image: "localhost/web:1", replicas: 2, firstAddress: "192.0.2.30", ports: [80]
+ * })`.
+ */
 export function bundle<const Id extends string, Inner extends string = never>(
   id: Id,
   options: BundleOptions<Inner>,
@@ -267,7 +280,10 @@ export function bundle<const Id extends string, Inner extends string = never>(
   return part;
 }
 
-/** An alert: `alert("ops", "webhook", { to: ["https://hooks.example.net/systole"] })`. `path` names a plugin or a program. */
+/**
+ * An alert: `alert("ops", "webhook", { to: ["https://hooks.example.net/systole"] })`. `path` names a plugin or a
+ * program.
+ */
 export function alert<Path extends string | PinnedPlugin<"alert">>(
   id: string,
   path: Path,

@@ -1,4 +1,5 @@
-// Evaluates a configuration file in the sandbox. The result must be deterministic, so clocks, timers and randomness are removed.
+// Evaluates a configuration file in the sandbox. The result must be deterministic, so clocks, timers and randomness are
+// removed.
 
 const NONDETERMINISTIC_GLOBALS = [
   ...[

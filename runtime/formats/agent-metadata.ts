@@ -1,6 +1,7 @@
-// Lenient parser for the metadata of OCF and fence agents: unknown elements and attributes are skipped, no DTD is fetched, and malformed XML does not discard
-// what was read before it.
-// Source of the format: OCF Resource Agent API 1.0 and 1.1; fence-agents, FenceAgentAPI.md; and the output of installed agents.
+// Lenient parser for the metadata of OCF and fence agents: unknown elements and attributes are skipped, no DTD is
+// fetched, and malformed XML does not discard what was read before it.
+// Source of the format: OCF Resource Agent API 1.0 and 1.1; fence-agents, FenceAgentAPI.md; and the output of installed
+// agents.
 
 import { SaxesParser } from "saxes";
 import { given } from "../kernel/objects.ts";

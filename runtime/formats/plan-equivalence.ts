@@ -1,4 +1,5 @@
-// Compares two plans by what agents and machines would experience. Pseudo-actions, priorities and the numbers of anonymous instances do not count.
+// Compares two plans by what agents and machines would experience. Pseudo-actions, priorities and the numbers of
+// anonymous instances do not count.
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 

@@ -5,7 +5,10 @@ declare module "seek-bzip" {
     flush(): void;
   }
   const bunzip: {
-    /** Throws a TypeError on corrupt input. `multistream`: also decode concatenated streams, as parallel compressors write them. */
+    /**
+     * Throws a TypeError on corrupt input. `multistream`: also decode concatenated streams, as parallel compressors
+     * write them.
+     */
     decode(input: Buffer, output: Output, multistream: boolean): void;
   };
   export default bunzip;

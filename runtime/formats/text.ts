@@ -1,4 +1,5 @@
-// Decodes text files: plain or compressed with gzip or bzip2, in UTF-8, UTF-16 or the encoding that XML declares, with or without a byte order mark.
+// Decodes text files: plain or compressed with gzip or bzip2, in UTF-8, UTF-16 or the encoding that XML declares, with
+// or without a byte order mark.
 
 import { TextDecoder } from "node:util";
 import { gunzipSync } from "node:zlib";

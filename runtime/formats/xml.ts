@@ -1,7 +1,8 @@
 // The only XML parser and serialiser for the CIB.
 //
-// The CIB keeps everything in elements and attributes, so text nodes are dropped. Comments are kept within a <configuration>. A document type declaration is
-// refused: no CIB needs one, and its entities would allow an expansion attack.
+// The CIB keeps everything in elements and attributes, so text nodes are dropped. Comments are kept within a
+// <configuration>. A document type declaration is refused: no CIB needs one, and its entities would allow an expansion
+// attack.
 
 import { SaxesParser } from "saxes";
 import { commentElement, commentText } from "../kernel/cib/comment.ts";
@@ -56,7 +57,10 @@ export function parseXml(text: string, limits: Partial<XmlLimits> = {}): Element
   return parse(text, { ...DEFAULT_XML_LIMITS, ...limits }, false);
 }
 
-/** For what may be a part of a configuration, or a patch set: unless it is a whole <cib>, all its comments are kept. @throws XmlError */
+/**
+ * For what may be a part of a configuration, or a patch set: unless it is a whole <cib>, all its comments are kept. @throws
+ * XmlError
+ */
 export function parseXmlFragment(text: string): Element {
   return parse(text, DEFAULT_XML_LIMITS, true);
 }
@@ -173,7 +177,10 @@ const ESCAPES: Readonly<Record<string, string>> = {
   "\r": "&#13;",
 };
 
-/** Also escapes line ends and tabs, so that they survive parsing, and replaces non-XML characters, which older releases let into a CIB. */
+/**
+ * Also escapes line ends and tabs, so that they survive parsing, and replaces non-XML characters, which older releases
+ * let into a CIB.
+ */
 export function escapeXml(value: string): string {
   const fit = sanitizeValue(value);
   if (!NEEDS_ESCAPE.test(fit)) return fit;

@@ -26,11 +26,19 @@ export interface KernelConfig extends BugInjection {
   /** Returns all problems of a new CIB. `previous` shares its unchanged subtrees. */
   readonly validateConfiguration: ReplicationDeps["validate"];
   readonly guard?: ReplicationDeps["guard"];
-  /** Merges a member's own node state into the recorded one, for members from the coordinator's previous view. Default: keep the recorded one. */
+  /**
+   * Merges a member's own node state into the recorded one, for members from the coordinator's previous view. Default:
+   * keep the recorded one.
+   */
   readonly mergeNodeState?: (recorded: Element, own: Element) => Element;
-  /** Merges what the members' own node states say of the whole cluster into the status of a new view. `recorded` is that status before their states were merged. Default: nothing. */
+  /**
+   * Merges what the members' own node states say of the whole cluster into the status of a new view. `recorded` is that
+   * status before their states were merged. Default: nothing.
+   */
   readonly mergeStatus?: (status: Element, nodeStates: readonly Element[], nowMs: number, recorded: Element) => Element;
-  /** How long a view with half of the votes waits before it asks the arbiter, by the CIB before that view. Default: 0. */
+  /**
+   * How long a view with half of the votes waits before it asks the arbiter, by the CIB before that view. Default: 0.
+   */
   readonly voteDelayMs?: (cib: Element, view: View) => number;
   /** A slower disk counts as failed, and the node exits. Default 2,000. */
   readonly persistTimeoutMs?: number;

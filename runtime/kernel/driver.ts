@@ -1,5 +1,5 @@
-// Event loop for a state machine: steps it with each input, performs its effects in order, and ticks it at its deadline.
-// Any exception is a bug: the node terminates and its peers fence it.
+// Event loop for a state machine: steps it with each input, performs its effects in order, and ticks it at its
+// deadline. Any exception is a bug: the node terminates and its peers fence it.
 
 import { BugError } from "./assert.ts";
 import type { Machine, Tick } from "./machine.ts";
@@ -71,7 +71,9 @@ export class Driver<Input, Effect> {
   #ticksInARow = 0;
   #steppedMs = Number.NEGATIVE_INFINITY;
   #turnedMs: number | undefined;
-  /** Time spent on steps since the last yield. Inputs often arrive one by one within the same turn of the event loop. */
+  /**
+   * Time spent on steps since the last yield. Inputs often arrive one by one within the same turn of the event loop.
+   */
   #workedMs = 0;
   /** Kept after it fires, to measure how late it was. */
   #timer: { readonly atMs: number; fired: boolean; cancel: () => void } | undefined;

@@ -1,6 +1,7 @@
 // Error codes, with their meanings and exit codes.
 //
-// To add a code, give it a row here and run "npm run golden -- --rewrite". Never remove or rename one that was released: test/golden/codes/ records those.
+// To add a code, give it a row here and run "npm run golden -- --rewrite". Never remove or rename one that was
+// released: test/golden/codes/ records those.
 
 /** Exit codes by error category. They follow sysexits.h, so that systemd and scripts understand them. */
 export const EXIT = {
@@ -289,7 +290,10 @@ export const WARNING_CODES = [
 
 export type ProblemCode = ErrorCode | (typeof WARNING_CODES)[number];
 
-/** A code that another node has sent, which may run a newer release. No literal has this type, so only a listed code can be written. */
+/**
+ * A code that another node has sent, which may run a newer release. No literal has this type, so only a listed code can
+ * be written.
+ */
 type ReceivedCode = string & { readonly isReceived: true };
 
 export type RefusalCode = ProblemCode | ReceivedCode;

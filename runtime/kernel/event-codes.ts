@@ -1,7 +1,8 @@
 // The codes of events and of the node's log lines. Scripts match on them, because texts may be reworded.
 //
-// To add a code, list it here. Never remove or rename one that was released: test/golden/codes/ records those. An event may also carry a code of
-// error-codes.ts. Events of operations are named after the operation instead: NAME, NAME-done and NAME-failed.
+// To add a code, list it here. Never remove or rename one that was released: test/golden/codes/ records those. An event
+// may also carry a code of error-codes.ts. Events of operations are named after the operation instead: NAME, NAME-done
+// and NAME-failed.
 
 import type { ErrorCode } from "./error-codes.ts";
 
@@ -205,5 +206,8 @@ export const EVENT_CODES = [
 /** A code that this release gives an event. One that is read from a file or from another node is any string. */
 export type EventCode = (typeof EVENT_CODES)[number] | ErrorCode;
 
-/** A listed code, or one of the two kinds whose codes others choose: the configuration names operations, and the operating system a disk's errors. */
+/**
+ * A listed code, or one of the two kinds whose codes others choose: the configuration names operations, and the
+ * operating system a disk's errors.
+ */
 export type EventCoding = { readonly code: EventCode } | { readonly kind: "operation" | "disk"; readonly code: string };

@@ -1,7 +1,7 @@
 // Deliberate bugs that prove the simulator's checkers effective (mutation testing).
 //
-// Each is guarded by `isBugInjected` where a programmer would make that mistake. Only the simulator can enable one: no file, datagram, environment variable or
-// option does, and a test enforces that.
+// Each is guarded by `isBugInjected` where a programmer would make that mistake. Only the simulator can enable one: no
+// file, datagram, environment variable or option does, and a test enforces that.
 
 /** `test/sim/injected-bugs.ts` describes each, and names the checker that finds it. */
 export type InjectedBug =

@@ -1,17 +1,18 @@
-// The replication kernel: quorum and the replicated CIB on top of agreed membership views. Routes inputs to view formation (cib/formation.ts), log replication
-// (cib/replication.ts) and the pending requests (cib/pending-changes.ts).
+// The replication kernel: quorum and the replicated CIB on top of agreed membership views. Routes inputs to view
+// formation (cib/formation.ts), log replication (cib/replication.ts) and the pending requests (cib/pending-changes.ts).
 //
 // A view can change at any moment. Each case is safe:
 // - Messages of older views are dropped, and those of newer views are buffered, so no node acts in two views.
 // - The state exchange waits for a pending write. Queued writes are dropped; they were never acknowledged.
-// - An entry stored by only some members was never acknowledged. The next primary view has it on all members or on none; in the
-//   latter case its number exceeds that of every log with the entry.
+// - An entry stored by only some members was never acknowledged. The next primary view has it on all members or on
+//   none; in the latter case its number exceeds that of every log with the entry.
 // - The coordinator dies after a commit: the entry is on every disk, so the retry under the same id is answered "done".
 // - It dies before the commit: the retry is executed only if the request is in no log.
-// - It dies during formation: promises stand, and the next attempt takes a higher number. An adopted log contains all acknowledged entries.
+// - It dies during formation: promises stand, and the next attempt takes a higher number. An adopted log contains all
+//   acknowledged entries.
 // - Membership changes during formation: formation restarts from what is on disk.
-// - Split brain: at most one partition is primary, and the others refuse configuration changes. A stale coordinator cannot commit,
-//   because members that left its view no longer acknowledge.
+// - Split brain: at most one partition is primary, and the others refuse configuration changes. A stale coordinator
+//   cannot commit, because members that left its view no longer acknowledge.
 // - A quick restart is a new incarnation, and so a new view.
 // - A failed or slow disk: the node answers its clients and exits.
 // - A fence is confirmed after formation: promise and adoption run in the same view, while status changes continue.
@@ -379,7 +380,8 @@ class NodeKernel implements Kernel {
     if (this.#replication === undefined) return;
     this.#formation?.reconsider(this.#replication.head);
     // Publish a changed reason, so that an operator who recovers step by step sees what is still missing.
-    const [obstacle, standing] = [this.#formation?.obstacle, this.standing];
+    const obstacle = this.#formation?.obstacle;
+    const standing = this.standing;
     if (obstacle === undefined || standing?.established !== true || standing.reason === obstacle.reason) return;
     this.#replication.stillNotPrimary(obstacle);
     this.#emit({ type: "standing", standing: { ...standing, ...obstacle } });

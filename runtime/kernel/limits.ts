@@ -1,9 +1,13 @@
 // The size limits of the CIB and of the messages between nodes.
 //
-// A receiver drops a message that exceeds a limit, and the missing response can get a healthy node fenced. So each table here admits everything that the
-// one before it admits, together with what the cluster derives from it. test/property/limits.test.ts checks that.
+// A receiver drops a message that exceeds a limit, and the missing response can get a healthy node fenced. So each
+// table here admits everything that the one before it admits, together with what the cluster derives from it.
+// test/property/limits.test.ts checks that.
 
-/** What a new or changed configuration may have. It also fits `LEVEL_5_LIMITS`, so a change is safe with members of any release. */
+/**
+ * What a new or changed configuration may have. It also fits `LEVEL_5_LIMITS`, so a change is safe with members of any
+ * release.
+ */
 export const CIB_LIMITS = {
   /** Elements below <configuration>. */
   elements: 400_000,
@@ -13,7 +17,10 @@ export const CIB_LIMITS = {
   attributeCharacters: 256 * 1024,
   /** Characters of an id or a name. */
   idCharacters: 512,
-  /** UTF-8 bytes of a resource's id and of an operation's name. File names (255 bytes), operation keys, attribute names and other ids are built from them. */
+  /**
+   * UTF-8 bytes of a resource's id and of an operation's name. File names (255 bytes), operation keys, attribute names
+   * and other ids are built from them.
+   */
   resourceIdBytes: 200,
   /** Characters of an agent's class, provider or type, and of the name of a transient attribute. */
   nameCharacters: 256,
@@ -30,7 +37,9 @@ export const CIB_LIMITS = {
   bundleReplicas: 1_000,
 } as const;
 
-/** What any CIB may have, including its status and what earlier releases have stored. Characters are UTF-16 code units. */
+/**
+ * What any CIB may have, including its status and what earlier releases have stored. Characters are UTF-16 code units.
+ */
 export const DOCUMENT_LIMITS = {
   /** A snapshot also carries the history and the deduplication table. */
   bytes: 64 * 1024 * 1024,

@@ -1,9 +1,13 @@
 // The sans-IO state machine interface: inputs in, effects out.
 //
-// A machine never reads a clock, does I/O or waits. So the same code runs in production (driver.ts) and in the deterministic simulator.
+// A machine never reads a clock, does I/O or waits. So the same code runs in production (driver.ts) and in the
+// deterministic simulator.
 
 export interface Machine<Input, Effect> {
-  /** Handles one input at monotonic time `nowMs` and returns its effects in order. Bad external input is dropped; a broken invariant throws. */
+  /**
+   * Handles one input at monotonic time `nowMs` and returns its effects in order. Bad external input is dropped; a
+   * broken invariant throws.
+   */
   step(input: Input, nowMs: number): Effect[];
   /** When the next tick is due; undefined if only an input can change anything. */
   deadlineMs(): number | undefined;

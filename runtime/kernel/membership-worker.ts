@@ -1,7 +1,9 @@
-// The state machine of the network thread: membership, the reliable channel and the watchdog lease. Its own thread keeps heartbeats on time when the main
-// thread is busy. It stops sending them when the main thread hangs, so a hung node is not reported alive.
+// The state machine of the network thread: membership, the reliable channel and the watchdog lease. Its own thread
+// keeps heartbeats on time when the main thread is busy. It stops sending them when the main thread hangs, so a hung
+// node is not reported alive.
 //
-// While the node is in doubt after a pause, nothing is delivered or confirmed. Pauses are hidden from the channel's clock.
+// While the node is in doubt after a pause, nothing is delivered or confirmed. Pauses are hidden from the channel's
+// clock.
 
 import { assert } from "./assert.ts";
 import { Channel, type ChannelInput } from "./channel/channel.ts";
@@ -105,8 +107,9 @@ class MembershipWorker implements Machine<WorkerInput, WorkerEffect> {
 
   step(input: WorkerInput, nowMs: number): WorkerEffect[] {
     const out: WorkerEffect[] = [];
-    // Membership sees the time first, so that a paused node knows that it is in doubt before it sends. After a hang, an input from the main thread may overtake
-    // `alive`, so it counts as one: if it were dropped, the others would wait forever.
+    // Membership sees the time first, so that a paused node knows that it is in doubt before it sends. After a hang, an
+    // input from the main thread may overtake `alive`, so it counts as one: if it were dropped, the others would wait
+    // forever.
     const fromMain = input.type === "submit" || input.type === "confirm" || input.type === "leave";
     const isForLease =
       input.type === "watchdog" ||
@@ -140,7 +143,10 @@ class MembershipWorker implements Machine<WorkerInput, WorkerEffect> {
     }
   }
 
-  /** A coordinator's last entries record that its resources have stopped. If the leave overtook them, the others would fence it. */
+  /**
+   * A coordinator's last entries record that its resources have stopped. If the leave overtook them, the others would
+   * fence it.
+   */
   #leaveWhenDrained(out: WorkerEffect[], nowMs: number): void {
     if (this.#leaveByMs === undefined || (nowMs < this.#leaveByMs && this.#channel.deadlineMs() !== undefined)) return;
     this.#leaveByMs = undefined;

@@ -5,7 +5,8 @@
 //   -> `catch-up`: members apply it in memory and durably promise the primary number -> `synced`
 //   -> `adopt`: members persist the log under that number -> `adopted`
 //   -> `established`: changes replicate (`append` -> persist -> `stored` -> `commit`).
-// A non-primary view skips promise and adoption. A confirmed fence can make it primary later, by repeating the steps from `catch-up`.
+// A non-primary view skips promise and adoption. A confirmed fence can make it primary later, by repeating the steps
+// from `catch-up`.
 
 import type { Element } from "./cib/element.ts";
 import type { ProblemCode, RefusalCode } from "./error-codes.ts";
@@ -63,11 +64,14 @@ export interface ChangeRequest {
   /** Optimistic concurrency: refused as stale if adminEpoch or epoch has changed. */
   readonly base?: CibVersion;
   /**
-   * Changes since `base` that do not make the request stale, unless they touch an element that it writes: those of agents, or those of all writers.
-   * Since feature level 6.
+   * Changes since `base` that do not make the request stale, unless they touch an element that it writes: those of
+   * agents, or those of all writers. Since feature level 6.
    */
   readonly tolerates?: "agents" | "all";
-  /** A lone node of the unfenced mode may make the change, although it may be discarded later (cib/tentative.ts). Since feature level 6. */
+  /**
+   * A lone node of the unfenced mode may make the change, although it may be discarded later (cib/tentative.ts). Since
+   * feature level 6.
+   */
   readonly acceptLoss?: true;
   readonly who: string;
   readonly why: string;
@@ -94,7 +98,10 @@ export interface LogPosition {
   readonly index: number;
   /** The last primary view whose log this node adopted. The log has everything committed before it. */
   readonly adoptedPrimary: number;
-  /** Like `adoptedPrimary`, but only if the adoption completed. An interrupted catch-up can leave `adoptedPrimary` higher. Absent: unknown. */
+  /**
+   * Like `adoptedPrimary`, but only if the adoption completed. An interrupted catch-up can leave `adoptedPrimary`
+   * higher. Absent: unknown.
+   */
   readonly wholePrimary?: number;
   /** The last durably promised primary view. The node joins none with the same or a lower number. */
   readonly promisedPrimary: number;
@@ -209,7 +216,10 @@ export type KernelMessage =
   | { readonly type: "adopt"; readonly view: ViewId; readonly primaryNumber: number }
   | { readonly type: "adopted"; readonly view: ViewId; readonly primaryNumber: number }
   | { readonly type: "established"; readonly view: ViewId; readonly primaryNumber: number }
-  /** `sequence` counts the entries of the view, and `committed` is the commit index. `digest` is a periodic consistency check. */
+  /**
+   * `sequence` counts the entries of the view, and `committed` is the commit index. `digest` is a periodic consistency
+   * check.
+   */
   | {
       readonly type: "append";
       readonly view: ViewId;
@@ -234,14 +244,17 @@ export type KernelMessage =
   | { readonly type: "start-override"; readonly view: ViewId };
 
 /**
- * The quorum state: equal on all members once established. Until then `quorate` and `primary` are false because they are unknown, not because quorum is
- * lost.
+ * The quorum state: equal on all members once established. Until then `quorate` and `primary` are false because they
+ * are unknown, not because quorum is lost.
  */
 export interface QuorumState {
   readonly view: View;
   readonly coordinator: NodeId;
   readonly quorate: boolean;
-  /** Quorate, and no member of the previous primary view can still act. Only a primary view commits changes and starts resources. */
+  /**
+   * Quorate, and no member of the previous primary view can still act. Only a primary view commits changes and starts
+   * resources.
+   */
   readonly primary: boolean;
   /** Not primary, but it starts resources, by the unfenced mode. It counts as quorate. Since feature level 6. */
   readonly unfenced?: true;
@@ -252,7 +265,10 @@ export interface QuorumState {
   readonly expectedVotes: number;
   /** For operators: cause, effect, next step. */
   readonly reason: string;
-  /** The reason advises the operator to accept data loss. Absent before the view is established, and up to feature level 5. */
+  /**
+   * The reason advises the operator to accept data loss. Absent before the view is established, and up to feature level
+   * 5.
+   */
   readonly advisesRecovery?: boolean;
   /** Absent members of the previous primary view, sorted by id. */
   readonly missing: readonly MissingMember[];
@@ -264,7 +280,10 @@ export type ArbiterCall =
   /** Without a tag: only if the register is empty. */
   | { readonly verb: "replace"; readonly expectedTag?: string; readonly text: string };
 
-/** Delivered exactly once per call. After "error" or "timeout" a replacement may still take effect; only a read can show. "conflict" changes nothing. */
+/**
+ * Delivered exactly once per call. After "error" or "timeout" a replacement may still take effect; only a read can
+ * show. "conflict" changes nothing.
+ */
 export type ArbiterOutcome =
   | { readonly outcome: "read"; readonly text: string; readonly tag: string }
   | { readonly outcome: "absent" }
@@ -290,7 +309,10 @@ export type KernelInput =
   /** For timestamps in the log and the CIB. */
   | { readonly type: "wall-clock"; readonly epochMs: number };
 
-/** Records of one write share an fsync. `adopt` assigns the log so far to a primary view; `whole` is a snapshot that replaces it. */
+/**
+ * Records of one write share an fsync. `adopt` assigns the log so far to a primary view; `whole` is a snapshot that
+ * replaces it.
+ */
 export type StoreRecord =
   | { readonly record: "entry"; readonly entry: LogEntry }
   | { readonly record: "promise"; readonly primaryNumber: number; readonly members: readonly NodeIncarnation[] }
@@ -320,5 +342,8 @@ export type KernelEffect =
   | { readonly type: "note"; readonly code: EventCode; readonly text: string; readonly node?: NodeId }
   /** Evicts a stalled member. For this node itself: forms a new view of the same members. */
   | { readonly type: "exclude"; readonly node: NodeId }
-  /** Terminates the node after a disk failure or a conflict. `leavesCleanly`: nothing runs here, so it leaves cleanly and need not be fenced. */
+  /**
+   * Terminates the node after a disk failure or a conflict. `leavesCleanly`: nothing runs here, so it leaves cleanly
+   * and need not be fenced.
+   */
   | { readonly type: "self-terminate"; readonly code: string; readonly text: string; readonly leavesCleanly?: true };

@@ -1,6 +1,8 @@
-// Helpers for plain objects. An absent member differs from an undefined one, in types (exactOptionalPropertyTypes) and on the wire.
+// Helpers for plain objects. An absent member differs from an undefined one, in types (exactOptionalPropertyTypes) and
+// on the wire.
 //
-// On hot paths, write `{ added, ...old }`: V8 gives each result of `{ ...old, added }` a shape of its own, which slows all code that reads it.
+// On hot paths, write `{ added, ...old }`: V8 gives each result of `{ ...old, added }` a shape of its own, which slows
+// all code that reads it.
 
 /** Makes members that may be undefined optional instead. */
 type Given<T> = { [K in keyof T as undefined extends T[K] ? never : K]: T[K] } & {

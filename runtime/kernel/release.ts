@@ -1,6 +1,9 @@
 // The feature level of this release, and the level with which each feature came.
 
-/** A view operates at the lowest feature level of its members. Nodes drop messages with unknown members, so new ones need a new level. */
+/**
+ * A view operates at the lowest feature level of its members. Nodes drop messages with unknown members, so new ones
+ * need a new level.
+ */
 export const FEATURE_LEVEL = 6;
 
 /** The first feature level that has each. */

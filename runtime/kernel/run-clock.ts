@@ -1,4 +1,5 @@
-// A clock that stops while its thread is stopped, starved or blocked, so that local pauses never expire a deadline that is set for others.
+// A clock that stops while its thread is stopped, starved or blocked, so that local pauses never expire a deadline that
+// is set for others.
 
 /** Tolerated delay of an announced turn. */
 const LATE_MS = 50;

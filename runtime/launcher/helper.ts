@@ -1,4 +1,5 @@
-// Becomes a file in dist/ for each thread and helper process, such as pulse.mjs. It starts the entry point of that name.
+// Becomes a file in dist/ for each thread and helper process, such as pulse.mjs. It starts the entry point of that
+// name.
 
 import { PackedProgram } from "./packed-program.ts";
 

@@ -1,5 +1,6 @@
-// `make-caches.ts DIST`: writes the code caches of the packed programs, for the Node.js that runs it. V8 compiles a function at its first call, so this
-// first runs some typical commands. They reach no real node and write nothing; their output is of no interest.
+// `make-caches.ts DIST`: writes the code caches of the packed programs, for the Node.js that runs it. V8 compiles a
+// function at its first call, so this first runs some typical commands. They reach no real node and write nothing;
+// their output is of no interest.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

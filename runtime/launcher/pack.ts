@@ -1,4 +1,5 @@
-// The file format of a pack: named parts, of which a reader reads only those that it needs. It is the length of the index, the index as JSON, and the parts.
+// The file format of a pack: named parts, of which a reader reads only those that it needs. It is the length of the
+// index, the index as JSON, and the parts.
 
 // An `import` of node:fs would also load its streams and promises.
 const { fstatSync, openSync, readSync, writeFileSync } = process.getBuiltinModule("node:fs");

@@ -1,5 +1,6 @@
-// Runs a program from its pack, NAME.pack, which holds its chunks as CommonJS functions. Node's loader of ES modules takes several times as long, and
-// accepts no code cache from a read-only installation. See docs/internals/optimisations.md.
+// Runs a program from its pack, NAME.pack, which holds its chunks as CommonJS functions. Node's loader of ES modules
+// takes several times as long, and accepts no code cache from a read-only installation. See
+// docs/internals/optimisations.md.
 //
 // A command never writes a cache, and reads it only from the program's directory, so the cache adds no trust.
 
@@ -11,7 +12,10 @@ const { createRequire } = process.getBuiltinModule("node:module");
 const { fileURLToPath } = process.getBuiltinModule("node:url");
 const vm = process.getBuiltinModule("node:vm");
 
-/** Built-in modules that take milliseconds and memory to load, and that most commands and threads import but never call. Each exports a plain object. */
+/**
+ * Built-in modules that take milliseconds and memory to load, and that most commands and threads import but never call.
+ * Each exports a plain object.
+ */
 const COSTLY =
   /^node:(child_process|crypto|https?|readline|tls|zlib|worker_threads|(dns|fs|readline|stream)\/promises)$/;
 
@@ -76,12 +80,18 @@ export class PackedProgram {
   }
 }
 
-/** Two builds of one release may lay out V8's heap differently, which V8 does not always check. Their sizes tell them apart. */
+/**
+ * Two builds of one release may lay out V8's heap differently, which V8 does not always check. Their sizes tell them
+ * apart.
+ */
 function nodeBuild(): string {
   return `${process.version}-${process.arch}-${statSync(process.execPath, { throwIfNoEntry: false })?.size}`;
 }
 
-/** V8 checks only the length of the source, so the cache of another build must not reach it. Without a cache, the program merely starts more slowly. */
+/**
+ * V8 checks only the length of the source, so the cache of another build must not reach it. Without a cache, the
+ * program merely starts more slowly.
+ */
 function openCache(path: string, id: string): Pack | undefined {
   try {
     const cache = openPack(path);
@@ -91,7 +101,10 @@ function openCache(path: string, id: string): Pack | undefined {
   }
 }
 
-/** `import(url)` of a plugin has become a promise of a copy of `require(url)`. The copy keeps `then`, so that promise resolves to the module. */
+/**
+ * `import(url)` of a plugin has become a promise of a copy of `require(url)`. The copy keeps `then`, so that promise
+ * resolves to the module.
+ */
 function importing(url: string): PromiseLike<unknown> {
   const module = import(url);
   // biome-ignore lint/suspicious/noThenProperty: it is meant to be awaited.

@@ -1,4 +1,5 @@
-// Stands in for a node while the code cache is made, so that the cache also has the code that checks and prints responses.
+// Stands in for a node while the code cache is made, so that the cache also has the code that checks and prints
+// responses.
 
 import { once } from "node:events";
 import { createServer, type Server } from "node:net";

@@ -12,7 +12,10 @@ const FOREIGN_OCF = /^ocf:(?!systole:)([^:]+):([^:]+)$/;
 /** One file name, which is neither a path, an option of systemctl nor a pattern for several units. */
 const SERVICE_NAME = /^[\w@][\w@:.\\-]{0,254}$/;
 
-/** The error for an invalid service name in an `lsb`, `systemd` or `service` resource; undefined if it is valid, and for other classes. */
+/**
+ * The error for an invalid service name in an `lsb`, `systemd` or `service` resource; undefined if it is valid, and for
+ * other classes.
+ */
 export function serviceNameProblem({ class: kind, type }: Partial<AgentAttributes>): string | undefined {
   if (type === undefined || !SYSTEM_SERVICE.test(`${kind}:x`) || SERVICE_NAME.test(type)) return undefined;
   return `${JSON.stringify(type.slice(0, 80))} is not the name of a service. Give the name of an init script or a unit, such as "postfix", without a directory or a leading "-".`;

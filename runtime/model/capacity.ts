@@ -1,5 +1,5 @@
-// Limits the number of resources in a running cluster. The CIB holds a history for each resource on each node. If it outgrew its size limit, results could no
-// longer be recorded, so excess resources are rejected up front.
+// Limits the number of resources in a running cluster. The CIB holds a history for each resource on each node. If it
+// outgrew its size limit, results could no longer be recorded, so excess resources are rejected up front.
 
 import { childNamed, type Element, element } from "../kernel/cib/element.ts";
 import { bytesOf, MAX_CIB_BYTES } from "../kernel/cib/size.ts";

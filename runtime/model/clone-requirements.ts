@@ -51,7 +51,8 @@ export function cloneMetaProblems(configuration: Configuration, needs: ReadonlyM
 }
 
 /**
- * The error if an exclusive agent could run as several instances. Without `clone-max` that includes a one-node cluster, since nodes can be added.
+ * The error if an exclusive agent could run as several instances. Without `clone-max` that includes a one-node cluster,
+ * since nodes can be added.
  * @param parameters with their defaults; one map for each node where rules make them differ
  */
 export function exclusiveProblem(

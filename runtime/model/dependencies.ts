@@ -121,7 +121,8 @@ function indexOf(cib: Element): Index {
 
 function readIndex(cib: Element): Index {
   const primaries = new Map<string, (readonly string[])[]>();
-  const [parents, elements] = [new Map<string, string>(), new Map<string, Element>()];
+  const parents = new Map<string, string>();
+  const elements = new Map<string, Element>();
   const relate = (dependent: string, ids: readonly string[]): void => {
     if (primaries.get(dependent)?.push(ids) === undefined) primaries.set(dependent, [ids]);
   };
@@ -147,7 +148,9 @@ function readIndex(cib: Element): Index {
   return { primaries, followers, parents, elements, located };
 }
 
-/** The primitives that a primitive follows, directly or not, by its group, an ordering or a colocation. Nearest first. */
+/**
+ * The primitives that a primitive follows, directly or not, by its group, an ordering or a colocation. Nearest first.
+ */
 export function* prerequisitesOf(cib: Element, primitive: string): Generator<string> {
   const { primaries, parents, elements } = indexOf(cib);
   const reached = new Set([primitive]);
@@ -166,7 +169,9 @@ export function* prerequisitesOf(cib: Element, primitive: string): Generator<str
   }
 }
 
-/** The primitives that a mandatory colocation ties to an instance of this cloned primitive. None if it is not cloned. */
+/**
+ * The primitives that a mandatory colocation ties to an instance of this cloned primitive. None if it is not cloned.
+ */
 export function followersOfClone(cib: Element, primitive: string): string[] {
   const { followers, parents, elements } = indexOf(cib);
   const lineage: string[] = [];
@@ -288,7 +293,8 @@ function colocations(colocation: Element, names: Names): Relation[] {
     return neighbours(ordering === "group" ? members : members.toReversed()).flatMap(([a, b]) => relation(a, b, score));
   });
 
-  // Within a set, each member follows the previous one, but a set follows the next set. A sequence takes part with one end.
+  // Within a set, each member follows the previous one, but a set follows the next set. A sequence takes part with one
+  // end.
   const end = (set: (typeof sets)[number], from: number, to?: number): Side =>
     isSequential(set) ? { ...set, ids: set.ids.slice(from, to) } : set;
   return [...within, ...neighbours(sets).flatMap(([a, b]) => relation(end(b, -1), end(a, 0, 1)))];
@@ -302,7 +308,8 @@ function described(relation: Relation, primary: string, dependent: string): Depe
     const text = `The ${next} of ${dependent} waits for the ${first} of ${primary}${remark}.`;
     return { ...common, label: `${first} first`, text };
   }
-  const [role, ownRole] = [roleOf(relation.primary), roleOf(relation.dependent)];
+  const role = roleOf(relation.primary);
+  const ownRole = roleOf(relation.dependent);
   const verb = `${mandatory ? "must" : "should"}${kind === "colocation" ? "" : " not"}`;
   return {
     ...common,

@@ -1,7 +1,8 @@
 // Finds and redacts passwords embedded in text: `--password x`, `DB_PASSWORD='x y'`, `?token=x`, `mysql://user:x@host`.
 //
-// The text's syntax is unknown. If the end of a password is ambiguous, the longest reading is masked, and every reading counts as a secret. Runs in linear
-// time: a matched password is not scanned again, and no pattern is retried within a word.
+// The text's syntax is unknown. If the end of a password is ambiguous, the longest reading is masked, and every reading
+// counts as a secret. Runs in linear time: a matched password is not scanned again, and no pattern is retried within a
+// word.
 
 export const REDACTED = "******";
 

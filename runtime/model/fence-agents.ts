@@ -30,7 +30,10 @@ export function agentRefusal(type: string): string | undefined {
   return type === "fence_sbd" ? SBD_REFUSAL : undefined;
 }
 
-/** The error if a change adds a device with a refused agent. Existing devices may stay, so that a cluster remains editable after an upgrade. */
+/**
+ * The error if a change adds a device with a refused agent. Existing devices may stay, so that a cluster remains
+ * editable after an upgrade.
+ */
 export function addedRefusedAgent(next: Element, previous: Element): string | undefined {
   const [after, before] = [next, previous].map((cib) => configSection(cib, "resources"));
   if (after === before) return undefined;
@@ -51,7 +54,10 @@ export function switchesOutlets(type: string): boolean {
   return OUTLET_AGENTS.has(type);
 }
 
-/** True if a reboot must be just "off": the agent isolates a running machine from the network, and "on" would lift the fence. */
+/**
+ * True if a reboot must be just "off": the agent isolates a running machine from the network, and "on" would lift the
+ * fence.
+ */
 export function staysOff(type: string, settings: Settings): boolean {
   if (type === "fence_aws_vpc_net") return true;
   // The agent treats even network_fencing=false as enabled.

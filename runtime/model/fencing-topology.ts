@@ -1,5 +1,6 @@
-// Matches <fencing-level> elements to nodes. Levels with the same target specification form one topology, and one topology applies to a node.
-// Source of the rules: Pacemaker's fencer, which tries the node's name first, then the first other topology that matches.
+// Matches <fencing-level> elements to nodes. Levels with the same target specification form one topology, and one
+// topology applies to a node. Source of the rules: Pacemaker's fencer, which tries the node's name first, then the
+// first other topology that matches.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { readPattern } from "./values/pattern.ts";

@@ -1,4 +1,5 @@
-// The list of nodes: ids, names, votes and addresses. Configuration files, the roster in the CIB and messages share this form.
+// The list of nodes: ids, names, votes and addresses. Configuration files, the roster in the CIB and messages share
+// this form.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";

@@ -1,6 +1,9 @@
 // Sanitises untrusted text, so that it cannot inject terminal escapes or forge log lines.
 
-/** Replaces each line break, and the whitespace around it, with a space. Runs in linear time, because the input may be hostile. */
+/**
+ * Replaces each line break, and the whitespace around it, with a space. Runs in linear time, because the input may be
+ * hostile.
+ */
 export function joinLines(text: string): string {
   return text.replace(/\s+/g, (blanks) => (/[\r\n]/.test(blanks) ? " " : blanks));
 }

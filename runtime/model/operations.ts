@@ -4,7 +4,10 @@ import type { Element } from "../kernel/cib/element.ts";
 
 const DEFAULT_ROLES: ReadonlySet<string> = new Set(["started", "unpromoted", "slave"]);
 
-/** The name and the role of an operation. The interval is no part of it, so that a primitive can change that of its template. */
+/**
+ * The name and the role of an operation. The interval is no part of it, so that a primitive can change that of its
+ * template.
+ */
 function purposeOf({ attributes: { name, role = "Started" } }: Element): string {
   return DEFAULT_ROLES.has(role.toLowerCase()) ? `${name}` : `${name} ${role}`;
 }

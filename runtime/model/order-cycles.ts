@@ -1,5 +1,5 @@
-// Detects cycles among start orderings and among stop orderings. The scheduler drops the actions of a cycle, which shows only when all are due: at the next
-// failover. Linear in the size of the graph, and not recursive.
+// Detects cycles among start orderings and among stop orderings. The scheduler drops the actions of a cycle, which
+// shows only when all are due: at the next failover. Linear in the size of the graph, and not recursive.
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { type Edge, orderGraph, type Vertex } from "./order-graph.ts";
@@ -109,7 +109,10 @@ export function* orderCycles(
   }));
 }
 
-/** A cycle in the CIB `after` through an ordering that was on none `before`. A cycle that exists must not prevent other changes. */
+/**
+ * A cycle in the CIB `after` through an ordering that was on none `before`. A cycle that exists must not prevent other
+ * changes.
+ */
 export function newCycle(before: Element, after: Element): OrderCycle | undefined {
   const [old = before, next = after] = [before, after].map((cib) => childNamed(cib, "configuration"));
   const cyclic = new Set(runToCompletion(cyclicEdges(old)).edges.map(({ source }) => source.attributes["id"]));

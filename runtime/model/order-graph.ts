@@ -1,8 +1,8 @@
 // Builds a graph of a configuration's start and stop orderings, for cycle detection.
 //
-// It has only the edges that the scheduler is sure to create and keep when all resources start, or all stop (scheduler/order/). It omits optional and
-// serializing orderings, which give way in a cycle, orderings between a start and a stop, sets with require-all=false, and orderings on a member of
-// a bundle or of a unique clone.
+// It has only the edges that the scheduler is sure to create and keep when all resources start, or all stop
+// (scheduler/order/). It omits optional and serializing orderings, which give way in a cycle, orderings between a start
+// and a stop, sets with require-all=false, and orderings on a member of a bundle or of a unique clone.
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { makeResolver } from "./cib/attribute-sets.ts";
@@ -13,7 +13,10 @@ import { parseScore } from "./values/score.ts";
 import { isTrue, parseBoolean } from "./values/text.ts";
 
 export interface Vertex {
-  /** Such as `db` or `promote of db`. Undefined for the end of a group, and for the junction between the sides of an ordering. */
+  /**
+   * Such as `db` or `promote of db`. Undefined for the end of a group, and for the junction between the sides of an
+   * ordering.
+   */
   readonly name: string | undefined;
   readonly isStop: boolean;
   readonly edges: Edge[];
@@ -26,7 +29,10 @@ export interface Edge {
   readonly source: Element;
 }
 
-/** An action of a resource. Those of a group's members lie between its two ends; for other resources, the ends are the same vertex. */
+/**
+ * An action of a resource. Those of a group's members lie between its two ends; for other resources, the ends are the
+ * same vertex.
+ */
 interface Span {
   readonly begin: Vertex;
   readonly end: Vertex;
@@ -110,7 +116,8 @@ class Builder {
       // With a tag or template, both sides are read as sets, each with its own default.
       const hasList = this.#lists.has(first) || this.#lists.has(next);
       const nextAction = order.attributes["then-action"] ?? (hasList ? "start" : action);
-      const [one, other] = [this.#side([first], action), this.#side([next], nextAction)];
+      const one = this.#side([first], action);
+      const other = this.#side([next], nextAction);
       this.#join(order, one, other);
       if (isSymmetrical) this.#join(order, inverted(other), inverted(one));
     }
@@ -178,7 +185,8 @@ class Builder {
       this.#addGroup(top, members.toReversed(), "stop", isOrdered);
       return;
     }
-    const [start, stop] = [this.#addSpan(top, "start"), this.#addSpan(top, "stop")];
+    const start = this.#addSpan(top, "start");
+    const stop = this.#addSpan(top, "stop");
     if (resource === undefined || !canBePromoted(resource)) return;
     this.#link(start.end, this.#addSpan(top, "promote").begin, top);
     this.#link(this.#addSpan(top, "demote").end, stop.begin, top);

@@ -1,5 +1,5 @@
-// Identifies passive transient attributes: those in which agents report and exchange state. They change constantly, and affect scheduling only if a rule or
-// colocation names them.
+// Identifies passive transient attributes: those in which agents report and exchange state. They change constantly, and
+// affect scheduling only if a rule or colocation names them.
 
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
 import { PREFLIGHT_ATTRIBUTE } from "./records/preflight.ts";

@@ -1,4 +1,5 @@
-// Node attributes that a rule needs and that a just started resource has yet to set, such as the first result of a ping.
+// Node attributes that a rule needs and that a just started resource has yet to set, such as the first result of a
+// ping.
 //
 // The coordinator holds a dampened value in memory until it writes it, so this is inferred from the CIB.
 
@@ -18,7 +19,9 @@ const MARGIN_MS = 15_000;
 
 export interface PendingAttribute {
   readonly name: string;
-  /** The resource whose parameters name it. Absent: no node has it, and any of the just started resources may set it. */
+  /**
+   * The resource whose parameters name it. Absent: no node has it, and any of the just started resources may set it.
+   */
   readonly source?: string;
 }
 

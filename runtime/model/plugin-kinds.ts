@@ -95,7 +95,9 @@ export const PLUGIN_KINDS: readonly PluginKind[] = Object.keys(KINDS).filter(isP
 
 export const SANDBOXED_KINDS: readonly SandboxedKind[] = PLUGIN_KINDS.filter((kind) => kind !== "transport");
 
-/** The canonical reference: `ocf:systole:dummy`, `stonith:systole:dummy`, `systole:webhook`; a transport's bare name. */
+/**
+ * The canonical reference: `ocf:systole:dummy`, `stonith:systole:dummy`, `systole:webhook`; a transport's bare name.
+ */
 export function referenceOf(kind: PluginKind, name: string): string {
   return `${KINDS[kind].prefixes[0]}${name}`;
 }

@@ -19,8 +19,9 @@ import {
 } from "./records/safety-state.ts";
 
 /**
- * `present` is the store that is replaced, if the node has a readable one. Where that is at least as new as the backup, its safety state stays.
- * `nodes` is the list in the configuration file. The members of the backup's last view are left out: nobody waits for machines that may not exist any more.
+ * `present` is the store that is replaced, if the node has a readable one. Where that is at least as new as the backup,
+ * its safety state stays. `nodes` is the list in the configuration file. The members of the backup's last view are left
+ * out: nobody waits for machines that may not exist any more.
  */
 export function restoredSnapshot(
   backup: LogSnapshot,
@@ -38,7 +39,10 @@ export function restoredSnapshot(
   return withChange(ranked, keepDrbdFences(kept, present.cib).cib);
 }
 
-/** Keeps only the records that a new cluster may take from a backup, and an older store's restrictions on its nodes and on tokens. */
+/**
+ * Keeps only the records that a new cluster may take from a backup, and an older store's restrictions on its nodes and
+ * on tokens.
+ */
 function forNewCluster(backup: Element, older: Element | undefined, nodes: NodeList): Element {
   // The configuration file defines the nodes. A matching roster is kept, and with it the ids that must not be reused.
   const roster = rosterOf(backup);
@@ -54,7 +58,10 @@ function forNewCluster(backup: Element, older: Element | undefined, nodes: NodeL
   return keepSafetyState(cib, older, (record) => !isRestriction(record) || isInBackup(record)).cib;
 }
 
-/** Logs the difference from the backup. No primary view made it, so it has primary number 0 and never matches another node's entry. */
+/**
+ * Logs the difference from the backup. No primary view made it, so it has primary number 0 and never matches another
+ * node's entry.
+ */
 function withChange(snapshot: LogSnapshot, changed: Element): LogSnapshot {
   if (changed === snapshot.cib) return snapshot;
   const version = versionOf(snapshot.cib);

@@ -1,7 +1,7 @@
 // Redacts secrets from a CIB, for read-only users and reports. The result can still be scheduled and explained.
 //
-// A parameter is secret if its agent declares it so, or if its name suggests it. Operation digests are derived from the parameters and would allow offline
-// guessing, so they are redacted too.
+// A parameter is secret if its agent declares it so, or if its name suggests it. Operation digests are derived from the
+// parameters and would allow offline guessing, so they are redacted too.
 
 import { childNamed, type Element, withAttributes, withChildren } from "../kernel/cib/element.ts";
 import { engineOf, replicaHosts } from "./cib/replicas.ts";
@@ -57,7 +57,10 @@ function isSecret(name: string, value: string, names: ReadonlySet<string>): bool
   return value !== "" && !isSecretReference(value) && (names.has(name) || isSecretName(name));
 }
 
-/** The passwords embedded in a value, and the value itself if it is secret. `names`: the parameters that agents declare secret. */
+/**
+ * The passwords embedded in a value, and the value itself if it is secret. `names`: the parameters that agents declare
+ * secret.
+ */
 export function secretsInParameter(name: string, value: string, names: ReadonlySet<string>): string[] {
   if (name === KEPT_STATE) return secretsInKeptState(value, names);
   return isSecret(name, value, names) ? [value, ...embeddedPasswords(value)] : embeddedPasswords(value);
@@ -70,7 +73,10 @@ function secretsInKeptState(text: string, names: ReadonlySet<string>): string[] 
   );
 }
 
-/** Hides the values of all attributes: only the coordinator needs them, and the record outlives the agents that declare some of them secret. */
+/**
+ * Hides the values of all attributes: only the coordinator needs them, and the record outlives the agents that declare
+ * some of them secret.
+ */
 function redactKeptState(text: string): string {
   const kept = parseKeptState(text);
   if (kept === undefined) return REDACTED;
@@ -137,7 +143,10 @@ export function createCibRedactor(
 
 const ABOVE_HISTORIES: ReadonlySet<string> = new Set(["cib", "status", "node_state", "lrm", "lrm_resources"]);
 
-/** Adds the removed secrets to `found`. Among nvpairs, only instance attributes can be secret. The console's tokens are left out whole. */
+/**
+ * Adds the removed secrets to `found`. Among nvpairs, only instance attributes can be secret. The console's tokens are
+ * left out whole.
+ */
 function withoutValues(
   top: Element,
   names: ReadonlySet<string>,

@@ -1,7 +1,8 @@
 // Tells the scheduler whether a partition without quorum can start anything.
 //
-// Pacemaker does under no-quorum-policy freeze, ignore and demote, and its CIBs are planned accordingly. Systole never does, so a plan for one of its own CIBs must
-// not stop a service in order to move it or to make room, nor promise a start.
+// Pacemaker does under no-quorum-policy freeze, ignore and demote, and its CIBs are planned accordingly. Systole never
+// does, so a plan for one of its own CIBs must not stop a service in order to move it or to make room, nor promise a
+// start.
 
 import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";

@@ -1,5 +1,5 @@
-// Computes the cluster status from the CIB and this node's quorum state. It is a pure function, so the same input gives the same result on every node, in the
-// CLI, in the API and in tests.
+// Computes the cluster status from the CIB and this node's quorum state. It is a pure function, so the same input gives
+// the same result on every node, in the CLI, in the API and in tests.
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { QuorumState } from "../kernel/messages.ts";
@@ -202,7 +202,10 @@ function withLeftRunning(
   return { ...node, leftRunning: { resources: active.length, upgrade } };
 }
 
-/** Drops offline nodes' histories. One that still shows active resources was not fenced (that clears it), so the node becomes unclean. Services that were left running stay, also without fencing. */
+/**
+ * Drops offline nodes' histories. One that still shows active resources was not fenced (that clears it), so the node
+ * becomes unclean. Services that were left running stay, also without fencing.
+ */
 function markUncleanNodes(
   nodes: readonly NodeFacts[],
   histories: readonly ResourceOnNode[],

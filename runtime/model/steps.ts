@@ -1,5 +1,5 @@
-// Cooperative scheduling of long computations, as generators. A node interleaves them with other work (os/concurrency.ts); other callers run them to
-// completion.
+// Cooperative scheduling of long computations, as generators. A node interleaves them with other work
+// (os/concurrency.ts); other callers run them to completion.
 
 /** Yields wherever other work may run. */
 export type Steps<Result> = Generator<void, Result, void>;

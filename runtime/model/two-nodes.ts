@@ -22,7 +22,10 @@ export const UNFENCED_PAIR = `Fencing is disabled, so nothing fails over between
 
 export const UNFENCED_REMARK = "Unfenced mode: a node that is alone runs all services, also in a partition.";
 
-/** The three ways in which two nodes fail over, each with its consequence. `how` is for a running cluster, `flags` for `cluster init`. */
+/**
+ * The three ways in which two nodes fail over, each with its consequence. `how` is for a running cluster, `flags` for
+ * `cluster init`.
+ */
 export const FAILOVER_CHOICES = [
   {
     name: "A fence device",
@@ -58,7 +61,10 @@ export function failoverChoiceLines(cluster: "new" | "running"): string[] {
   ];
 }
 
-/** Explains what happens when one of two nodes is lost, and how to get failover. `remedy`: for a cluster whose votes are configured elsewhere. */
+/**
+ * Explains what happens when one of two nodes is lost, and how to get failover. `remedy`: for a cluster whose votes are
+ * configured elsewhere.
+ */
 export function noFailoverText(hasTieBreaker: boolean, remedy = TWO_NODE_REMEDY): string {
   if (!hasTieBreaker) return `${NO_FAILOVER} ${remedy}`;
   return `With the tie breaker, only the node with the lowest id has quorum alone. If that node is lost, nothing fails over. ${remedy} Remove the tie breaker then.`;
@@ -69,8 +75,8 @@ function warning(text: string): Problem {
 }
 
 /**
- * For two nodes without an arbiter or a quorum device, unless each can take over. `view` brings the votes of the backend's cluster engine.
- * `isFencingDisabled` and `quorum.unfenced` come from the CIB, where it is known.
+ * For two nodes without an arbiter or a quorum device, unless each can take over. `view` brings the votes of the
+ * backend's cluster engine. `isFencingDisabled` and `quorum.unfenced` come from the CIB, where it is known.
  */
 export function twoNodesProblems(
   config: {
@@ -93,7 +99,9 @@ export function twoNodesProblems(
   return [warning(text)];
 }
 
-/** For a file, which has no quorum settings. `isOurs`: a Systole cluster wrote it, and has given this advice already. */
+/**
+ * For a file, which has no quorum settings. `isOurs`: a Systole cluster wrote it, and has given this advice already.
+ */
 export function quorumProblemsOfFile(configuration: Element, isOurs: boolean): Problem[] {
   const nodes = childrenNamed(childNamed(configuration, "nodes"), "node");
   const members = nodes.filter(({ attributes }) => attributes["type"] !== "remote").length;

@@ -1,4 +1,5 @@
-// The unfenced mode: which configurations it takes, and the edits that switch it. The reasons are in docs/internals/quorum.md.
+// The unfenced mode: which configurations it takes, and the edits that switch it. The reasons are in
+// docs/internals/quorum.md.
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { configurationAt } from "./cib/configuration.ts";
@@ -41,7 +42,9 @@ function isStateless(primitive: ConfiguredResource): boolean {
   return parseBoolean(primitive.meta.get(STATELESS)) ?? STATELESS_AGENTS.has(agentOf(primitive));
 }
 
-/** The ids of the primitives that are stateless neither by their meta attribute, which is inherited, nor by their agent. */
+/**
+ * The ids of the primitives that are stateless neither by their meta attribute, which is inherited, nor by their agent.
+ */
 export function statefulResources(cib: Element): string[] {
   const configuration = configurationAt(cib, lastWritten(cib));
   return (childNamed(configuration.element, "resources")?.children ?? [])
@@ -67,8 +70,8 @@ function connectedNodes(cib: Element): string[] {
 }
 
 /**
- * What is wrong with a configuration that is in the unfenced mode; undefined if nothing is, or if it is not in the mode. What `previous` had in the same
- * mode is tolerated, so that it can be repaired step by step.
+ * What is wrong with a configuration that is in the unfenced mode; undefined if nothing is, or if it is not in the
+ * mode. What `previous` had in the same mode is tolerated, so that it can be repaired step by step.
  */
 export function unfencedObstacle(cib: Element, previous?: Element): string | undefined {
   const mode = unfencedMode(cib);
@@ -106,7 +109,10 @@ export function formatStateful(ids: readonly string[]): string {
   return `${ids.join(", ")} ${verb} not declared stateless, and in the unfenced mode ${subject} can run on several nodes at once, which destroys shared or replicated data.`;
 }
 
-/** Switches the mode. The coordinator checks the result (`unfencedObstacle`). `force`: it takes any resource, also later. */
+/**
+ * Switches the mode. The coordinator checks the result (`unfencedObstacle`). `force`: it takes any resource, also
+ * later.
+ */
 export function unfencedEdits(cib: Element, wanted: boolean, { force = false } = {}): EditResult {
   return wanted ? onEdits(cib, force) : offEdits(cib);
 }

@@ -1,10 +1,10 @@
-// Upgrades configurations of earlier schema generations to the newest. All readers go through this, so only this module knows the old syntax. The stored CIB is
-// not rewritten.
+// Upgrades configurations of earlier schema generations to the newest. All readers go through this, so only this module
+// knows the old syntax. The stored CIB is not rewritten.
 //
 //   pacemaker-1.x, 2.x  -- toThirdGeneration -->  3.x  -- toFourthGeneration -->  4.0
 //
-// A step is applied entirely or not at all: a configuration that is already valid in the next generation stays as it is, even if the step would have changed
-// something in it. Source of the order: Pacemaker's schema upgrade.
+// A step is applied entirely or not at all: a configuration that is already valid in the next generation stays as it
+// is, even if the step would have changed something in it. Source of the order: Pacemaker's schema upgrade.
 
 import { withoutComments } from "../kernel/cib/comment.ts";
 import { type Element, withChildren } from "../kernel/cib/element.ts";

@@ -1,5 +1,5 @@
-// Validates a CIB before it is accepted from outside. It reports all problems, each with element, id, path, cause and remedy. One error rejects the whole
-// document.
+// Validates a CIB before it is accepted from outside. It reports all problems, each with element, id, path, cause and
+// remedy. One error rejects the whole document.
 //
 //   survey (grammar, values, ids) -> references -> rules -> options        each linear in the size of the document
 //
@@ -87,7 +87,10 @@ export function validateConfiguration(next: Element, previous?: Element): Proble
   );
 }
 
-/** A validator for a running cluster: returns only new errors, and while there are none, checks only the change (validate/incremental.ts). */
+/**
+ * A validator for a running cluster: returns only new errors, and while there are none, checks only the change
+ * (validate/incremental.ts).
+ */
 export function createConfigurationCheck(): (next: Element, previous: Element | undefined) => Problem[] {
   const incremental = new IncrementalValidator();
   return (next, previous) => {

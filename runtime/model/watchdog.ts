@@ -1,4 +1,5 @@
-// Reads the watchdog fencing configuration: whether it is enabled, the timeout after which a lost node counts as fenced, and which nodes have promised a reset.
+// Reads the watchdog fencing configuration: whether it is enabled, the timeout after which a lost node counts as
+// fenced, and which nodes have promised a reset.
 
 import { childrenNamed, type Element } from "../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../kernel/messages.ts";

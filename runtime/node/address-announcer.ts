@@ -1,5 +1,5 @@
-// In the unfenced mode, announces a virtual IP again once no other member has it. Neighbours may have learned the other side's hardware address in a
-// partition, and an agent announces only when it starts.
+// In the unfenced mode, announces a virtual IP again once no other member has it. Neighbours may have learned the other
+// side's hardware address in a partition, and an agent announces only when it starts.
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { Timers } from "../kernel/driver.ts";

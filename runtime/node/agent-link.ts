@@ -1,4 +1,5 @@
-// Connects resource agents to the node machine for everything but regular operations: actions, vetoes, shared records, rechecks and diagnoses.
+// Connects resource agents to the node machine for everything but regular operations: actions, vetoes, shared records,
+// rechecks and diagnoses.
 
 import { randomUUID } from "node:crypto";
 import { given } from "../kernel/objects.ts";

@@ -20,7 +20,10 @@ import { nodeState, transientPairs } from "../services/attributes/edits.ts";
 
 /** A loss counts after this long. Meanwhile the other nodes behind a rebooting switch report theirs. */
 export const LOSS_DELAY_MS = 150;
-/** A link is steady after it has had its carrier for this long. The time doubles with each loss that comes soon after the previous one. */
+/**
+ * A link is steady after it has had its carrier for this long. The time doubles with each loss that comes soon after
+ * the previous one.
+ */
 export const FIRST_HOLD_MS = 10_000;
 const MAX_HOLD_MS = 300_000;
 /** A loss is forgotten after the link has been steady for this long. */
@@ -173,7 +176,10 @@ export class Carriers {
       nextMs === Infinity ? undefined : timers.after(Math.ceil(nextMs - nowMs), () => this.#refresh());
   }
 
-  /** An update is held until it is committed, so it is repeated only if the CIB has changed otherwise, as when the node has rejoined. */
+  /**
+   * An update is held until it is committed, so it is repeated only if the CIB has changed otherwise, as when the node
+   * has rejoined.
+   */
   #send(name: string, value: string | undefined, published: string | undefined): void {
     const sent = this.#sent.get(name);
     const isSent = sent === undefined || sent.value === value;

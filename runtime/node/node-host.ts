@@ -1,5 +1,5 @@
-// The running node on the main thread: drives the node machine, and performs its effects on the network thread, the store, plugins and the log.
-// Every expected failure returns to the machine as an input. A bug exits the process.
+// The running node on the main thread: drives the node machine, and performs its effects on the network thread, the
+// store, plugins and the log. Every expected failure returns to the machine as an input. A bug exits the process.
 
 import { BugError } from "../kernel/assert.ts";
 import type { Element } from "../kernel/cib/element.ts";
@@ -226,7 +226,10 @@ export class NodeHost {
     return this.#deps.machine.pendingAttribute(name);
   }
 
-  /** The operator accepts that acknowledged changes may be lost, so the cluster may start with the stores that are present. */
+  /**
+   * The operator accepts that acknowledged changes may be lost, so the cluster may start with the stores that are
+   * present.
+   */
   startOverride(who: string): void {
     this.#recorder.note(
       "start-override",
@@ -455,7 +458,10 @@ export class NodeHost {
     this.#end({ code: EXIT.bug, text: message, withServices: false });
   }
 
-  /** Gives the peers time to receive a leave message. Without it they would wait for the detection timeout, and fence this node. */
+  /**
+   * Gives the peers time to receive a leave message. Without it they would wait for the detection timeout, and fence
+   * this node.
+   */
   #exit({ code, text, withServices = false, lingerMs = 0 }: Extract<NodeEffect, { type: "exit" }>): void {
     const end = { code: code === EXIT.ok ? EXIT.ok : (this.#diskExit ?? code), text, withServices };
     this.#last = end;

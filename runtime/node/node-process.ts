@@ -38,7 +38,9 @@ export function guardStart(): void {
   process.on("uncaughtExceptionMonitor", reportFailedStart);
 }
 
-/** Call before the start, which already looks at the log files of running services. Returns a function to call after it. */
+/**
+ * Call before the start, which already looks at the log files of running services. Returns a function to call after it.
+ */
 export async function prepareProcess(stateDirectory: string): Promise<(log: ProcessLog) => void> {
   claimNode(stateDirectory);
   adoptOrphans();

@@ -1,4 +1,5 @@
-// Tells the plugin host which plugins the configuration uses, and when resources may move: idle agents then start while the old node still stops them.
+// Tells the plugin host which plugins the configuration uses, and when resources may move: idle agents then start while
+// the old node still stops them.
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import type { QuorumState } from "../kernel/messages.ts";

@@ -39,7 +39,9 @@ import { nodeState, transientAttribute } from "../services/attributes/edits.ts";
 import type { ResourceIdentity } from "../services/calls.ts";
 import type { NodeKey } from "../services/operation.ts";
 
-/** Changes of the CIB are collected for this long, so that nothing is read in the middle of a failover's first steps. */
+/**
+ * Changes of the CIB are collected for this long, so that nothing is read in the middle of a failover's first steps.
+ */
 const STEP_DELAY_MS = 250;
 export const ROUND_MS = 60_000;
 /** With many resources, the rounds are further apart. */
@@ -223,7 +225,8 @@ export class Preflights {
     this.#seen = seen;
 
     const targets = this.#isActive ? targetsOn(host.cib, self.name, moment()) : new Map<string, Target>();
-    const [entries, presences] = [this.#entries, this.#presences];
+    const entries = this.#entries;
+    const presences = this.#presences;
     this.#presences = presencesIn(state);
     this.#entries = new Map([...targets].map(([id, target]) => [id, this.#updated(entries.get(id), target)]));
     if (entries.size !== targets.size) this.#published.isOutdated = true;

@@ -1,4 +1,5 @@
-// Renews the reports of this node's promoted instances. Their failover candidates are as old as the last monitor, and a prediction needs them now.
+// Renews the reports of this node's promoted instances. Their failover candidates are as old as the last monitor, and a
+// prediction needs them now.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Element } from "../kernel/cib/element.ts";

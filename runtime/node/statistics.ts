@@ -1,4 +1,5 @@
-// Counts and durations of fences and operations since this node started, for the metrics. The number of series does not grow with the number of resources.
+// Counts and durations of fences and operations since this node started, for the metrics. The number of series does not
+// grow with the number of resources.
 
 import type { ResourceIdentity } from "../services/calls.ts";
 import type { FenceRecord } from "../services/fencer/types.ts";
@@ -35,7 +36,10 @@ export class Statistics {
   readonly #counted = new WeakSet<FenceRecord>();
   #lastCallId = 0;
 
-  /** A result is reported again to each new coordinator. A recurring monitor has one only when it changes, so its runs are timed by `add`. */
+  /**
+   * A result is reported again to each new coordinator. A recurring monitor has one only when it changes, so its runs
+   * are timed by `add`.
+   */
   addResult({ operation, callId, status, execTimeMs }: OperationResult): void {
     if (callId <= this.#lastCallId) return;
     this.#lastCallId = callId;

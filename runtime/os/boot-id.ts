@@ -17,9 +17,13 @@ export function machineBootId(root = ""): string | undefined {
   return `${createHash("sha256").update(`systole ${machine}`).digest("hex").slice(0, 16)}.${boot}`;
 }
 
-/** Changes with each boot, and with each restart of the container, which the first process tells. Empty where it is not known. */
+/**
+ * Changes with each boot, and with each restart of the container, which the first process tells. Empty where it is not
+ * known.
+ */
 export function containerBootId(): string {
-  const [boot, first] = [bootId(), processFacts(1)];
+  const boot = bootId();
+  const first = processFacts(1);
   return boot === undefined ? "" : `${boot}.${first?.startTicks ?? 0}`;
 }
 

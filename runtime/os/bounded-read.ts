@@ -1,4 +1,5 @@
-// Reads a user's file or stream up to a size limit. The limit applies while reading, because a pipe or a device has no size to check first.
+// Reads a user's file or stream up to a size limit. The limit applies while reading, because a pipe or a device has no
+// size to check first.
 
 import { closeSync, openSync, readSync } from "node:fs";
 

@@ -3,7 +3,10 @@
 import { readFileSync } from "node:fs";
 import { RunClock } from "../kernel/run-clock.ts";
 
-/** Monotonic milliseconds, with fractions. Advances while the process is stopped (SIGSTOP), but not while the machine is suspended. */
+/**
+ * Monotonic milliseconds, with fractions. Advances while the process is stopped (SIGSTOP), but not while the machine is
+ * suspended.
+ */
 export function nowMs(): number {
   return Number(process.hrtime.bigint()) / 1e6;
 }
@@ -13,7 +16,10 @@ export function epochMs(): number {
   return Date.now();
 }
 
-/** Excludes stalls of a node's main thread, which ticks it (main-thread-keepalive.ts). In other processes it never pauses. */
+/**
+ * Excludes stalls of a node's main thread, which ticks it (main-thread-keepalive.ts). In other processes it never
+ * pauses.
+ */
 export const runClock = new RunClock(nowMs);
 
 /** A larger jump of the wall clock triggers the check for a suspend. */
@@ -21,7 +27,8 @@ const JUMP_MS = 500;
 
 /**
  * Detects a suspend of the machine, during which the monotonic clock stops.
- * A jump of the wall clock raises the suspicion (it may also have been set); the time since boot, which includes suspend, decides.
+ * A jump of the wall clock raises the suspicion (it may also have been set); the time since boot, which includes
+ * suspend, decides.
  */
 export class SuspendDetector {
   #wallAheadMs = epochMs() - nowMs();

@@ -6,7 +6,9 @@ import { SystoleError } from "./errors.ts";
 
 /** Long work runs for this long before yielding to sockets and timers. */
 export const SLICE_MS = 10;
-/** On a busy node a slice lasts as long as the other work took, up to this. Otherwise the work would hardly progress. */
+/**
+ * On a busy node a slice lasts as long as the other work took, up to this. Otherwise the work would hardly progress.
+ */
 export const MAX_SLICE_MS = 40;
 
 /** Runs the steps, and yields to the event loop between time slices. */
@@ -39,8 +41,8 @@ export function concurrencyLimit(count: number): <Result>(start: () => Promise<R
 }
 
 /**
- * For long asynchronous loops that may never yield because their promises are already settled: await the result in each round.
- * It rejects with SystoleError `request-too-large` once the work has taken `limitMs`.
+ * For long asynchronous loops that may never yield because their promises are already settled: await the result in each
+ * round. It rejects with SystoleError `request-too-large` once the work has taken `limitMs`.
  */
 export function pacer(limitMs = 60_000, nowMs = () => performance.now()): () => Promise<void> {
   const beganMs = nowMs();

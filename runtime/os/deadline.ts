@@ -1,5 +1,5 @@
-// Runs work under a timeout, with an AbortSignal. Use this instead of Node's own helpers: `AbortSignal.timeout` throws for fractions of a millisecond, and in
-// Node 20 `AbortSignal.any` loses a timeout at the next garbage collection.
+// Runs work under a timeout, with an AbortSignal. Use this instead of Node's own helpers: `AbortSignal.timeout` throws
+// for fractions of a millisecond, and in Node 20 `AbortSignal.any` loses a timeout at the next garbage collection.
 
 import { setMaxListeners } from "node:events";
 
@@ -28,7 +28,10 @@ export async function withDeadline<Result>(
   }
 }
 
-/** For work that cannot obey a signal, such as a call on a file system that hangs: rejects with the signal's reason, and leaves the work behind. */
+/**
+ * For work that cannot obey a signal, such as a call on a file system that hangs: rejects with the signal's reason, and
+ * leaves the work behind.
+ */
 export function unlessAborted<Result>(work: Promise<Result>, signal: AbortSignal): Promise<Result> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => reject(signal.reason);

@@ -1,4 +1,5 @@
-// Names a group for the message of a command. It is apart from system-names.ts, which would load far more into every command.
+// Names a group for the message of a command. It is apart from system-names.ts, which would load far more into every
+// command.
 
 import { execFileSync } from "node:child_process";
 

@@ -1,8 +1,9 @@
 // The node's log: JSON lines or a human-readable format, to stderr or a file.
-// Writes are asynchronous with a bounded backlog, so that a full pipe never stops the cluster; lines that do not fit are dropped.
+// Writes are asynchronous with a bounded backlog, so that a full pipe never stops the cluster; lines that do not fit
+// are dropped.
 //
-// No write ever blocks, because a blocked thread would keep the process from exiting. So a pipe is reopened in non-blocking mode for this node alone, which
-// affects neither its reader nor other writers.
+// No write ever blocks, because a blocked thread would keep the process from exiting. So a pipe is reopened in
+// non-blocking mode for this node alone, which affects neither its reader nor other writers.
 
 import { closeSync, constants, openSync, writeSync } from "node:fs";
 import pino from "pino";
@@ -30,7 +31,9 @@ export interface Log {
 }
 
 export interface ProcessLog extends Log {
-  /** Flushes, and writes the line before it returns. An ordinary write may still be in flight when the process exits. */
+  /**
+   * Flushes, and writes the line before it returns. An ordinary write may still be in flight when the process exits.
+   */
   writeLast: Log["write"];
 }
 
@@ -107,7 +110,8 @@ function createLog(options: LogOptions): ProcessLog {
       try {
         destination.flushSync();
       } catch (error) {
-        // A file that is still being opened gets the lines a moment later. Otherwise nobody reads, and the backlog would keep the process from exiting.
+        // A file that is still being opened gets the lines a moment later. Otherwise nobody reads, and the backlog
+        // would keep the process from exiting.
         if (systemCode(error) === "") return;
         silent = true;
         destination.destroy();

@@ -30,9 +30,13 @@ function firmwareUuid(): string | undefined {
   }
 }
 
-/** Undefined if nothing can be compared. Equal host names prove a match, but different ones prove nothing: a device may have an outdated name. */
+/**
+ * Undefined if nothing can be compared. Equal host names prove a match, but different ones prove nothing: a device may
+ * have an outdated name.
+ */
 export function isSameMachine(own: MachineIdentity, reported: MachineIdentity): boolean | undefined {
-  const [one, other] = [bytesOf(own.uuid), bytesOf(reported.uuid)];
+  const one = bytesOf(own.uuid);
+  const other = bytesOf(reported.uuid);
   if (one !== undefined && other !== undefined) return ORDERS.some((order) => sameBytes(one, order(other)));
   const [name, reportedName] = [own.hostName, reported.hostName].map((text) => text?.toLowerCase().split(".")[0]);
   return name !== undefined && name !== "" && name === reportedName ? true : undefined;

@@ -1,5 +1,5 @@
-// Calls into the C library through koffi. Without koffi (no build for this machine, or optional packages omitted) nothing throws: each function reports
-// failure, and `nativeProblem` says why.
+// Calls into the C library through koffi. Without koffi (no build for this machine, or optional packages omitted)
+// nothing throws: each function reports failure, and `nativeProblem` says why.
 // The only other native calls are in watch/descriptors.ts and runtime/plugin-host/corosync/.
 
 import { constants as fsConstants } from "node:fs";
@@ -198,8 +198,8 @@ export function setResourceLimit(pid: number, resource: number, soft: bigint): b
 }
 
 /**
- * _exit(2). `process.exit` first stops the other threads: it waits for one that is in a native call, and aborts if a native library was about to call back
- * into that thread. Returns only if native calls are unavailable.
+ * _exit(2). `process.exit` first stops the other threads: it waits for one that is in a native call, and aborts if a
+ * native library was about to call back into that thread. Returns only if native calls are unavailable.
  */
 export function exitImmediately(code: number): void {
   library()?.end(code);
@@ -219,12 +219,17 @@ export function hasZombieChild(): boolean {
   return library()?.waitId(P_ALL, 0, info, WEXITED | WNOHANG | WNOWAIT) === 0 && info[0] === constants.signals.SIGCHLD;
 }
 
-/** Makes this process the parent of its orphaned descendants, in place of pid 1. Its children do not inherit that. Returns false on failure. */
+/**
+ * Makes this process the parent of its orphaned descendants, in place of pid 1. Its children do not inherit that.
+ * Returns false on failure.
+ */
 export function becomeSubreaper(): boolean {
   return library()?.processOption(PR_SET_CHILD_SUBREAPER, 1) === 0;
 }
 
-/** Has the kernel kill this process when its parent exits. Its children do not inherit that. Returns false on failure. */
+/**
+ * Has the kernel kill this process when its parent exits. Its children do not inherit that. Returns false on failure.
+ */
 export function dieWithParent(): boolean {
   return library()?.processOption(PR_SET_PDEATHSIG, constants.signals.SIGKILL) === 0;
 }
@@ -262,7 +267,8 @@ export function sendFrame(device: string, etherType: number, to: Uint8Array, pay
 
   // struct sockaddr_ll of packet(7).
   const address = new Uint8Array(SOCKADDR_LL_BYTES);
-  const [fields, isLittle] = [new DataView(address.buffer), endianness() === "LE"];
+  const fields = new DataView(address.buffer);
+  const isLittle = endianness() === "LE";
   fields.setUint16(0, AF_PACKET, isLittle);
   fields.setUint16(2, etherType);
   fields.setInt32(4, index, isLittle);

@@ -1,5 +1,5 @@
-// Tells the neighbours on a link that an address of this machine is here: a gratuitous ARP request (RFC 5227), or an unsolicited neighbour advertisement
-// (RFC 4861). It needs CAP_NET_RAW, and no program.
+// Tells the neighbours on a link that an address of this machine is here: a gratuitous ARP request (RFC 5227), or an
+// unsolicited neighbour advertisement (RFC 4861). It needs CAP_NET_RAW, and no program.
 
 import { isIP, isIPv4, SocketAddress } from "node:net";
 import { constants, networkInterfaces } from "node:os";
@@ -32,7 +32,8 @@ function bytesOf(address: string): Buffer {
 }
 
 function arpAnnouncement(hardware: Buffer, address: Buffer): Buffer {
-  const [ethernet, request] = [uint16(1), uint16(1)];
+  const ethernet = uint16(1);
+  const request = uint16(1);
   const lengths = Buffer.from([hardware.length, address.length]);
   const header = [ethernet, uint16(ETHER_TYPE.ipv4), lengths, request];
   return Buffer.concat([...header, hardware, address, Buffer.alloc(hardware.length), address]);
@@ -56,7 +57,10 @@ function neighbourAdvertisement(hardware: Buffer, address: Buffer): Buffer {
   return Buffer.concat([...header, ...ends, message]);
 }
 
-/** Announces the address on each interface that has it and has neighbours. Returns the name of the error if one could not be sent. */
+/**
+ * Announces the address on each interface that has it and has neighbours. Returns the name of the error if one could
+ * not be sent.
+ */
 export function announceAddress(given: string): string | undefined {
   const wanted = canonical(given);
   for (const [label, entries = []] of Object.entries(networkInterfaces())) {
@@ -64,7 +68,8 @@ export function announceAddress(given: string): string | undefined {
     if (found === undefined) continue;
 
     const [device = label] = label.split(":");
-    const [hardware, address] = [Buffer.from(found.mac.replaceAll(":", ""), "hex"), bytesOf(found.address)];
+    const hardware = Buffer.from(found.mac.replaceAll(":", ""), "hex");
+    const address = bytesOf(found.address);
     const errno =
       found.family === "IPv4"
         ? sendFrame(device, ETHER_TYPE.arp, BROADCAST, arpAnnouncement(hardware, address))

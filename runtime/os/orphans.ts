@@ -1,8 +1,8 @@
-// Adopts and reaps orphans. A daemon that detaches from an agent's command thus remains a descendant of the node (processes/lost-marks.ts). As pid 1 of a
-// container, the node gets all other orphans too.
+// Adopts and reaps orphans. A daemon that detaches from an agent's command thus remains a descendant of the node
+// (processes/lost-marks.ts). As pid 1 of a container, the node gets all other orphans too.
 //
-// Node.js reaps its own children at each SIGCHLD, so a zombie that survives one is an orphan. Children of worker threads are listed under those threads, so
-// they are never mistaken for orphans.
+// Node.js reaps its own children at each SIGCHLD, so a zombie that survives one is an orphan. Children of worker
+// threads are listed under those threads, so they are never mistaken for orphans.
 
 import { becomeSubreaper, hasZombieChild, reapChild } from "./native.ts";
 import { childrenOf, processFacts } from "./processes/proc.ts";
@@ -25,7 +25,9 @@ function zombiesHere(): number[] {
   return childrenOf(process.pid)?.filter((pid) => processFacts(pid)?.ended === true) ?? [];
 }
 
-/** Does nothing where the orphans could not be reaped: without native calls, or if the kernel does not list children. */
+/**
+ * Does nothing where the orphans could not be reaped: without native calls, or if the kernel does not list children.
+ */
 export function adoptOrphans(): void {
   if (childrenOf(process.pid) === undefined || !becomeSubreaper()) return;
 

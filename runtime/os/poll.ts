@@ -12,8 +12,8 @@ export interface PollOptions {
 }
 
 /**
- * Calls `check` at once, and again until it returns something other than `false` or `undefined`. Resolves with that value, or
- * with `undefined` on timeout or abort. An error from `check` rejects.
+ * Calls `check` at once, and again until it returns something other than `false` or `undefined`. Resolves with that
+ * value, or with `undefined` on timeout or abort. An error from `check` rejects.
  */
 export async function poll<Value>(
   check: () => Value | false | undefined | Promise<Value | false | undefined>,

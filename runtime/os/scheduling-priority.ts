@@ -1,8 +1,9 @@
 // Protects a node from a shortage of CPU time and memory, and keeps that protection from the processes that it starts.
 //
 // Every thread has SCHED_RESET_ON_FORK, so the kernel starts each new process and thread at ordinary priority.
-// No child may inherit the priority even for a moment: with real-time group scheduling, it could not enter a new control
-// group, so `podman run` would fail. Nor does it need to: a late node gets fenced, but a late plugin only takes longer.
+// No child may inherit the priority even for a moment: with real-time group scheduling, it could not enter a new
+// control group, so `podman run` would fail. Nor does it need to: a late node gets fenced, but a late plugin only takes
+// longer.
 
 import { writeFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
@@ -20,8 +21,9 @@ export interface GrantedPriority {
 }
 
 /**
- * All threads of a node have the same priority, the network thread too. V8 and libuv let threads spin on one another (for the end of a garbage collection,
- * for a handle to close). If the spinning thread had the higher priority, the other would never run, and nothing else either.
+ * All threads of a node have the same priority, the network thread too. V8 and libuv let threads spin on one another
+ * (for the end of a garbage collection, for a handle to close). If the spinning thread had the higher priority, the
+ * other would never run, and nothing else either.
  */
 const REAL_TIME: Scheduling = { policy: "real-time", priority: 10, inherited: false };
 const ORDINARY: Scheduling = { policy: "ordinary" };
@@ -54,7 +56,10 @@ interface PriorityState {
 /** Module state, because scheduling is process-wide. */
 let state: PriorityState | undefined;
 
-/** Raises this process's priority as far as the system allows. Without `realTimePriority`, it is only protected from the OOM killer. Idempotent. */
+/**
+ * Raises this process's priority as far as the system allows. Without `realTimePriority`, it is only protected from the
+ * OOM killer. Idempotent.
+ */
 export function raisePriority({ realTimePriority }: { readonly realTimePriority: boolean }): GrantedPriority {
   if (state !== undefined) return state.granted;
 
@@ -158,7 +163,8 @@ export function yieldCpu(): void {
 
 /**
  * Spawns a process without the node's OOM score and runaway limit: `child = startUnprotected(() => spawn(…))`.
- * This process gives them up for that moment, because a correction afterwards would miss what the child has forked by then.
+ * This process gives them up for that moment, because a correction afterwards would miss what the child has forked by
+ * then.
  */
 export function startUnprotected<Child>(start: () => Child): Child {
   if (state === undefined) return start();

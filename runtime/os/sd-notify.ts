@@ -15,7 +15,10 @@ export interface ServiceManager {
   notify(lines: readonly string[]): Promise<boolean>;
 }
 
-/** Undefined unless systemd expects notifications. Removes its variables from the environment, so that no child uses them. */
+/**
+ * Undefined unless systemd expects notifications. Removes its variables from the environment, so that no child uses
+ * them.
+ */
 export function takeServiceManager(env: NodeJS.ProcessEnv): ServiceManager | undefined {
   const { NOTIFY_SOCKET: path, WATCHDOG_USEC: limit, WATCHDOG_PID: watched } = env;
   for (const name of ["NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"]) delete env[name];

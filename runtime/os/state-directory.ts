@@ -1,4 +1,5 @@
-// Creates and locks a node's state directory, and issues incarnation numbers. Refuses the directory of another cluster manager.
+// Creates and locks a node's state directory, and issues incarnation numbers. Refuses the directory of another cluster
+// manager.
 
 import { existsSync, linkSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -29,7 +30,8 @@ export interface StateDirectory {
 
 /**
  * Locks the directory and starts a new incarnation.
- * @throws SystoleError `already-running`, `other-cluster`, `directory-unwritable`, `directory-permission`, `disk-read-only`, `disk-full`.
+ * @throws SystoleError `already-running`, `other-cluster`, `directory-unwritable`, `directory-permission`,
+ * `disk-read-only`, `disk-full`.
  */
 export function lockStateDirectory(path: string, nowEpochMs: number): StateDirectory {
   try {
@@ -47,7 +49,9 @@ export function lockStateDirectory(path: string, nowEpochMs: number): StateDirec
   }
 }
 
-/** The `recursive` option of Node.js loops forever on a file system that answers ENOENT for a new name, such as /proc. */
+/**
+ * The `recursive` option of Node.js loops forever on a file system that answers ENOENT for a new name, such as /proc.
+ */
 function makeDirectories(path: string): void {
   if (existsSync(path)) return;
 

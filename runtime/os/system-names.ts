@@ -1,5 +1,5 @@
-// Resolves users and groups through NSS (files, LDAP, ...). The lookup runs in another process: an unresponsive server would otherwise block the node, and its
-// peers would fence it.
+// Resolves users and groups through NSS (files, LDAP, ...). The lookup runs in another process: an unresponsive server
+// would otherwise block the node, and its peers would fence it.
 
 import { withDeadline } from "./deadline.ts";
 import { LOOKUP_TIMEOUT_MS } from "./group-name.ts";

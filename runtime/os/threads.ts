@@ -22,7 +22,10 @@ export function startOrdinaryWorker(name: keyof typeof SOURCES, wanted: WorkerOp
   return new Worker(code, { ...options, eval: true });
 }
 
-/** At the node's priority without waiting for its next tick: at normal priority, loading the modules takes seconds on a busy machine. */
+/**
+ * At the node's priority without waiting for its next tick: at normal priority, loading the modules takes seconds on a
+ * busy machine.
+ */
 export function startWorker(name: keyof typeof SOURCES, wanted: WorkerOptions): Worker {
   const worker = startOrdinaryWorker(name, wanted);
   maintainPriority();

@@ -1,4 +1,5 @@
-// The machine's time zone. The offset is looked up for each instant, because daylight saving time changes it while a node runs.
+// The machine's time zone. The offset is looked up for each instant, because daylight saving time changes it while a
+// node runs.
 
 import { type Moment, momentAt } from "../model/cib/moment.ts";
 import { epochMs } from "./clock.ts";

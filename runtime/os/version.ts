@@ -1,4 +1,5 @@
-// The version of this program. Its source is package.json; the build adds the commit (runtime/packaging/build/version.mjs).
+// The version of this program. Its source is package.json; the build adds the commit
+// (runtime/packaging/build/version.mjs).
 
 import { readFileSync } from "node:fs";
 

@@ -61,11 +61,14 @@ export function fileStore(path: string, files: ProcessContext): CibStore {
   return { isLive: false, read, change };
 }
 
-/** Raises the version as the cluster would, unless the change itself does. Returns what was written. @throws ToolError */
+/**
+ * Raises the version as the cluster would, unless the change itself does. Returns what was written. @throws ToolError
+ */
 export function writeCibFile(files: ProcessContext, path: string, before: Element, after: Element): Element {
   if (path.endsWith(".bz2"))
     throw new ToolError("cannotCreate", `${path} is compressed. Unpack it before you change it.`);
-  const [old, next] = [versionOf(before), versionOf(after)];
+  const old = versionOf(before);
+  const next = versionOf(after);
   const [was = before, is = after] = [before, after].map((cib) => childNamed(cib, "configuration"));
   const isSame = sameElement(was, is) && before.attributes["validate-with"] === after.attributes["validate-with"];
   const raised = isSame

@@ -1,4 +1,5 @@
-// The environment of a tool. A process of its own provides all of it; the node provides what quick calls need (api/cluster-tool.ts).
+// The environment of a tool. A process of its own provides all of it; the node provides what quick calls need
+// (api/cluster-tool.ts).
 
 import type { Session } from "../client/session.ts";
 import type { Element } from "../kernel/cib/element.ts";
@@ -8,7 +9,9 @@ import type { ApiResult, StatusReport } from "../protocol/control/schema.ts";
 /** The running cluster's CIB, or the file that `CIB_file` or `CIB_shadow` names. */
 export interface CibStore {
   readonly isLive: boolean;
-  /** A live CIB also has the properties that Pacemaker writes itself (cib/presentation.ts). `edit` gets the stored one. */
+  /**
+   * A live CIB also has the properties that Pacemaker writes itself (cib/presentation.ts). `edit` gets the stored one.
+   */
   read(): Promise<Element>;
   /**
    * Applies the edits and returns the CIB with them. `edit` is called again if the configuration changes meanwhile.
@@ -33,9 +36,15 @@ export interface LocalNode {
   readonly quorate: boolean;
   /** Membership, links, fencing history and the running transition. */
   report(): Promise<StatusReport>;
-  /** A write of this node's transient attribute that the CIB does not show yet (null: deleted); undefined if there is none. */
+  /**
+   * A write of this node's transient attribute that the CIB does not show yet (null: deleted); undefined if there is
+   * none.
+   */
   pendingAttribute(name: string): string | null | undefined;
-  /** Sets a transient attribute of any node; null deletes it. With `increment`, a cluster that can add atomically does that instead. */
+  /**
+   * Sets a transient attribute of any node; null deletes it. With `increment`, a cluster that can add atomically does
+   * that instead.
+   */
   setAttribute(
     node: string,
     name: string,

@@ -1,4 +1,5 @@
-// The tools' form of the warning before a change ends quorum or fencing. Scripts call them, so they neither wait nor ask.
+// The tools' form of the warning before a change ends quorum or fencing. Scripts call them, so they neither wait nor
+// ask.
 
 import type { ToolContext } from "./context.ts";
 

@@ -1,4 +1,5 @@
-// Parses command lines as Pacemaker's tools do: `-N node`, `-Nnode`, `--node=node`, `--node node`, and joined letters such as `-Ql`.
+// Parses command lines as Pacemaker's tools do: `-N node`, `-Nnode`, `--node=node`, `--node node`, and joined letters
+// such as `-Ql`.
 
 import { ToolError } from "./exit-codes.ts";
 
@@ -7,7 +8,10 @@ export interface OptionSpec {
   readonly aliases?: string;
   /** The placeholder of the value in the help. Without it the option is a flag. */
   readonly value?: string;
-  /** The value may be left out. It is then "". It is joined to its letter only with "joined": `-pq` is two options, `-m3` is one. */
+  /**
+   * The value may be left out. It is then "". It is joined to its letter only with "joined": `-pq` is two options,
+   * `-m3` is one.
+   */
   readonly optional?: true | "joined";
   /** pcs searches the help for the names of options. */
   readonly help: string;
@@ -55,7 +59,8 @@ function spellingsOf(name: string, { aliases }: OptionSpec): string[] {
 }
 
 /**
- * @param unsupported The reason for each option of the original that is refused, by its spellings: `"--watch-fencing -W"`.
+ * @param unsupported The reason for each option of the original that is refused, by its spellings:
+ * `"--watch-fencing -W"`.
  * @throws ToolError for an option that is unknown or unsupported, or lacks its value
  */
 export function parseOptions<Name extends string>(

@@ -112,7 +112,10 @@ function writeFile(path: string, text: string): void {
   }
 }
 
-/** In place, because pcs reads its temporary files through a descriptor that it keeps open. The file grows first, so a full disk leaves it as it was. */
+/**
+ * In place, because pcs reads its temporary files through a descriptor that it keeps open. The file grows first, so a
+ * full disk leaves it as it was.
+ */
 function overwrite(path: string, bytes: Buffer, oldSize: number): void {
   const file = openSync(path, "r+");
   const write = (from: number, to: number): void => {

@@ -36,7 +36,10 @@ export interface ToolDefinition<Name extends string> {
   readonly unsupported?: Readonly<Record<string, string>>;
   /** Whether arguments that are no options are accepted. */
   readonly positional?: true;
-  /** Whether this call supports `--output-as=xml`. It then prints XML fragments, which are wrapped in a <pacemaker-result>. */
+  /**
+   * Whether this call supports `--output-as=xml`. It then prints XML fragments, which are wrapped in a
+   * <pacemaker-result>.
+   */
   readonly supportsXml?: (options: Options<Name | CommonOption>) => boolean;
   /** Default: `process`. */
   readonly placement?: (options: Options<Name | CommonOption>) => Placement;

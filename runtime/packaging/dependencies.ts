@@ -20,7 +20,10 @@ interface Locked {
   readonly os?: readonly string[];
 }
 
-/** The packages of the lock file for Linux on this processor, without development dependencies. Those that npm has left out here are fetched. */
+/**
+ * The packages of the lock file for Linux on this processor, without development dependencies. Those that npm has left
+ * out here are fetched.
+ */
 export async function dependencies(root: string, arch: string): Promise<readonly Dependency[]> {
   const lock: { readonly packages: Readonly<Record<string, Locked>> } = JSON.parse(
     readFileSync(join(root, "package-lock.json"), "utf8"),

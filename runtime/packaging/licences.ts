@@ -1,4 +1,5 @@
-// Collects the licences of third-party software: of the libraries in the bundles, and of all that the Debian package and the RPM contain.
+// Collects the licences of third-party software: of the libraries in the bundles, and of all that the Debian package
+// and the RPM contain.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

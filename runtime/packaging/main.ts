@@ -1,4 +1,5 @@
-// `npm run package`: builds the Debian packages and, with --rpm, an RPM from the same tree, for any architecture of architectures.ts.
+// `npm run package`: builds the Debian packages and, with --rpm, an RPM from the same tree, for any architecture of
+// architectures.ts.
 
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";

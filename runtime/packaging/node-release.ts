@@ -19,7 +19,9 @@ export interface NodeRelease {
   readonly licence: string;
 }
 
-/** Fetched from the npm registry on first use. It is no dependency of the project: every `npm ci` would unpack 200 MB. */
+/**
+ * Fetched from the npm registry on first use. It is no dependency of the project: every `npm ci` would unpack 200 MB.
+ */
 export async function nodeRelease(arch: string = process.arch): Promise<NodeRelease> {
   const pinned = { name: `node-linux-${arch}`, version: NODE_VERSION, integrity: INTEGRITY[arch] };
   const directory = await downloadPackage(pinned, ["bin/node", "LICENSE"]);

@@ -1,4 +1,5 @@
-// The files that the Debian package and the RPM install: the program with Node.js (node-release.ts) and Deno, and all licences.
+// The files that the Debian package and the RPM install: the program with Node.js (node-release.ts) and Deno, and all
+// licences.
 //
 //   /usr/lib/systole/release   the program; debian/postinst says why nodes run from a copy of it
 //   /usr/bin/systole           the command
@@ -35,10 +36,16 @@ const DUPLICATE_PACKAGE = "deno";
 /** The project files that are installed besides the npm packages. */
 const PROGRAM = ["dist", "templates", "docs", "package.json", "CHANGELOG.md", "NOTICE"];
 
-/** Our source maps, the code caches of the Node.js that ran the build, libraries for another libc, and npm's link to this machine's esbuild. */
+/**
+ * Our source maps, the code caches of the Node.js that ran the build, libraries for another libc, and npm's link to
+ * this machine's esbuild.
+ */
 const UNUSED = /^dist\/.*\.(map|cache)$|\/musl_\w+\/|^node_modules\/esbuild\/bin\//;
 
-/** The only programs of the packages that are executed. The others are scripts, for a Node.js that the machine need not have. */
+/**
+ * The only programs of the packages that are executed. The others are scripts, for a Node.js that the machine need not
+ * have.
+ */
 const NATIVE_PROGRAMS = /^node_modules\/(@deno\/[^/]+\/deno|@esbuild\/[^/]+\/bin\/esbuild)$/;
 
 /** Conffiles: an upgrade keeps local changes. */
@@ -90,7 +97,10 @@ async function putRelease(release: string, node: NodeRelease, packages: readonly
   rmSync(join(release, "dist/maps"), { recursive: true });
 }
 
-/** Only the Node.js of the package can write its caches. The script is bundled, because tsx would need that architecture's esbuild. */
+/**
+ * Only the Node.js of the package can write its caches. The script is bundled, because tsx would need that
+ * architecture's esbuild.
+ */
 async function putCaches(release: string, architecture: Architecture): Promise<void> {
   const script = join(release, "make-caches.mjs");
   const entryPoints = [join(ROOT, "runtime/launcher/make-caches.ts")];

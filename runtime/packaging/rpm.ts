@@ -1,4 +1,5 @@
-// Builds an RPM from the tree of the program. Its scripts are those of the Debian package, called as dpkg would call them.
+// Builds an RPM from the tree of the program. Its scripts are those of the Debian package, called as dpkg would call
+// them.
 
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";

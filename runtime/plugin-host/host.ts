@@ -165,7 +165,10 @@ function openAlerts(options: PluginHostOptions, plugins: Pick<PluginPool, "load"
   return new AlertCalls(plugins, deps, { directories, version, environment, nobody: sandbox.uid ?? NOBODY });
 }
 
-/** An operation gets its agent only once the process runs. If that cannot start, the agent was never invoked, and there is nothing to stop. */
+/**
+ * An operation gets its agent only once the process runs. If that cannot start, the agent was never invoked, and there
+ * is nothing to stop.
+ */
 function withProcess(plugins: Pick<PluginPool, "load">): Pick<PluginPool, "load"> {
   return {
     async load(kind, name, lifetime) {

@@ -1,4 +1,5 @@
-// A cheap cancellation token for calls and attempts. It creates an AbortSignal only on demand, because those are slow to create and abort in Node.js 20.
+// A cheap cancellation token for calls and attempts. It creates an AbortSignal only on demand, because those are slow
+// to create and abort in Node.js 20.
 
 import { setMaxListeners } from "node:events";
 

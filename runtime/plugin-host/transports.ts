@@ -24,7 +24,10 @@ export function transportLoader(
   });
 }
 
-/** Throws PluginError (unknown transport, invalid settings), or the transport's AgentError, whose `cause` may be a system error such as EADDRINUSE. */
+/**
+ * Throws PluginError (unknown transport, invalid settings), or the transport's AgentError, whose `cause` may be a
+ * system error such as EADDRINUSE.
+ */
 export async function openTransport(options: OpenTransportOptions): Promise<OpenedTransport> {
   const directory = join(options.stateDirectory, "plugins");
   const found = await transportLoader(options).find("transport", options.name);

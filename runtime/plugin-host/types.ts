@@ -134,18 +134,24 @@ export interface PluginHostOptions {
   readonly onAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
   /** Without it, `secret:cluster:NAME` cannot be resolved. */
   readonly readSecret?: ReadSecret | undefined;
-  /** Translates the parameters of an OCF agent just before it runs, for the containers of bundles. A rejection fails the call. */
+  /**
+   * Translates the parameters of an OCF agent just before it runs, for the containers of bundles. A rejection fails the
+   * call.
+   */
   readonly ocfParameters?: (call: AgentCall) => Promise<AgentCall["parameters"]>;
   /** Without it, `ctx.cluster` is refused. */
   readonly cluster?: ClusterReader;
   /**
-   * Compare and swap of a resource's record; `resource` is the instance's id (`db:0`). When it resolves, `cluster.record` is up to date. Rejects,
-   * with a sentence, without quorum and when the outcome is unknown.
+   * Compare and swap of a resource's record; `resource` is the instance's id (`db:0`). When it resolves,
+   * `cluster.record` is up to date. Rejects, with a sentence, without quorum and when the outcome is unknown.
    */
   readonly replaceRecord?: (resource: string, expected: string | undefined, value: string) => Promise<boolean>;
   /** Shortly before a resource agent's call times out: what is known about its service. */
   readonly onDiagnosis?: (callId: number, text: string) => void;
-  /** Requests the instance's next recurring monitor after this time (at least 100 ms, except for an event), unless it is due earlier. */
+  /**
+   * Requests the instance's next recurring monitor after this time (at least 100 ms, except for an event), unless it is
+   * due earlier.
+   */
   readonly onRecheck?: (resource: string, afterMs: number, isEvent?: boolean) => void;
   /** For the exit of idle agents. Default: the real ones. */
   readonly timers?: Pick<Timers, "after" | "nowMs">;
@@ -155,7 +161,10 @@ export interface PluginHostOptions {
 export interface UsedPlugin {
   /** `ocf:systole:dummy`, `stonith:systole:dummy`. */
   readonly plugin: string;
-  /** running: it takes calls, also if its process has exited for being idle; starting: for the first time or again; refused: it cannot be used, see `problem`. */
+  /**
+   * running: it takes calls, also if its process has exited for being idle; starting: for the first time or again;
+   * refused: it cannot be used, see `problem`.
+   */
   readonly state: "running" | "starting" | "refused";
   readonly problem?: string;
   /** Of a resource agent: the meta attributes that its clones need. */
@@ -195,17 +204,25 @@ export interface PluginHost {
   preflight(call: PreflightCall): Promise<PreflightFinding>;
   /** Resolves the call at once, as unknown or as an error. An unknown id is ignored. */
   abort(kind: CalledKind, id: CallId, why: string): void;
-  /** Fences are using these devices, here or on another node: monitors keep off their BMCs. Replaces the list before it. */
+  /**
+   * Fences are using these devices, here or on another node: monitors keep off their BMCs. Replaces the list before it.
+   */
   devicesInUse(uses: readonly DeviceUse[]): void;
   /** Whether this agent fences storage rather than power. Undefined if it is unavailable here. Never rejects. */
   cutsOff(type: string): Promise<boolean | undefined>;
   /** Loads all plugins to report their problems. Sorted by kind and name. */
   list(): Promise<readonly PluginDescription[]>;
-  /** By `ocf:systole:NAME` (agents), `stonith:systole:NAME` (fence devices), `systole:NAME` (those and alert sinks), or plain NAME (all kinds); empty if there is none. */
+  /**
+   * By `ocf:systole:NAME` (agents), `stonith:systole:NAME` (fence devices), `systole:NAME` (those and alert sinks), or
+   * plain NAME (all kinds); empty if there is none.
+   */
   describe(name: string): Promise<readonly PluginDescription[]>;
   /** " Did you mean …?" for a name that `describe` does not know, or nothing. */
   hintFor(name: string): Promise<string>;
-  /** Finds what in a <configuration> cannot run on this node. `transport` is the name of its backend. `candidates` stand in for the plugins of their names. */
+  /**
+   * Finds what in a <configuration> cannot run on this node. `transport` is the name of its backend. `candidates` stand
+   * in for the plugins of their names.
+   */
   check(configuration: Element, transport?: string, candidates?: readonly Manifest[]): Promise<readonly Problem[]>;
   /** Names of the secret parameters in a <configuration>. */
   secretNames(configuration: Element): Promise<ReadonlySet<string>>;
@@ -221,7 +238,10 @@ export interface PluginHost {
   startedResources(): readonly AgentCall["resource"][];
   /** The parameters of the start records, by instance, with their references unresolved. */
   startedParameters(): ReadonlyMap<string, AgentCall["parameters"]>;
-  /** Puts the configured text into the start records where it means the same as the recorded one, by a secret of the cluster. */
+  /**
+   * Puts the configured text into the start records where it means the same as the recorded one, by a secret of the
+   * cluster.
+   */
   followMovedSecrets(configuredValue: ConfiguredValue): Promise<void>;
   readonly output: DaemonOutput;
   /** Deletes the old output of instances that are not configured. Never rejects. */
@@ -232,7 +252,10 @@ export interface PluginHost {
   status(): PluginsStatus;
   /** The plugins of the cluster's lock. */
   readonly trust: PluginTrust;
-  /** For `systole dev`: runs the present files of an entry of `trustedPlugins`. It grants nothing. Rejects with PluginError. */
+  /**
+   * For `systole dev`: runs the present files of an entry of `trustedPlugins`. It grants nothing. Rejects with
+   * PluginError.
+   */
   reloadTrusted(path: string): Promise<PluginReference>;
   readonly dropIns: {
     /** Scans the directory first. */

@@ -1,7 +1,7 @@
 // Bounded CBOR (RFC 8949) codec for plain values: definite lengths only, and no tags.
 //
-// Input is authenticated, but its sender may be faulty or of another release. So a non-recursive pass over the item heads checks depth, count and lengths
-// before anything is allocated.
+// Input is authenticated, but its sender may be faulty or of another release. So a non-recursive pass over the item
+// heads checks depth, count and lengths before anything is allocated.
 
 import { decode, encode } from "cborg";
 

@@ -1,9 +1,11 @@
 // Codec of the messages between main threads.
 //
-// One transmission is a single message or a bundle, which is an array of encoded messages. Either may be compressed: a byte string with the deflated bytes (RFC
-// 1951). Every datagram costs CPU time at both ends, and compression cuts a status to a tenth of them.
+// One transmission is a single message or a bundle, which is an array of encoded messages. Either may be compressed: a
+// byte string with the deflated bytes (RFC 1951). Every datagram costs CPU time at both ends, and compression cuts a
+// status to a tenth of them.
 //
-// A message is JSON, which Node.js handles several times as fast as CBOR. It is CBOR for older releases, and for RPC, which carries binary data.
+// A message is JSON, which Node.js handles several times as fast as CBOR. It is CBOR for older releases, and for RPC,
+// which carries binary data.
 
 import { constants, deflateRawSync, inflateRawSync } from "node:zlib";
 import { DOCUMENT_LIMITS, MESSAGE_LIMITS } from "../kernel/limits.ts";
@@ -16,7 +18,10 @@ import { kernelMessageSchemas } from "./peer/kernel.ts";
 import { type RpcMessage, rpcMessageSchemas } from "./peer/rpc.ts";
 import { serviceMessageSchemas } from "./peer/services.ts";
 
-/** A whole CIB with its log must fit. Each element nests twice (the element, its children), each message a few levels more. */
+/**
+ * A whole CIB with its log must fit. Each element nests twice (the element, its children), each message a few levels
+ * more.
+ */
 const BOUNDS = {
   maxBytes: MESSAGE_LIMITS.bytes,
   maxDepth: 2 * DOCUMENT_LIMITS.depth + 16,

@@ -1,5 +1,6 @@
 // Validating codec for a union that is discriminated by `type`.
-// There is one for datagrams (network thread) and one for messages (main thread), so that each thread loads only its own schemas.
+// There is one for datagrams (network thread) and one for messages (main thread), so that each thread loads only its
+// own schemas.
 
 import type { TSchema } from "typebox";
 import { Compile } from "typebox/schema";

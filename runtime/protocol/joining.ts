@@ -1,5 +1,6 @@
-// Join protocol: a new machine fetches the key and the configuration over TLS, with the token's secret as the pre-shared key.
-// It needs no certificate and has forward secrecy: recorded traffic stays secret even if the token leaks later.
+// Join protocol: a new machine fetches the key and the configuration over TLS, with the token's secret as the
+// pre-shared key. It needs no certificate and has forward secrecy: recorded traffic stays secret even if the token
+// leaks later.
 
 import { createHash } from "node:crypto";
 import type { ConnectionOptions } from "node:tls";

@@ -1,4 +1,5 @@
-// The cluster as the plugin host of a remote node sees it: what the owner has sent, and requests to the owner for the rest.
+// The cluster as the plugin host of a remote node sees it: what the owner has sent, and requests to the owner for the
+// rest.
 
 import { type Element, element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/objects.ts";

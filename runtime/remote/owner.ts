@@ -1,4 +1,5 @@
-// The daemon's requests to whichever member owns the node. They wait while the owner changes, so that no agent fails because of that.
+// The daemon's requests to whichever member owns the node. They wait while the owner changes, so that no agent fails
+// because of that.
 
 import { type Link, MAX_REQUESTS_IN_FLIGHT, UnansweredError } from "../node/remote/link.ts";
 import { nowMs } from "../os/clock.ts";

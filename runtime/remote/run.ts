@@ -16,8 +16,8 @@ const STATUS_INTERVAL_MS = 2_000;
 const PRIORITY_INTERVAL_MS = 1_000;
 
 /**
- * Runs the daemon until it stops. After SIGTERM or SIGINT the cluster moves its services away first, and a second one stops it at once. SIGUSR2 stops it for a
- * restart, and keeps the services. SIGHUP reopens its log and audit file.
+ * Runs the daemon until it stops. After SIGTERM or SIGINT the cluster moves its services away first, and a second one
+ * stops it at once. SIGUSR2 stops it for a restart, and keeps the services. SIGHUP reopens its log and audit file.
  * @returns the exit code; the process must exit now.
  * @throws SystoleError when it cannot start.
  */

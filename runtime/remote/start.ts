@@ -160,7 +160,10 @@ function openPlugins({ config, log, owner, cluster, host }: Parts, audit: Audit 
   });
 }
 
-/** A tool's attributes go through the daemon's machine like a plugin's, so they precede the call's outcome, and reach the next owner too. */
+/**
+ * A tool's attributes go through the daemon's machine like a plugin's, so they precede the call's outcome, and reach
+ * the next owner too.
+ */
 function serveTools({ config, log, owner, cluster, host }: Parts, describeState: () => string) {
   const { socket: path, node } = config;
   return openToolSocket({

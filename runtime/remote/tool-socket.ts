@@ -1,4 +1,5 @@
-// The local socket of a remote node, for Pacemaker's tools. It speaks the control API, but has only the method `cluster-tool`, which the owner runs.
+// The local socket of a remote node, for Pacemaker's tools. It speaks the control API, but has only the method
+// `cluster-tool`, which the owner runs.
 
 import { rm } from "node:fs/promises";
 import { createServer, type Socket } from "node:net";
@@ -35,7 +36,10 @@ export interface ToolSocketOptions {
   readonly warn: (text: string) => void;
 }
 
-/** Only the daemon's user may connect. Resolves with a function that closes it. @throws SystoleError as `listenForGroups` */
+/**
+ * Only the daemon's user may connect. Resolves with a function that closes it. @throws SystoleError as
+ * `listenForGroups`
+ */
 export async function openToolSocket(options: ToolSocketOptions): Promise<() => Promise<void>> {
   const { path, warn } = options;
   const server = createServer((socket) => serve(socket, options));

@@ -1,5 +1,6 @@
-// Plugin calls and their outcomes. The services decide deadlines, retries and read-back; the host performs each call and reports exactly one outcome.
-// Every kind of plugin uses the same sequence: `plugin-call`, optionally `plugin-abort`, then `plugin-outcome`.
+// Plugin calls and their outcomes. The services decide deadlines, retries and read-back; the host performs each call
+// and reports exactly one outcome. Every kind of plugin uses the same sequence: `plugin-call`, optionally
+// `plugin-abort`, then `plugin-outcome`.
 
 import type { Alert } from "../../sdk/mod.ts";
 import type { Incarnation } from "../kernel/membership/view.ts";
@@ -10,7 +11,10 @@ const IDS_PER_MS = 1024;
 /** Incarnations are epoch milliseconds. Until 2109 they stay below this, and the ids stay exact. */
 const INCARNATIONS = 2 ** 42;
 
-/** Call ids start above those of all earlier incarnations: a remote call may be answered after a restart, and feature level 1 does not check by whom. */
+/**
+ * Call ids start above those of all earlier incarnations: a remote call may be answered after a restart, and feature
+ * level 1 does not check by whom.
+ */
 export function firstCallId(incarnation: Incarnation): number {
   return (incarnation % INCARNATIONS) * IDS_PER_MS;
 }
@@ -40,8 +44,9 @@ export type AgentVerb =
 /**
  * Operator requests. They are not operations: they leave no history, and cannot fail the resource.
  * - `action`: named by the meta attribute `action`. The `reason` of "done" is the message for the operator.
- * - `veto`: `target` names the node to be promoted, if any; `preview` is set if no change follows. "error" refuses the switchover, and "done" allows it, as
- * it does for scripts and agents without a veto. With `stopping`, a space-separated list of nodes, it is about the stop of those instances instead.
+ * - `veto`: `target` names the node to be promoted, if any; `preview` is set if no change follows. "error" refuses the
+ *   switchover, and "done" allows it, as it does for scripts and agents without a veto. With `stopping`, a
+ *   space-separated list of nodes, it is about the stop of those instances instead.
  */
 export type RequestVerb = "action" | "veto";
 
@@ -134,7 +139,10 @@ export interface DeviceCall {
     readonly type: string;
     readonly parameters: Readonly<Record<string, string>>;
   };
-  /** `power` reads and `setPower` switches. `check` tests the device (its start and monitor), and `identity` names the machine that it controls. */
+  /**
+   * `power` reads and `setPower` switches. `check` tests the device (its start and monitor), and `identity` names the
+   * machine that it controls.
+   */
   readonly verb: "power" | "setPower" | "check" | "identity";
   readonly want?: "on" | "off";
   /** The target's node name; absent for `check`. */

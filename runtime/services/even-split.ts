@@ -1,4 +1,5 @@
-// Finds the side of an even split that runs the services. It gets a head start: for the arbiter's vote, and in the fence race (fencer/fence-race.ts).
+// Finds the side of an even split that runs the services. It gets a head start: for the arbiter's vote, and in the
+// fence race (fencer/fence-race.ts).
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import type { NodeId, View } from "../kernel/membership/view.ts";
@@ -32,8 +33,9 @@ export function runsMoreServices(cib: Element, side: Side, other: Side): boolean
 }
 
 /**
- * How long a half waits before it asks the arbiter. The halves notice a partition less than one detection timeout apart, and a watchdog's lease outlasts
- * three. Only the register decides, so halves that disagree about the services do no harm.
+ * How long a half waits before it asks the arbiter. The halves notice a partition less than one detection timeout
+ * apart, and a watchdog's lease outlasts three. Only the register decides, so halves that disagree about the services
+ * do no harm.
  */
 export function voteDelayMs(cib: Element, view: View, detectionTimeoutMs: number): number {
   // A half that has just started knows nothing, and lets a running one go first.

@@ -1,4 +1,5 @@
-// Finds nodes that no device can fence even with all others present. Uses the fencer's own device selection, so the two agree.
+// Finds nodes that no device can fence even with all others present. Uses the fencer's own device selection, so the two
+// agree.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { type Configuration, configurationAt } from "../model/cib/configuration.ts";

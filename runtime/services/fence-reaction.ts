@@ -1,7 +1,7 @@
 // Reaction of a node that learns that it was fenced but is still running (Pacemaker's fence-reaction).
 //
-// The others may already have started its services. So it stops them all in parallel, kills what does not stop in time, and exits with an error. With
-// fence-reaction=panic it reboots the machine first, if it can.
+// The others may already have started its services. So it stops them all in parallel, kills what does not stop in time,
+// and exits with an error. With fence-reaction=panic it reboots the machine first, if it can.
 
 import { childNamed, type Element, element, withChildren } from "../kernel/cib/element.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
@@ -78,7 +78,8 @@ export class FenceReaction {
     if (this.#untilMs === undefined) return undefined;
     const { active } = this.#router.executor;
     if (active.length === 0 && this.#isCutOff) {
-      // Also kill what earlier incarnations left. No clean leave: the others must record a fence, which requires a reboot.
+      // Also kill what earlier incarnations left. No clean leave: the others must record a fence, which requires a
+      // reboot.
       const text = `${this.#why}. Everything that this node has started is killed now.`;
       return { code: 1, text, leavesCleanly: false, withServices: true };
     }

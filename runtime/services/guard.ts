@@ -1,7 +1,7 @@
 // Admission control for client changes, on the coordinator, so that no client of any release can bypass it.
 //
-// A replaced configuration keeps the current safety state (model/records/safety-state.ts). An edit aimed directly at that state is refused, because ignoring it
-// would report a false success.
+// A replaced configuration keeps the current safety state (model/records/safety-state.ts). An edit aimed directly at
+// that state is refused, because ignoring it would report a false success.
 
 import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
@@ -56,7 +56,8 @@ function guardConfiguration(
   const deletion = refusedDeletion(previous, next);
   if (deletion !== undefined) return deletion;
 
-  // Records belong to node ids, so fix those first. A node that only this node's file has would be fenced if it were listed.
+  // Records belong to node ids, so fix those first. A node that only this node's file has would be fenced if it were
+  // listed.
   const listed = applyEdits(next, missingNodes(next, rosterOf(previous)?.nodes ?? nodes));
   const wanted = listed.ok ? listed.cib : next;
   const targeted = new Set(request.edits.flatMap((edit) => targetedNames(edit, previous, next)));
@@ -76,7 +77,10 @@ function guardConfiguration(
   return withActivations(previous, keepSafetyState(wanted, previous, mayChange).cib);
 }
 
-/** Up to feature level 4, `cib undo` sends only a whole configuration. Nothing but its reason distinguishes it from `cib apply`. */
+/**
+ * Up to feature level 4, `cib undo` sends only a whole configuration. Nothing but its reason distinguishes it from
+ * `cib apply`.
+ */
 const UNDO_OF_OLDER_CLIENT = /(^| \()undo of change \d+: /;
 
 /** `cluster stop` turns startup fencing off, which is safe only while nothing may start. */
@@ -110,7 +114,10 @@ const MEMBERSHIP = [
   LEFT_RUNNING,
 ];
 
-/** Only a fence, a confirmation or the node itself may show that a node runs nothing. A node without <node_state> is unclean. */
+/**
+ * Only a fence, a confirmation or the node itself may show that a node runs nothing. A node without <node_state> is
+ * unclean.
+ */
 function refusedStatus(config: GuardConfig, previous: Element, next: Element): string | undefined {
   if (childNamed(previous, "status") === childNamed(next, "status")) return undefined;
   const listed = childrenNamed(childNamed(childNamed(previous, "configuration"), "nodes"), "node");
@@ -129,7 +136,8 @@ function refusedStatus(config: GuardConfig, previous: Element, next: Element): s
 }
 
 function mayChangeState(config: GuardConfig, id: string, previous: Element, next: Element): boolean {
-  const [before, after] = [nodeState(previous, id), nodeState(next, id)];
+  const before = nodeState(previous, id);
+  const after = nodeState(next, id);
   if (before === after) return true;
   // Allows `cluster start` without a node that stopped with the cluster.
   if (before === undefined)

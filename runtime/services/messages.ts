@@ -22,7 +22,10 @@ export type ServiceMessage =
   | RemoteReport
   | LeaseMessage
   | { readonly type: "operation-result"; readonly result: OperationResult }
-  /** Sent to the coordinator of a new view, after the resent results. A dispatched operation that is not listed never arrived. */
+  /**
+   * Sent to the coordinator of a new view, after the resent results. A dispatched operation that is not listed never
+   * arrived.
+   */
   | {
       readonly type: "operations-under-way";
       readonly viewNumber: number;
@@ -92,7 +95,9 @@ export type ServiceRequest =
       readonly name: string;
       readonly value: string | null;
       readonly dampeningMs: number;
-      /** Adds to the current value atomically. `value` is then for a node of an earlier release. Since feature level 6. */
+      /**
+       * Adds to the current value atomically. `value` is then for a node of an earlier release. Since feature level 6.
+       */
       readonly increment?: number;
       readonly who: string;
     };

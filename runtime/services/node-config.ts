@@ -27,7 +27,9 @@ export interface NodeMachineConfig extends BugInjection {
   readonly detectionTimeoutMs: number;
   /** A UUID that identifies this incarnation in transition keys. */
   readonly runId: string;
-  /** MACHINE.BOOT, if known. Another boot of the same machine proves that nothing of an earlier incarnation still runs. */
+  /**
+   * MACHINE.BOOT, if known. Another boot of the same machine proves that nothing of an earlier incarnation still runs.
+   */
   readonly boot?: string | undefined;
   /** The resources that earlier incarnations have started in this boot, and not seen stopped. */
   readonly recorded?: readonly ResourceIdentity[];

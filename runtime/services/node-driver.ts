@@ -1,5 +1,5 @@
-// Drives the node state machine on the main thread. After a pause the node may have been evicted, so it is held until the network thread has confirmed the
-// view.
+// Drives the node state machine on the main thread. After a pause the node may have been evicted, so it is held until
+// the network thread has confirmed the view.
 
 import { Driver, type Timers } from "../kernel/driver.ts";
 import type { Machine } from "../kernel/machine.ts";
@@ -89,7 +89,8 @@ export class NodeDriver {
   turn(epochMs: number): void {
     const { clock, timers } = this.#options;
     const nowMs = clock.nowMs();
-    const [wallAheadMs, stalledMs] = [epochMs - nowMs, timers.nowMs() - nowMs];
+    const wallAheadMs = epochMs - nowMs;
+    const stalledMs = timers.nowMs() - nowMs;
     if (Math.max(Math.abs(wallAheadMs - this.#wallAheadMs), stalledMs - this.#stalledMs) > WALL_CLOCK_STEP_MS) {
       this.#wallAheadMs = wallAheadMs;
       this.#stalledMs = stalledMs;

@@ -38,7 +38,10 @@ export interface NodeMachine extends Machine<NodeInput, NodeEffect> {
   readonly inFlight: readonly OperationInFlight[];
   /** Empty unless this node is the coordinator. */
   readonly awaitedOperations: readonly AwaitedOperation[];
-  /** The resources with an uncommitted operation here, or one that this node awaits as coordinator. Monitors and notifications do not count. */
+  /**
+   * The resources with an uncommitted operation here, or one that this node awaits as coordinator. Monitors and
+   * notifications do not count.
+   */
   readonly pendingResources: readonly string[];
   /** So many operations are pending that the latency of a single one does not matter. */
   readonly isCrowded: boolean;

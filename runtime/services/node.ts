@@ -1,6 +1,7 @@
 // The node state machine: the kernel and all services. Dispatches external inputs and messages, and handles shutdown.
 //
-// Components exchange inputs within one step (router.ts), so no timer or host round trip lies between a result and the next request.
+// Components exchange inputs within one step (router.ts), so no timer or host round trip lies between a result and the
+// next request.
 
 import { sanitizeValue } from "../kernel/cib/content.ts";
 import type { Element } from "../kernel/cib/element.ts";

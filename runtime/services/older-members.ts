@@ -1,4 +1,5 @@
-// Protects members up to feature level 5 from what they would drop or misread. Their silence would count as a failed operation, and get them fenced.
+// Protects members up to feature level 5 from what they would drop or misread. Their silence would count as a failed
+// operation, and get them fenced.
 
 import { applyEdits, isStatusEdit } from "../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
@@ -18,7 +19,10 @@ const SIZE_CODES: ReadonlySet<string> = new Set(["too-long", "too-large"]);
 /** Actions that give their parameters to the service. */
 const CONFIGURING: ReadonlySet<string> = new Set(["start", "migrate_from", "reload", "reload-agent"]);
 
-/** False only for what an earlier release has stored, for notifications about thousands of instances, and for a node that has missed the upgrade. */
+/**
+ * False only for what an earlier release has stored, for notifications about thousands of instances, and for a node
+ * that has missed the upgrade.
+ */
 export function canReceive(featureLevel: number, operation: Operation): boolean {
   if (featureLevel >= FEATURES.sharedLimits) return true;
 
@@ -111,7 +115,10 @@ function settingTooNew(
   return { code: "node-too-old", text };
 }
 
-/** An older coordinator accepts more than it can dispatch, so the node that receives a change applies those checks in its place. */
+/**
+ * An older coordinator accepts more than it can dispatch, so the node that receives a change applies those checks in
+ * its place.
+ */
 export function refusalForOlderCoordinator(
   { edits }: ChangeRequest,
   { cib, standing }: { readonly cib: Element; readonly standing: QuorumState | undefined },

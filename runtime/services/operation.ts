@@ -53,7 +53,10 @@ export type ExecutorOrder =
     }
   /** Acknowledges a committed result, which need not be resent. */
   | { readonly type: "operation-noted"; readonly callId: number }
-  /** Clears a resource's history (cleanup), so that it is probed again. `release` also forgets its start record; only sent to members of level 6. */
+  /**
+   * Clears a resource's history (cleanup), so that it is probed again. `release` also forgets its start record; only
+   * sent to members of level 6.
+   */
   | { readonly type: "history-clear"; readonly resource: string; readonly release?: true };
 
 /** An agent on this node requests its next recurring monitor within this time. */
@@ -61,7 +64,9 @@ export interface Recheck {
   readonly type: "recheck";
   readonly resource: string;
   readonly afterMs: number;
-  /** Something that the agent watches has changed. Such requests have their own backoff, so they need no minimum pause. */
+  /**
+   * Something that the agent watches has changed. Such requests have their own backoff, so they need no minimum pause.
+   */
   readonly isEvent?: boolean;
 }
 

@@ -1,7 +1,7 @@
 // Performs fence device calls for a coordinator that may not use the device itself.
 //
-// An outcome goes only to the incarnation that requested it: a later one may reuse the id, and would take an old "off" for a new fence. The calls of an earlier
-// incarnation are aborted when the next one joins.
+// An outcome goes only to the incarnation that requested it: a later one may reuse the id, and would take an old "off"
+// for a new fence. The calls of an earlier incarnation are aborted when the next one joins.
 
 import { type BugInjection, isBugInjected } from "../kernel/injected-bug.ts";
 import type { Incarnation, NodeId, View, ViewMember } from "../kernel/membership/view.ts";

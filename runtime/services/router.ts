@@ -1,4 +1,5 @@
-// Routes effects and inputs between the components of a node within one step, through one FIFO queue, until it is empty.
+// Routes effects and inputs between the components of a node within one step, through one FIFO queue, until it is
+// empty.
 
 import { assert } from "../kernel/assert.ts";
 import type { Element } from "../kernel/cib/element.ts";
@@ -41,7 +42,10 @@ export class Router extends Components {
   #queue: ComponentInput[] = [];
   readonly #heldChanges = new HeldChanges();
   #isQuiet = true;
-  /** An incarnation that leaves services running withdraws its watchdog promise or is reset. So if the promise still stands, it left nothing. */
+  /**
+   * An incarnation that leaves services running withdraws its watchdog promise or is reset. So if the promise still
+   * stands, it left nothing.
+   */
   readonly #startedEmpty: boolean;
   /** Incarnations that were read as off but are alive, and have not been notified yet. */
   readonly #survivors = new Map<NodeId, { readonly incarnation: Incarnation; readonly device: string }>();
@@ -142,7 +146,10 @@ export class Router extends Components {
     for (const input of inputs) for (const effect of this.kernel.step(input, this.nowMs)) this.#fromKernel(effect);
   }
 
-  /** A CIB is delivered at once: its tickets must be saved before anybody hears of them, and checked before anything is activated. */
+  /**
+   * A CIB is delivered at once: its tickets must be saved before anybody hears of them, and checked before anything is
+   * activated.
+   */
   #stepTickets(input: TicketsInput): void {
     for (const effect of this.tickets.step(input, this.nowMs)) this.#fromTickets(effect);
   }

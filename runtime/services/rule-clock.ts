@@ -1,4 +1,5 @@
-// The clock for date rules. When a rule changes its result, the CIB is redistributed, so all components switch in the same step and none needs a timer.
+// The clock for date rules. When a rule changes its result, the CIB is redistributed, so all components switch in the
+// same step and none needs a timer.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { type Configuration, configurationAt, nextRuleChange } from "../model/cib/configuration.ts";

@@ -17,7 +17,10 @@ import type { ScheduleOptions } from "./scheduler/mod.ts";
 /** How long a leaving node waits for its queued alerts. */
 export const LAST_ALERTS_MS = 2_000;
 
-/** Shutdown requests within this time are planned together, so that services do not move to a node that stops a moment later. */
+/**
+ * Shutdown requests within this time are planned together, so that services do not move to a node that stops a moment
+ * later.
+ */
 export const STOPPED_TOGETHER_MS = 1000;
 
 /** EX_CONFIG of sysexits.h. */
@@ -74,8 +77,8 @@ export class Shutdown {
   }
 
   /**
-   * The exit of a node that may not be a member; undefined if it shuts down first. A removed node that is alone in the unfenced mode runs services, and
-   * nobody else would stop them.
+   * The exit of a node that may not be a member; undefined if it shuts down first. A removed node that is alone in the
+   * unfenced mode runs services, and nobody else would stop them.
    */
   dismiss(code: string, text: string): NodeExit | undefined {
     const stopsServices = this.#dismissal !== undefined || this.#deps.kernel.standing?.unfenced === true;
@@ -118,8 +121,9 @@ export class Shutdown {
   }
 
   /**
-   * Only the coordinator can release a node, through its <node_state> and after probing it: the node cannot know what an earlier incarnation left running.
-   * Without a release it exits uncleanly, and at once if no other node depends on it.
+   * Only the coordinator can release a node, through its <node_state> and after probing it: the node cannot know what
+   * an earlier incarnation left running. Without a release it exits uncleanly, and at once if no other node depends on
+   * it.
    */
   #departure(nowMs: number): NodeExit | undefined {
     const { kernel, executor, watchdogs } = this.#deps;

@@ -1,4 +1,5 @@
-// Predicts the switchovers and the stops of instances that a change would cause. It asks the scheduler, so constraints on other resources count too.
+// Predicts the switchovers and the stops of instances that a change would cause. It asks the scheduler, so constraints
+// on other resources count too.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { baseId } from "../model/cib/resources.ts";
@@ -51,7 +52,8 @@ export function switchoversOf(
     const instances = instancesIn(changed.placements);
     const promotedAfter = promotedNodes(instances);
     const named = namedTarget && namedFor(cib, resource, namedTarget);
-    // The constraint outlives the command: it would start the switchover later, unchecked, once the named node can be promoted.
+    // The constraint outlives the command: it would start the switchover later, unchecked, once the named node can be
+    // promoted.
     const postponed = named === undefined || named === node || promotedAfter.includes(named) ? undefined : named;
 
     if (promotedAfter.includes(node)) {
@@ -68,7 +70,10 @@ export function switchoversOf(
   });
 }
 
-/** The stops that a change causes, excluding those that are planned anyway. A primary that stops or restarts without a successor needs no replica. */
+/**
+ * The stops that a change causes, excluding those that are planned anyway. A primary that stops or restarts without a
+ * successor needs no replica.
+ */
 export function replicaStopsOf(plans: Plans, promoted: readonly Promoted[]): ReplicaStop[] {
   if (!plans.running.quorate) return [];
 

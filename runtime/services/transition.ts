@@ -1,4 +1,5 @@
-// The transition graph that the scheduler gives to the controller, modelled on Pacemaker's <transition_graph> (crm_simulate --save-graph).
+// The transition graph that the scheduler gives to the controller, modelled on Pacemaker's <transition_graph>
+// (crm_simulate --save-graph).
 
 export interface GraphPrimitive {
   readonly id: string;
@@ -23,7 +24,10 @@ export interface MaintenanceChange {
 
 export interface GraphAction {
   readonly id: number;
-  /** `resource` = rsc_op, `pseudo` = pseudo_event (nothing to do but order), `cluster` = crm_event (fencing, clearing, shutdown). */
+  /**
+   * `resource` = rsc_op, `pseudo` = pseudo_event (nothing to do but order), `cluster` = crm_event (fencing, clearing,
+   * shutdown).
+   */
   readonly kind: "resource" | "pseudo" | "cluster";
   /** start, stop, monitor, promote, demote, notify, stonith, clear_failcount, do_shutdown, maintenance_nodes, ... */
   readonly operation: string;
@@ -37,7 +41,10 @@ export interface GraphAction {
   /** The node whose executor runs it, for remote nodes. */
   readonly routerNode?: string | undefined;
   readonly primitive?: GraphPrimitive | undefined;
-  /** Instance parameters and CRM_meta_NAME attributes. The node is left out so that actions can share the object (see `attributesOnNode`). */
+  /**
+   * Instance parameters and CRM_meta_NAME attributes. The node is left out so that actions can share the object (see
+   * `attributesOnNode`).
+   */
   readonly attributes: Readonly<Record<string, string>>;
   /** Ids of the nodes that this action takes down (fencing). */
   readonly downed?: readonly string[] | undefined;

@@ -16,7 +16,8 @@ export function refusedByUnfencedMode(
   if (standing === undefined || childNamed(previous, "configuration") === childNamed(next, "configuration"))
     return undefined;
 
-  const [was, is] = [isUnfenced(previous), isUnfenced(next)];
+  const was = isUnfenced(previous);
+  const is = isUnfenced(next);
   if (is && !was && standing.view.members.some(({ featureLevel }) => featureLevel < FEATURES.unfencedMode)) {
     const text = "A member runs an older release, which has no unfenced mode. Upgrade all nodes first.";
     return { code: "node-too-old", text };

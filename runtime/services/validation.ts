@@ -60,7 +60,9 @@ export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastW
   };
 }
 
-/** Refreshes the vote count for display: it dates from view formation, and a new or replaced node gets its vote later. */
+/**
+ * Refreshes the vote count for display: it dates from view formation, and a new or replaced node gets its vote later.
+ */
 export function recountVotes(quorumState: QuorumState, cib: Element, settings: VoteSettings): QuorumState {
   if (!quorumState.primary) return quorumState;
 
@@ -127,7 +129,8 @@ function votersUnder(cib: Element, settings: VoteSettings): readonly QuorumNode[
 
 /** Refuses a change of more than one vote. */
 function refusedVoters(next: Element, previous: Element, settings: VoteSettings): string | undefined {
-  const [before, after] = [votersText(previous), votersText(next)];
+  const before = votersText(previous);
+  const after = votersText(next);
   if (before === after || settings.acceptLoss) return undefined;
   const wanted = wantedVotes(settings);
   const from = committedVoters(previous) ?? wanted;
@@ -142,7 +145,8 @@ function refusedVoters(next: Element, previous: Element, settings: VoteSettings)
 
 /** The arbiter's vote must not change together with the voter list, nor the list while the arbiter has a vote. */
 function refusedArbiter(next: Element, previous: Element, settings: VoteSettings): string | undefined {
-  const [before, after] = [committedArbiter(previous), committedArbiter(next)];
+  const before = committedArbiter(previous);
+  const after = committedArbiter(next);
   const sameVoters = votersText(previous) === votersText(next);
   if (settings.acceptLoss || (before === after && (before === undefined || sameVoters))) return undefined;
   if (sameVoters && (before === undefined || after === undefined)) return undefined;

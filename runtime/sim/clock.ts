@@ -1,4 +1,5 @@
-// Simulated clocks of one machine: a drifting monotonic clock that restarts at an arbitrary value on each boot, and a wall clock with an offset.
+// Simulated clocks of one machine: a drifting monotonic clock that restarts at an arbitrary value on each boot, and a
+// wall clock with an offset.
 
 export class Clock {
   /** 1 is exact, 1.0002 is 200 ppm fast. */
@@ -21,7 +22,9 @@ export class Clock {
     return this.#bootLocalMs + (worldMs - this.#bootWorldMs) * this.#rate;
   }
 
-  /** The simulation time at which the monotonic clock shows this; rounded up, so that the deadline has really passed. */
+  /**
+   * The simulation time at which the monotonic clock shows this; rounded up, so that the deadline has really passed.
+   */
   worldMs(monotonicMs: number): number {
     return this.#bootWorldMs + (monotonicMs - this.#bootLocalMs) / this.#rate + 1e-6;
   }

@@ -1,5 +1,5 @@
-// Simulated disk at the level of store records. Persisted records survive a crash; of an interrupted batch, any prefix may.
-// Some seeds run the real store on simulated files instead (test/sim/files.ts).
+// Simulated disk at the level of store records. Persisted records survive a crash; of an interrupted batch, any prefix
+// may. Some seeds run the real store on simulated files instead (test/sim/files.ts).
 
 import type { Element } from "../kernel/cib/element.ts";
 import { DurableLog } from "../kernel/cib/log.ts";

@@ -1,4 +1,5 @@
-// Hash functions for simulations: cached MD5 for operation digests, and a fast non-cryptographic 64-bit hash for documents.
+// Hash functions for simulations: cached MD5 for operation digests, and a fast non-cryptographic 64-bit hash for
+// documents.
 
 import { createHash } from "node:crypto";
 

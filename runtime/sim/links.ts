@@ -1,5 +1,6 @@
-// Simulated links between members and remote nodes. They behave as TCP does: ordered, and retransmitted with backoff. So a cut is silent, what was sent
-// arrives long afterwards, even from a process that has ended, and the end of a machine shows only when it resets the link after its next boot.
+// Simulated links between members and remote nodes. They behave as TCP does: ordered, and retransmitted with backoff.
+// So a cut is silent, what was sent arrives long afterwards, even from a process that has ended, and the end of a
+// machine shows only when it resets the link after its next boot.
 
 import type { NodeId } from "../kernel/membership/view.ts";
 import type { DaemonMessage, OwnerMessage } from "../services/remote/contract.ts";

@@ -1,4 +1,5 @@
-// Simulated network with loss, delay, duplication, reordering, and one-way or full partitions. Nothing is corrupted, because decryption would drop it.
+// Simulated network with loss, delay, duplication, reordering, and one-way or full partitions. Nothing is corrupted,
+// because decryption would drop it.
 
 import type { Datagram } from "../kernel/membership/datagram.ts";
 import type { NodeId } from "../kernel/membership/view.ts";

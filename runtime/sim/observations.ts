@@ -1,4 +1,5 @@
-// Observations of a simulated cluster for its checkers: the ground truth on each machine, and what each node reports and does.
+// Observations of a simulated cluster for its checkers: the ground truth on each machine, and what each node reports
+// and does.
 
 import type { Element } from "../kernel/cib/element.ts";
 import type { KernelInitial } from "../kernel/kernel.ts";
@@ -84,7 +85,9 @@ export type Observation =
   /** `others`: the unfinished calls for the same recipient on this node. */
   | (Actor & { readonly seen: "alert-call"; readonly call: AlertCall; readonly others: readonly AlertCall[] })
   | (Actor & { readonly seen: "alert-answer"; readonly call: AlertCall; readonly outcome: AlertOutcome })
-  /** The ground truth of a service has changed. `copies`: how many are active on that machine, if it can have several. */
+  /**
+   * The ground truth of a service has changed. `copies`: how many are active on that machine, if it can have several.
+   */
   | {
       readonly seen: "resource";
       readonly node: NodeFacts;

@@ -1,4 +1,5 @@
-// A simulated Systole process: the network thread and the main thread, with a host that performs every effect and answers every call once.
+// A simulated Systole process: the network thread and the main thread, with a host that performs every effect and
+// answers every call once.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { Driver } from "../kernel/driver.ts";

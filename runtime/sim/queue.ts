@@ -1,4 +1,5 @@
-// The event queue of the discrete-event simulation: a heap ordered by time, then insertion, so that a seed is reproducible.
+// The event queue of the discrete-event simulation: a heap ordered by time, then insertion, so that a seed is
+// reproducible.
 
 export type Action = () => void;
 
@@ -39,7 +40,10 @@ export class EventQueue {
     this.#yields = true;
   }
 
-  /** Runs events up to `timeMs`, or until `stop`. Returns false after a `yield`: call it again once promises have settled. */
+  /**
+   * Runs events up to `timeMs`, or until `stop`. Returns false after a `yield`: call it again once promises have
+   * settled.
+   */
   runUntil(timeMs: number, stop: () => boolean): boolean {
     for (;;) {
       if (this.#yields) {

@@ -1,5 +1,5 @@
-// Seeded random numbers (sfc32, from Chris Doty-Humphrey's PractRand). Each part of a simulation has its own named stream, so that an extra draw in one does
-// not affect the others.
+// Seeded random numbers (sfc32, from Chris Doty-Humphrey's PractRand). Each part of a simulation has its own named
+// stream, so that an extra draw in one does not affect the others.
 
 export class Random {
   readonly #name: string;

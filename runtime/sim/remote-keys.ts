@@ -1,4 +1,5 @@
-// A cluster treats a remote node without a key as one that was never set up. Simulated links need no key, so only its record exists.
+// A cluster treats a remote node without a key as one that was never set up. Simulated links need no key, so only its
+// record exists.
 
 import { assert } from "../kernel/assert.ts";
 import { applyEdits } from "../kernel/cib/edits.ts";

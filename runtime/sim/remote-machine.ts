@@ -1,4 +1,5 @@
-// The simulated machine of a remote or guest node: power, a watchdog, the file with its owner, and the daemon, which a supervisor restarts. A subclass supplies the agents.
+// The simulated machine of a remote or guest node: power, a watchdog, the file with its owner, and the daemon, which a
+// supervisor restarts. A subclass supplies the agents.
 
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ResourceIdentity } from "../services/calls.ts";

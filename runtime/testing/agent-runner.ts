@@ -1,4 +1,5 @@
-// Runs the resource agents of one simulated host against their fake worlds, and tracks the actual state of each service.
+// Runs the resource agents of one simulated host against their fake worlds, and tracks the actual state of each
+// service.
 
 import { AgentError, isAgentError } from "../../sdk/mod.ts";
 import { parseMonitorResult } from "../../sdk/monitor-result.ts";

@@ -356,7 +356,10 @@ function activitiesOf(resources: readonly ResourceStatus[], id: string): readonl
   return resources.flatMap((found) => (found.id === id ? found.activities : activitiesOf(found.members, id)));
 }
 
-/** Starts a cluster in virtual time, with the real kernel, services and scheduler and your plugins. Resolves when it has settled. */
+/**
+ * Starts a cluster in virtual time, with the real kernel, services and scheduler and your plugins. Resolves when it has
+ * settled.
+ */
 export async function testCluster(setup: ClusterSetup | ConfiguredCluster): Promise<TestCluster> {
   const scenario = buildScenario(setup);
   const cluster = new SimulatedCluster(scenario);

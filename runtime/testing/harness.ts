@@ -1,4 +1,5 @@
-// Harness of a test cluster: hosts, network and power switch in virtual time. The seed determines all latencies. Only the test injects faults.
+// Harness of a test cluster: hosts, network and power switch in virtual time. The seed determines all latencies. Only
+// the test injects faults.
 
 import assert from "node:assert/strict";
 import type { KernelInitial } from "../kernel/kernel.ts";

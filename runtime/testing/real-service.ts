@@ -1,4 +1,5 @@
-// Checks a resource agent against its real service from `node:test`. It runs `systole conform --real`, so that both do the same.
+// Checks a resource agent against its real service from `node:test`. It runs `systole conform --real`, so that both do
+// the same.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -14,7 +15,10 @@ export interface RealServiceSetup {
   readonly parameters?: Readonly<Record<string, string | number | boolean>>;
   /** The parameters in which a second instance on the same machine differs. */
   readonly sibling?: Readonly<Record<string, string | number | boolean>>;
-  /** A shell script that prepares the service inside the isolation. What it leaves running is not counted as the service. */
+  /**
+   * A shell script that prepares the service inside the isolation. What it leaves running is not counted as the
+   * service.
+   */
   readonly setup?: string;
   /** Checks only these rules. */
   readonly rules?: readonly string[];
@@ -50,8 +54,8 @@ function pathOf(agent: string | URL): string {
 }
 
 /**
- * Checks an agent against its real service, in isolation. `agent`: its file or directory, or the name of a bundled one. Rejects if it cannot be isolated or
- * loaded, or if the setup fails.
+ * Checks an agent against its real service, in isolation. `agent`: its file or directory, or the name of a bundled one.
+ * Rejects if it cannot be isolated or loaded, or if the setup fails.
  */
 export async function conformRealService(
   agent: string | URL,

@@ -1,5 +1,5 @@
-// Converts a test setup into a scenario. The setup lists services with their agents, or is a whole configuration. In the second case dummy agents replace the
-// services, because such a test checks only placement.
+// Converts a test setup into a scenario. The setup lists services with their agents, or is a whole configuration. In
+// the second case dummy agents replace the services, because such a test checks only placement.
 
 import dummy from "../../plugins/agents/dummy.ts";
 import stateful from "../../plugins/agents/stateful.ts";

@@ -1,4 +1,5 @@
-// Public types of `testCluster`: the setup of a cluster, its faults and its commands. Plugins are described as for their conformance kits.
+// Public types of `testCluster`: the setup of a cluster, its faults and its commands. Plugins are described as for
+// their conformance kits.
 
 import type { Configuration } from "systole/config";
 import type {
@@ -16,7 +17,9 @@ export interface Service {
   readonly agent: Plugin<"resource-agent", AnyResourceAgentSpec>;
   /** Parameters that have no default. */
   readonly parameters?: Readonly<Record<string, unknown>>;
-  /** Creates the fake world of the service, for each node and again after each power loss. As for `testResourceAgent`. */
+  /**
+   * Creates the fake world of the service, for each node and again after each power loss. As for `testResourceAgent`.
+   */
   readonly world?: () => FakeWorld | TruthfulService;
   /** Runs on every node and is promoted on one. The clone gets the agent's `cloneMeta`. */
   readonly promotable?: boolean;
@@ -88,7 +91,10 @@ export type Role = "running" | "promoted" | "failed";
 /** A function of a resource agent. */
 export type Verb = "monitor" | "start" | "stop" | "promote" | "demote" | "notify" | "reload";
 
-/** Options of a command that may demote an instance. If the agent vetoes that, nothing changes, and the command rejects with the `code` "vetoed". */
+/**
+ * Options of a command that may demote an instance. If the agent vetoes that, nothing changes, and the command rejects
+ * with the `code` "vetoed".
+ */
 export interface SwitchoverOptions {
   /** As `--force`: skips the veto. */
   readonly force?: boolean;
@@ -130,7 +136,9 @@ export interface TestCluster {
   stop(resource: string, options?: SwitchoverOptions): Promise<void>;
   /** As `systole resource start`. */
   start(resource: string, options?: SwitchoverOptions): Promise<void>;
-  /** Simulates a parameter change: the agent reloads, or is restarted if it cannot. A failed reload shows in `report`. */
+  /**
+   * Simulates a parameter change: the agent reloads, or is restarted if it cannot. A failed reload shows in `report`.
+   */
   reload(resource: string, options?: SwitchoverOptions): Promise<void>;
   /** As `systole standby`: all services leave the node. */
   standby(node: string, options?: SwitchoverOptions): Promise<void>;

@@ -1,4 +1,5 @@
-// Runs plugin functions in virtual time. Each capability call has a seeded latency, and the cluster pauses while the function computes.
+// Runs plugin functions in virtual time. Each capability call has a seeded latency, and the cluster pauses while the
+// function computes.
 
 import { accessState, interceptContext, SYNCHRONOUS } from "../../sdk/testing/intercept.ts";
 import type { EventQueue } from "../sim/queue.ts";

@@ -4,7 +4,10 @@ import type { HttpBindings } from "@hono/node-server";
 import type { Viewer } from "./contract.ts";
 import type { Feed } from "./feed.ts";
 
-/** The server sets these before any of the routes runs. `feed` is their only way to a node, and carries the ACLs of the viewer. */
+/**
+ * The server sets these before any of the routes runs. `feed` is their only way to a node, and carries the ACLs of the
+ * viewer.
+ */
 export interface ApiEnv {
   Variables: { viewer: Viewer; feed: Feed };
 }

@@ -1,4 +1,5 @@
-// The messages between the web server and the console's page. Both are of one build, so these are not a released interface.
+// The messages between the web server and the console's page. Both are of one build, so these are not a released
+// interface.
 
 import type { Health } from "../model/status/health.ts";
 import type { Problem } from "../model/status/problems/problem.ts";
@@ -60,7 +61,10 @@ export type FeedMessage =
   | { readonly type: "events"; readonly events: readonly StatusEvent[] }
   | { readonly type: "link"; readonly link: NodeLink }
   | { readonly type: "demo"; readonly nodes: readonly DemoNodeState[] }
-  /** Every second. `readEpochMs` is when the node last confirmed the snapshot; `isBusy` that it has changed since the last ping. */
+  /**
+   * Every second. `readEpochMs` is when the node last confirmed the snapshot; `isBusy` that it has changed since the
+   * last ping.
+   */
   | { readonly type: "ping"; readonly sentEpochMs: number; readonly readEpochMs: number; readonly isBusy: boolean };
 
 /** The body of every response with an error status. */

@@ -17,7 +17,9 @@ export function pageRoutes(): Hono {
     .get("/console.css", etag(), serveAsset("console.css", "text/css"));
 }
 
-/** Compresses the file once for each build. Browsers revalidate it, so that an upgrade never leaves them an old script. */
+/**
+ * Compresses the file once for each build. Browsers revalidate it, so that an upgrade never leaves them an old script.
+ */
 function serveAsset(name: AssetName, type: string): Handler {
   let cached: ReturnType<typeof load> | undefined;
   return (c) => {

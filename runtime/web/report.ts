@@ -125,7 +125,8 @@ async function readHistory(cluster: Cluster, time: ReportTime): Promise<QueryRes
 
 /** The policy allows the two embedded files and nothing else, so the page cannot reach a network. */
 function pageWith(report: EmbeddedReport): string {
-  const [style, script] = [readAsset("console.css"), readAsset("console.js")];
+  const style = readAsset("console.css");
+  const script = readAsset("console.js");
   const hash = (text: string): string => `'sha256-${createHash("sha256").update(text).digest("base64")}'`;
   const policy = `default-src 'none'; img-src data:; base-uri 'none'; style-src ${hash(style)}; script-src ${hash(script)}`;
   // Without "<", no text of a user can end the element.

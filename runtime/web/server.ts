@@ -86,7 +86,8 @@ export async function startWeb(options: WebOptions): Promise<WebServer> {
   const sessions = new Sessions({ findToken: (id) => tokens.find(id), epochMs, nowMs, log });
 
   const app = new Hono<ServerEnv>();
-  // The routes are added in the same turn in which the port opens, so a server that cannot start never connects to a node.
+  // The routes are added in the same turn in which the port opens, so a server that cannot start never connects to a
+  // node.
   const server = await openHttpServer({ name: "the console", address, port, tls }, getRequestListener(app.fetch));
   const certificate = tls && new X509Certificate(tls.cert);
   const feeds = new Feeds(options.sockets, options.demo);

@@ -1,4 +1,5 @@
-// Builds the state that every view of the console starts from. It is computed on every change, in time linear in the status.
+// Builds the state that every view of the console starts from. It is computed on every change, in time linear in the
+// status.
 
 import { statusWithActivity } from "../client/diagnostics/activity.ts";
 import type { Cluster, ClusterStatus } from "../client/mod.ts";

@@ -1,4 +1,5 @@
-// The live trace of a plugin's calls. It holds arguments and the contents of files, so it is for administrators only, and is not a query.
+// The live trace of a plugin's calls. It holds arguments and the contents of files, so it is for administrators only,
+// and is not a query.
 
 import { Hono } from "hono";
 import * as Type from "typebox";
@@ -63,7 +64,10 @@ async function poll(feed: Feed, { kind, name, cursor }: Type.Static<typeof pollS
   }
 }
 
-/** The node has removed the resource's secrets. This removes what looks like a password, such as one in a URL that a file holds. */
+/**
+ * The node has removed the resource's secrets. This removes what looks like a password, such as one in a URL that a
+ * file holds.
+ */
 export function redactedCall(call: TracedCall): TracedCall {
   const clean = (text: string): string => plainText(withoutMarked(text));
   return {

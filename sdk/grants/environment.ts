@@ -1,8 +1,8 @@
-// Environment variables that make a program find, load or run other code. They would turn a permitted program into another one, so each needs its own
-// permission (`permissions.env`).
+// Environment variables that make a program find, load or run other code. They would turn a permitted program into
+// another one, so each needs its own permission (`permissions.env`).
 //
-// Passwords, addresses, names, limits and proxies are not listed and can be passed freely. `*` is a wildcard. For the meaning of a name, see the section
-// ENVIRONMENT in its program's manual.
+// Passwords, addresses, names, limits and proxies are not listed and can be passed freely. `*` is a wildcard. For the
+// meaning of a name, see the section ENVIRONMENT in its program's manual.
 
 /** Grouped by the programs that read them. */
 const NAMES: Readonly<Record<string, string>> = {

@@ -1,4 +1,5 @@
-// Detects permissions that allow arbitrary commands, for the approval prompt. This is a heuristic: other programs can start commands too.
+// Detects permissions that allow arbitrary commands, for the approval prompt. This is a heuristic: other programs can
+// start commands too.
 
 /** Programs that execute code or commands from their arguments or input. */
 const INTERPRETER =

@@ -1,7 +1,7 @@
 // The permission matcher, shared by the host and the conformance kit. Plugins do not import it.
 //
-// Patterns come from the manifest. Placeholders are filled with parameters as literal text: a `*` in a parameter is never a wildcard, so a parameter cannot
-// widen a permission.
+// Patterns come from the manifest. Placeholders are filled with parameters as literal text: a `*` in a parameter is
+// never a wildcard, so a parameter cannot widen a permission.
 
 import { isIP } from "node:net";
 import { posix } from "node:path";
@@ -48,9 +48,10 @@ function expand(piece: string, values: Values, isAddress = false): string[] {
 }
 
 /**
- * Glob match, in which ANY matches any text without a character of `without`. A regular expression with several wildcards could backtrack catastrophically
- * on a plugin's long input, so each literal is matched at its first occurrence. That is always as good as a later one: a forbidden character is either
- * inside a literal, or the next wildcard can cover the literal and everything before it.
+ * Glob match, in which ANY matches any text without a character of `without`. A regular expression with several
+ * wildcards could backtrack catastrophically on a plugin's long input, so each literal is matched at its first
+ * occurrence. That is always as good as a later one: a forbidden character is either inside a literal, or the next
+ * wildcard can cover the literal and everything before it.
  */
 function globMatches(expanded: string, subject: string, without: string): boolean {
   const [first = "", ...rest] = expanded.split(ANY);
@@ -126,7 +127,10 @@ function urlPathMatches(expanded: string, path: string): boolean {
   return globMatches(expanded, path.split("/", depth).join("/"), "/");
 }
 
-/** The request has exactly the pattern's fields, in any order. Placeholders are filled last, so that a value adds no field. */
+/**
+ * The request has exactly the pattern's fields, in any order. Placeholders are filled last, so that a value adds no
+ * field.
+ */
 function queryMatches(pattern: string, { searchParams }: URL, values: Values): boolean {
   if (pattern === "*") return true;
 

@@ -1,4 +1,5 @@
-// DNS under `permissions.net`, shared by the node and the conformance kit. A query tells its name to servers outside, so the name must be granted.
+// DNS under `permissions.net`, shared by the node and the conformance kit. A query tells its name to servers outside,
+// so the name must be granted.
 
 import { isIP } from "node:net";
 import type { Endpoint } from "../streams.ts";
@@ -53,7 +54,10 @@ export function addressesIn(result: unknown, { servers }: DnsQueryOptions = {}):
 const MAX_ADDRESSES = 1_024;
 const DEFAULT_PORTS: Readonly<Record<string, number>> = { "http:": 80, "https:": 443 };
 
-/** The names that one call has resolved. Libraries then connect to an address, which `NAME:PORT/tcp` and `NAME:PORT/udp` must allow as they allow the name. */
+/**
+ * The names that one call has resolved. Libraries then connect to an address, which `NAME:PORT/tcp` and `NAME:PORT/udp`
+ * must allow as they allow the name.
+ */
 export class ResolvedNames {
   readonly #namesOf = new Map<string, Set<string>>();
 

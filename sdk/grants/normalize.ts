@@ -1,5 +1,5 @@
-// Normalizes paths, hosts and URLs (/run//x and /run/x, 2001:DB8:0::1 and 2001:db8::1, http://h:80 and http://h/). Requests and patterns are compared in normal
-// form, so that an ordinary parameter is never denied.
+// Normalizes paths, hosts and URLs (/run//x and /run/x, 2001:DB8:0::1 and 2001:db8::1, http://h:80 and http://h/).
+// Requests and patterns are compared in normal form, so that an ordinary parameter is never denied.
 
 import { isIPv4, isIPv6 } from "node:net";
 import { posix } from "node:path";
@@ -33,7 +33,10 @@ export function normalizeArgument(word: string): string {
 /** A host name or an IPv4 address, in any spelling. */
 const PLAIN_HOST = /^[^\s/\\@?#:%[\]]+$/;
 
-/** Lower-case ASCII for names, the shortest form for addresses, and plain IPv4 for a mapped address. 127.1 is an address in a URL, and a name elsewhere. */
+/**
+ * Lower-case ASCII for names, the shortest form for addresses, and plain IPv4 for a mapped address. 127.1 is an address
+ * in a URL, and a name elsewhere.
+ */
 export function normalizeHost(written: string, inUrl = false): string {
   const bare = written.replace(/^\[+|\]+$/g, "").toLowerCase();
   const [address = "", zone] = bare.split("%", 2);

@@ -1,4 +1,5 @@
-// Permission requests of capability calls, and the manifest entries that would grant them. Shared by the host and the conformance kit.
+// Permission requests of capability calls, and the manifest entries that would grant them. Shared by the host and the
+// conformance kit.
 
 import { isIPv6 } from "node:net";
 import { AgentError } from "../errors.ts";
@@ -12,7 +13,10 @@ export type PathKind = "read" | "write" | "unix";
 export interface PathRequest {
   readonly kind: PathKind;
   readonly path: string;
-  /** Default: the path itself. `content`: something below it; `visible`: the path or something below it; `tree`: everything below it. */
+  /**
+   * Default: the path itself. `content`: something below it; `visible`: the path or something below it; `tree`:
+   * everything below it.
+   */
   readonly scope?: "content" | "visible" | "tree";
 }
 
@@ -54,7 +58,8 @@ export function pipelineRequests(pipeline: readonly (readonly string[])[] = []):
 }
 
 /**
- * A working directory decides which files, settings and scripts a program uses. So it must be readable, unless the operator named it in a parameter.
+ * A working directory decides which files, settings and scripts a program uses. So it must be readable, unless the
+ * operator named it in a parameter.
  */
 export function isFreeDirectory(directory: string, params: Readonly<Record<string, unknown>>): boolean {
   const isNamed = (value: unknown): boolean =>

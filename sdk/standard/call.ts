@@ -1,4 +1,5 @@
-// Tracks the running plugin call for the standard APIs. They have no privileges of their own: each is a layer over that call's `ctx`.
+// Tracks the running plugin call for the standard APIs. They have no privileges of their own: each is a layer over that
+// call's `ctx`.
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { Dns } from "../grants/names.ts";
@@ -108,7 +109,10 @@ export class Call {
     return () => void this.#cleanups.delete(cleanup);
   }
 
-  /** Registers work that must be done before the call succeeds, as a process of Node.js finishes its writes before it exits. */
+  /**
+   * Registers work that must be done before the call succeeds, as a process of Node.js finishes its writes before it
+   * exits.
+   */
   waitFor(work: Promise<unknown>): void {
     const remove = (): void => void this.#unfinished.delete(work);
     this.#unfinished.add(work);

@@ -14,7 +14,10 @@ export function systemError(code: string, message: string, details: object = {})
   return Object.assign(new Error(message), number === undefined ? {} : { errno: -number }, details, { code });
 }
 
-/** Converts a capability error as Node would report it. A denial is `EACCES`, with the manifest line to add in its message. */
+/**
+ * Converts a capability error as Node would report it. A denial is `EACCES`, with the manifest line to add in its
+ * message.
+ */
 export function toSystemError(error: unknown, details: object = {}): Error {
   if (!isAgentError(error)) return error instanceof Error ? error : new Error(String(error));
   if (error.code === "unimplemented") return error;

@@ -24,7 +24,10 @@ const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 const WITHOUT_BODY: ReadonlySet<number> = new Set([204, 205, 304]);
 const CREDENTIAL_HEADERS = ["authorization", "proxy-authorization", "cookie", "host"];
 const BODY_HEADERS = ["content-encoding", "content-language", "content-location", "content-type", "content-length"];
-/** The format of DecompressionStream for each content coding. Unlike node:zlib, it costs no memory in a plugin that does not need it. */
+/**
+ * The format of DecompressionStream for each content coding. Unlike node:zlib, it costs no memory in a plugin that does
+ * not need it.
+ */
 const FORMATS: ReadonlyMap<string, string> = new Map([
   ["gzip", "gzip"],
   ["x-gzip", "gzip"],

@@ -1,5 +1,5 @@
-// The globals that the bundler substitutes in a plugin. The real global object is not changed: a transport or an exported
-// agent shares it with the host.
+// The globals that the bundler substitutes in a plugin. The real global object is not changed: a transport or an
+// exported agent shares it with the host.
 
 import { type Call, findCall } from "./call.ts";
 import { fetch } from "./fetch.ts";

@@ -1,4 +1,5 @@
-// `node:crypto` with the ciphers of SNMPv3 that Deno lacks: AES in CFB mode, and single DES. The bundler substitutes it in a plugin that names one of them.
+// `node:crypto` with the ciphers of SNMPv3 that Deno lacks: AES in CFB mode, and single DES. The bundler substitutes it
+// in a plugin that names one of them.
 
 import { Buffer } from "node:buffer";
 import crypto, { type BinaryLike, type CipherKey } from "node:crypto";
@@ -25,7 +26,10 @@ function keyOf(key: CipherKey, bytes: number): Buffer {
   return given;
 }
 
-/** CFB with 128-bit segments (NIST SP 800-38A): the data is combined with the encryption of the previous block of ciphertext. */
+/**
+ * CFB with 128-bit segments (NIST SP 800-38A): the data is combined with the encryption of the previous block of
+ * ciphertext.
+ */
 class FeedbackCipher extends Transform {
   readonly #block: crypto.Cipher;
   readonly #decrypts: boolean;

@@ -1,5 +1,5 @@
-// `node:os` for libraries. They put these facts into a user agent, a default user name or the size of a buffer, so they get placeholders
-// where a plugin's own code gets an error.
+// `node:os` for libraries. They put these facts into a user agent, a default user name or the size of a buffer, so they
+// get placeholders where a plugin's own code gets an error.
 
 import os, { PLACEHOLDERS } from "./node/os.ts";
 

@@ -1,5 +1,6 @@
-// The rule that no option of a standard API is silently ignored. Each function has a table with every option of its type in @types/node, which the
-// type checker keeps complete. What is unsupported throws in a strict plugin. Any other may have come to rely on it, and gets a warning.
+// The rule that no option of a standard API is silently ignored. Each function has a table with every option of its
+// type in @types/node, which the type checker keeps complete. What is unsupported throws in a strict plugin. Any other
+// may have come to rely on it, and gets a warning.
 
 import { type Call, findCall } from "./call.ts";
 import { unsupported } from "./errors.ts";
@@ -38,7 +39,10 @@ export function refused(instead: string, accepted: Accepted = []): Limitation {
   return limitation(instead, accepted, true);
 }
 
-/** Applies a table. As in Node.js, other members are not looked at: libraries pass on their own settings. `api`: such as `net.connect`. */
+/**
+ * Applies a table. As in Node.js, other members are not looked at: libraries pass on their own settings. `api`: such as
+ * `net.connect`.
+ */
 export function checkOptions(api: string, table: Readonly<Record<string, OptionRule>>, options: unknown): void {
   if (typeof options !== "object" || options === null) return;
 
@@ -53,7 +57,10 @@ export function checkOptions(api: string, table: Readonly<Record<string, OptionR
   }
 }
 
-/** For an option without effect, or a result that is not known. Throws in a strict plugin; in others the caller goes on as earlier releases did. */
+/**
+ * For an option without effect, or a result that is not known. Throws in a strict plugin; in others the caller goes on
+ * as earlier releases did.
+ */
 export function reportUnsupported(what: string, instead: string): void {
   if (!keepsEarlierBehaviour(`${what} does not work as in Node.js. ${instead}`)) throw unsupported(what, instead);
 }
@@ -66,7 +73,10 @@ export function isSupportedByNode(call: Call, what: string): boolean {
 
 const warned = new Set<string>();
 
-/** Whether the plugin is not strict. It is then warned of the difference, once. Call it only when the difference has an effect. */
+/**
+ * Whether the plugin is not strict. It is then warned of the difference, once. Call it only when the difference has an
+ * effect.
+ */
 export function keepsEarlierBehaviour(difference: string): boolean {
   const call = findCall();
   if (call?.isStrict === true) return false;

@@ -1,4 +1,5 @@
-// The global object itself. In a bundle, `globalThis` is the view of globals.ts; the bundler declares this name at its top.
+// The global object itself. In a bundle, `globalThis` is the view of globals.ts; the bundler declares this name at its
+// top.
 
 declare const systoleGlobal: typeof globalThis | undefined;
 

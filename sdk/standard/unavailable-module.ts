@@ -24,7 +24,10 @@ const VALUES: Readonly<Record<string, unknown>> = {
 /** Names that tools and `await` probe on any object, and optional features that libraries test for. */
 const ABSENT = new Set(["__esModule", "default", "then", "toJSON", "startupSnapshot"]);
 
-/** The exports of such a module: any name is a function that throws. They are inherited, so that a copy of the namespace keeps them. */
+/**
+ * The exports of such a module: any name is a function that throws. They are inherited, so that a copy of the namespace
+ * keeps them.
+ */
 export function unavailableModule(name: string, instead: string): object {
   const get = (base: object, key: string | symbol): unknown => {
     if (typeof key === "symbol" || key in base || ABSENT.has(key)) return Reflect.get(base, key);

@@ -4,7 +4,10 @@ import { AgentError } from "../errors.ts";
 import type { Dns, RecordType } from "../grants/names.ts";
 import type { FakeGuard } from "./fake-pipe.ts";
 
-/** The records of a name by type, as `node:dns` returns them. `A` and `AAAA` are lists of addresses. An address has its names in `reverse`. */
+/**
+ * The records of a name by type, as `node:dns` returns them. `A` and `AAAA` are lists of addresses. An address has its
+ * names in `reverse`.
+ */
 export type ScriptedRecords = {
   readonly [Type in RecordType]?: Type extends "A" | "AAAA" ? readonly string[] : object;
 };

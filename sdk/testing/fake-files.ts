@@ -166,7 +166,8 @@ export class FakeFileSystem {
     const file = this.#file(path);
     if (file === undefined && this.#list(path) === undefined) return undefined;
 
-    const [sizeBytes, modifiedAtMs] = [file?.bytes.length ?? 0, file?.modifiedAtMs ?? 0];
+    const sizeBytes = file?.bytes.length ?? 0;
+    const modifiedAtMs = file?.modifiedAtMs ?? 0;
     return {
       type: file === undefined ? "directory" : "file",
       sizeBytes,

@@ -8,7 +8,10 @@ import type { Endpoint } from "../streams.ts";
 export interface FakeNetwork {
   /** `ctx.udp` of a machine that has every address. */
   readonly udp: Udp;
-  /** `ctx.udp` of a machine with these addresses (`192.0.2.1:7001`; the port is ignored). Broadcast and multicast reach all machines. */
+  /**
+   * `ctx.udp` of a machine with these addresses (`192.0.2.1:7001`; the port is ignored). Broadcast and multicast reach
+   * all machines.
+   */
   machine(addresses: readonly string[]): Udp;
   /** Injects a datagram with any source address. */
   forge(bytes: Uint8Array, from: string, to: string): void;

@@ -7,18 +7,24 @@ import { type FakeGuard, FakePipe, settle } from "./fake-pipe.ts";
 
 /** What a scripted command prints, and how it ends. */
 export interface ScriptedOutput extends Partial<RunResult> {
-  /** Makes it interactive: a spawned program keeps running, and this answers its next input. It exits with `code` if its input ends first. */
+  /**
+   * Makes it interactive: a spawned program keeps running, and this answers its next input. It exits with `code` if its
+   * input ends first.
+   */
   readonly onInput?: (input: string) => ScriptedOutput;
 }
 
-/** The handler of a scripted command. The default result is success without output. Its standard input is `options.input`. */
+/**
+ * The handler of a scripted command. The default result is success without output. Its standard input is
+ * `options.input`.
+ */
 export type ScriptedRun = (args: readonly string[], options: RunOptions) => ScriptedOutput;
 
 const FIRST_PID = 20_000;
 
 /**
- * The spawned programs of one call. A script needs all its input at once, so it runs when its stdin is closed, or else when the plugin is idle. The oldest
- * runs first, so each stage of a pipeline gets the output of the previous one.
+ * The spawned programs of one call. A script needs all its input at once, so it runs when its stdin is closed, or else
+ * when the plugin is idle. The oldest runs first, so each stage of a pipeline gets the output of the previous one.
  */
 class Subprocesses {
   readonly #pending = new Set<() => void>();
@@ -27,7 +33,9 @@ class Subprocesses {
   #watching = false;
 
   start(first: (input: string) => ScriptedOutput): Subprocess {
-    const [stdin, stdout, stderr] = [new FakePipe(), new FakePipe(), new FakePipe()];
+    const stdin = new FakePipe();
+    const stdout = new FakePipe();
+    const stderr = new FakePipe();
     let exit = (_: ExitStatus | Promise<never>): void => undefined;
     const exited = new Promise<ExitStatus>((resolve) => {
       exit = resolve;

@@ -18,15 +18,22 @@ export interface ScriptedNetwork {
   /** UDP servers by `ADDRESS:PORT`. Each returns any number of responses to a datagram. */
   readonly peers?: Readonly<Record<string, (bytes: Uint8Array) => readonly Uint8Array[]>>;
   /**
-   * TCP servers by `ADDRESS:PORT`, or Unix socket servers by path. Each returns any number of responses to a chunk. It gets an empty chunk on connect;
-   * throw then to refuse the connection. The stream ends when the client reads and nothing is pending.
+   * TCP servers by `ADDRESS:PORT`, or Unix socket servers by path. Each returns any number of responses to a chunk. It
+   * gets an empty chunk on connect; throw then to refuse the connection. The stream ends when the client reads and
+   * nothing is pending.
    */
   readonly streams?: Readonly<Record<string, (bytes: Uint8Array) => readonly Uint8Array[]>>;
   /** Servers with full control of the connection, by `ADDRESS:PORT` or Unix socket path. */
   readonly servers?: Readonly<Record<string, ScriptedServer>>;
-  /** WebSocket servers by `ADDRESS:PORT`. Each returns any number of responses to a message, and gets undefined when a socket opens. */
+  /**
+   * WebSocket servers by `ADDRESS:PORT`. Each returns any number of responses to a message, and gets undefined when a
+   * socket opens.
+   */
   readonly webSockets?: Readonly<Record<string, ScriptedWebSocket>>;
-  /** DNS records by name and type, such as `{ "db.example": { A: ["192.0.2.1"] } }`. All other names are unknown to `node:dns`. */
+  /**
+   * DNS records by name and type, such as `{ "db.example": { A: ["192.0.2.1"] } }`. All other names are unknown to
+   * `node:dns`.
+   */
   readonly names?: ScriptedNames;
 }
 
@@ -154,7 +161,8 @@ export function fakeSockets(
     const accept = serve ?? anywhere;
     if (answering !== undefined || accept === undefined) return answering;
 
-    const [up, down] = [new FakePipe(), new FakePipe()];
+    const up = new FakePipe();
+    const down = new FakePipe();
     accept({ ...streamOver(up, down), startTls, local: remote, remote: remote && CLIENT });
     return streamOver(down, up);
   };

@@ -3,7 +3,9 @@
 import { acceptValue, decodeText, encodeFrame, MessageReader, OPCODES } from "../standard/websocket/frames.ts";
 import type { Connection } from "../streams.ts";
 
-/** Returns any number of responses to a message. It gets undefined when the socket opens. Throw to break the connection. */
+/**
+ * Returns any number of responses to a message. It gets undefined when the socket opens. Throw to break the connection.
+ */
 export type ScriptedWebSocket = (message: string | Uint8Array | undefined) => readonly (string | Uint8Array)[];
 
 /** Chooses the first protocol that the client offers. */

@@ -37,11 +37,16 @@ export interface FakeProcess {
 export interface FakeWorldOptions extends ScriptedNetwork {
   readonly node?: string;
   readonly resource?: string;
-  /** Scripted commands by program; all others are not installed. `ctx.shell` runs `bash` or `sh` with `-c` and the script. */
+  /**
+   * Scripted commands by program; all others are not installed. `ctx.shell` runs `bash` or `sh` with `-c` and the
+   * script.
+   */
   readonly commands?: Readonly<Record<string, ScriptedRun>>;
   /** Scripted URLs, also over a Unix socket; all others are unreachable. */
   readonly urls?: Readonly<Record<string, ScriptedFetch>>;
-  /** Whole HTTP servers by origin, such as `https://api.example.net`. They get the requests that `urls` does not have. */
+  /**
+   * Whole HTTP servers by origin, such as `https://api.example.net`. They get the requests that `urls` does not have.
+   */
   readonly origins?: Readonly<Record<string, ScriptedOrigin>>;
   /** Files by path. */
   readonly files?: Readonly<Record<string, string>>;

@@ -6,7 +6,10 @@ export const SYNCHRONOUS = /^(log\.|remainingMs$)/;
 /** Calls the intercepted capability. */
 export type Send = (args: readonly unknown[]) => unknown;
 
-/** Routes every function call below `context` to `onCall`, with its name (`fs.readText`). The members of `overrides` are returned as they are. */
+/**
+ * Routes every function call below `context` to `onCall`, with its name (`fs.readText`). The members of `overrides` are
+ * returned as they are.
+ */
 export function interceptContext<Context extends object>(
   context: Context,
   overrides: Readonly<Record<string, unknown>>,

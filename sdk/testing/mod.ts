@@ -1,4 +1,5 @@
-// Conformance kits and fakes for plugin tests: `import { testResourceAgent, createFakeWorld } from "systole/sdk/testing"`.
+// Conformance kits and fakes for plugin tests: `import { testResourceAgent, createFakeWorld } from
+// "systole/sdk/testing"`.
 
 export {
   type AlertSinkSetup,

@@ -1,4 +1,5 @@
-// `node --import systole/sdk/testing/register`: a test that imports a plugin's file gets the bundle that a cluster would run.
+// `node --import systole/sdk/testing/register`: a test that imports a plugin's file gets the bundle that a cluster
+// would run.
 
 import { registerHooks } from "./conformance/hooks.ts";
 

@@ -152,15 +152,16 @@ async function untilViewOf(
   );
 }
 
-/** Asserts that common views arrived in the same order, and that no ring was reused. A late joiner lacks the first views, which may equal later ones. */
+/**
+ * Asserts that common views arrived in the same order, and that no ring was reused. A late joiner lacks the first
+ * views, which may equal later ones.
+ */
 function assertOneOrder(reported: ReportedViews): void {
   const texts = [...reported].map(([node, views]) => ({ node, received: views.map((view) => JSON.stringify(view)) }));
   for (const a of texts) {
     for (const b of texts) {
-      const [common, others] = [
-        a.received.filter((view) => b.received.includes(view)),
-        b.received.filter((view) => a.received.includes(view)),
-      ];
+      const common = a.received.filter((view) => b.received.includes(view));
+      const others = b.received.filter((view) => a.received.includes(view));
       const count = Math.min(common.length, others.length);
       assert.deepEqual(
         common.slice(common.length - count),

@@ -1,5 +1,5 @@
-// Example arbiter on Consul's KV store. GET returns the value and its modify index; PUT with ?cas=INDEX is a compare-and-swap.
-// Replace the requests with those of your service. `ArbiterSpec` states the requirements.
+// Example arbiter on Consul's KV store. GET returns the value and its modify index; PUT with ?cas=INDEX is a
+// compare-and-swap. Replace the requests with those of your service. `ArbiterSpec` states the requirements.
 
 import { AgentError, defineArbiter, Secret, Type } from "systole/sdk";
 
@@ -36,7 +36,8 @@ export default defineArbiter({
   // ctx has only the capabilities that are declared here. Placeholders refer to parameters.
   permissions: { net: ["{url}"] },
 
-  // Return undefined only for an empty register, and throw when in doubt. ?consistent prevents a stale read from a follower.
+  // Return undefined only for an empty register, and throw when in doubt. ?consistent prevents a stale read from a
+  // follower.
   async read({ fetch, params }) {
     const { status, text } = await fetch(`${params.url}?consistent`, { headers: { "x-consul-token": params.token } });
     if (status === 404) return undefined;

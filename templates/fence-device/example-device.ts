@@ -1,4 +1,5 @@
-// Example fence device for an HTTP power switch: GET /plugs/NAME returns "on" or "off", and PUT sets it. Replace the requests with those of your device.
+// Example fence device for an HTTP power switch: GET /plugs/NAME returns "on" or "off", and PUT sets it. Replace the
+// requests with those of your device.
 
 import { AgentError, defineFenceDevice, Secret, Type } from "systole/sdk";
 
@@ -30,8 +31,8 @@ export default defineFenceDevice({
   // ctx has only the capabilities that are declared here. Placeholders refer to parameters.
   permissions: { net: ["{url}/plugs/*"] },
   timeouts: { power: "5s", setPower: "10s" },
-  // A power supply bridges short gaps: the node counts as fenced 2 s after its plug reads "off", and a reboot keeps it off for 5 s.
-  // Omit both for a device that knows the machine's own state, such as a BMC.
+  // A power supply bridges short gaps: the node counts as fenced 2 s after its plug reads "off", and a reboot keeps it
+  // off for 5 s. Omit both for a device that knows the machine's own state, such as a BMC.
   settleTime: "2s",
   minOffTime: "5s",
 

@@ -22,7 +22,8 @@ export default defineResourceAgent({
     return text === params.text ? "running" : { failed: `${params.file} holds something else` };
   },
 
-  // Optional: could `start` succeed on this node? The other nodes ask this while one runs the service. Must have no side effects.
+  // Optional: could `start` succeed on this node? The other nodes ask this while one runs the service. Must have no
+  // side effects.
   preflight: (ctx) => checkFile(ctx, ctx.params.file.replace(/\/[^/]*$/, "") || "/"),
 
   // Resolve when the service works. Must also succeed if it is already running.

@@ -1,8 +1,9 @@
-// Benchmarks monitor cost: bundled agents against the shell agents of Debian's resource-agents, on the same services. They alternate, so that machine load
-// affects both equally.
+// Benchmarks monitor cost: bundled agents against the shell agents of Debian's resource-agents, on the same services.
+// They alternate, so that machine load affects both equally.
 //
-// For our agents everything is counted: this process with its plugin host, the plugin process, its child processes, and the service while it responds. For a
-// shell agent only the script and its children count, not the executor's cost of spawning it. Its calls to the cluster are no-ops here.
+// For our agents everything is counted: this process with its plugin host, the plugin process, its child processes, and
+// the service while it responds. For a shell agent only the script and its children count, not the executor's cost of
+// spawning it. Its calls to the cluster are no-ops here.
 //
 // Runs in private network and mount namespaces.
 

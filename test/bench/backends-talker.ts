@@ -1,5 +1,6 @@
-// One of the three nodes of the backend benchmark (backends.ts): only the network thread, with a node's configuration. The first node sends 1 KB messages
-// round-robin for some seconds and reports the throughput to its parent. The others acknowledge every eighth message.
+// One of the three nodes of the backend benchmark (backends.ts): only the network thread, with a node's configuration.
+// The first node sends 1 KB messages round-robin for some seconds and reports the throughput to its parent. The others
+// acknowledge every eighth message.
 
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";

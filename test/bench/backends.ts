@@ -1,5 +1,5 @@
-// Benchmarks each backend with three nodes and its recommended settings: idle CPU time, failure detection time and throughput. The backends alternate within
-// one run, so that machine load affects all equally.
+// Benchmarks each backend with three nodes and its recommended settings: idle CPU time, failure detection time and
+// throughput. The backends alternate within one run, so that machine load affects all equally.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";

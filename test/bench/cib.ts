@@ -1,5 +1,5 @@
-// Benchmarks latency and throughput of configuration changes on three local nodes. Uses a small configuration and one with 1,000 resources (over 1 MB), because
-// the cost should depend only on the size of the change.
+// Benchmarks latency and throughput of configuration changes on three local nodes. Uses a small configuration and one
+// with 1,000 resources (over 1 MB), because the cost should depend only on the size of the change.
 
 import { spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";

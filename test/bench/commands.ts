@@ -1,4 +1,5 @@
-// Measures how long commands take from start to exit: ours, and Pacemaker's on a cluster with the same nodes and resources.
+// Measures how long commands take from start to exit: ours, and Pacemaker's on a cluster with the same nodes and
+// resources.
 
 import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
@@ -100,7 +101,10 @@ function pacemakerCommands(lab: CorosyncRing, resources: number): Command[] {
   ];
 }
 
-/** Prints the median and the range for each command. The time that a node spends on its answer counts only as elapsed time. */
+/**
+ * Prints the median and the range for each command. The time that a node spends on its answer counts only as elapsed
+ * time.
+ */
 export async function benchCommands(options: readonly string[]): Promise<void> {
   const resources = numberOption(options, "resources", 10);
   const rounds = numberOption(options, "rounds", 21);

@@ -1,4 +1,5 @@
-// Comparisons with a peer. A benchmark reports them, and `npm run bench -- all` collects them for its table and its chart.
+// Comparisons with a peer. A benchmark reports them, and `npm run bench -- all` collects them for its table and its
+// chart.
 
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 
@@ -18,7 +19,10 @@ export interface Comparison {
   readonly isPeerUnfinished?: boolean;
 }
 
-/** Does nothing in a benchmark that runs by itself. A figure that is not positive gives no ratio: the benchmark continues, and fails at its end. */
+/**
+ * Does nothing in a benchmark that runs by itself. A figure that is not positive gives no ratio: the benchmark
+ * continues, and fails at its end.
+ */
 export function reportComparison(comparison: Comparison): void {
   const file = process.env[COMPARISONS_FILE];
   if (file === undefined) return;

@@ -1,5 +1,5 @@
-// Benchmarks failover on Corosync. Systole and Pacemaker share the same daemons, each with its own Dummy, so both learn of the same machine failure from the
-// same ring.
+// Benchmarks failover on Corosync. Systole and Pacemaker share the same daemons, each with its own Dummy, so both learn
+// of the same machine failure from the same ring.
 
 import { existsSync } from "node:fs";
 import { performance } from "node:perf_hooks";

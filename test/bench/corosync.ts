@@ -1,4 +1,5 @@
-// Benchmarks throughput over real Corosync daemons: our client against a C program, alternating, so that machine load affects both equally.
+// Benchmarks throughput over real Corosync daemons: our client against a C program, alternating, so that machine load
+// affects both equally.
 
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
-// Counts false positives of the failure detector for each detection timeout and packet loss rate, idle and under CPU load. Each cluster has three nodes in
-// network namespaces and one working link. Only a few clusters run at a time: all nodes have the same scheduling priority, and with 36 on two cores a network
-// thread waited up to 0.9 s per second.
+// Counts false positives of the failure detector for each detection timeout and packet loss rate, idle and under CPU
+// load. Each cluster has three nodes in network namespaces and one working link. Only a few clusters run at a time: all
+// nodes have the same scheduling priority, and with 36 on two cores a network thread waited up to 0.9 s per second.
 
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";

@@ -1,5 +1,6 @@
-// Benchmarks power status and reboot of fence devices, called as a node calls them: through the plugin host, in a running sandbox. The devices are simulated.
-// Debian's fence agents run against the same devices, alternating with ours.
+// Benchmarks power status and reboot of fence devices, called as a node calls them: through the plugin host, in a
+// running sandbox. The devices are simulated. Debian's fence agents run against the same devices, alternating with
+// ours.
 
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";

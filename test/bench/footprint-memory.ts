@@ -1,7 +1,8 @@
 // Measures the memory of a set of processes as if they had a machine of their own.
 //
-// The kernel's PSS divides a page among all processes that map it, also those of other nodes on this machine. That flatters a large program. So the pages
-// are read from /proc/PID/pagemap (which needs root), and divided only among the given processes.
+// The kernel's PSS divides a page among all processes that map it, also those of other nodes on this machine. That
+// flatters a large program. So the pages are read from /proc/PID/pagemap (which needs root), and divided only among the
+// given processes.
 
 import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { proportionalMebibytes } from "./processes.ts";

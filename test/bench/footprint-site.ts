@@ -1,5 +1,5 @@
-// The workload of the footprint benchmark: a file system, a virtual IP, nginx and an IPMI fence device, with each manager's own agents and the same monitor
-// intervals.
+// The workload of the footprint benchmark: a file system, a virtual IP, nginx and an IPMI fence device, with each
+// manager's own agents and the same monitor intervals.
 
 import assert from "node:assert/strict";
 import { basename, dirname, join } from "node:path";

@@ -1,5 +1,6 @@
-// Benchmarks the footprint of idle nodes: memory, CPU time and wake-ups of three nodes that run a small web site, under Systole and under Pacemaker with
-// Corosync. Both clusters run at the same time, so that other load affects them equally.
+// Benchmarks the footprint of idle nodes: memory, CPU time and wake-ups of three nodes that run a small web site, under
+// Systole and under Pacemaker with Corosync. Both clusters run at the same time, so that other load affects them
+// equally.
 
 import { execFileSync } from "node:child_process";
 import { delimiter, join, resolve } from "node:path";

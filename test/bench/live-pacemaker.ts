@@ -15,7 +15,9 @@ export function dummies(count: number, provider: string, type: string): string {
   return Array.from({ length: count }, (_, at) => one(`r${at}`)).join("");
 }
 
-/** How many run after what time, or what this machine lacks. Counts their state files, which puts no load on Pacemaker. */
+/**
+ * How many run after what time, or what this machine lacks. Counts their state files, which puts no load on Pacemaker.
+ */
 export async function startUnderPacemaker(
   resources: number,
   limitMs: number,

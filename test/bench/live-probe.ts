@@ -1,5 +1,5 @@
-// Measures how long the main threads of nodes are away, by asking each a small question every few milliseconds. It runs in a thread of its own, so that the
-// benchmark's other work does not count.
+// Measures how long the main threads of nodes are away, by asking each a small question every few milliseconds. It runs
+// in a thread of its own, so that the benchmark's other work does not count.
 
 import { once } from "node:events";
 import { setTimeout as wait } from "node:timers/promises";
@@ -13,7 +13,10 @@ const TIMEOUT_MS = 60_000;
 
 export interface LongestWait {
   readonly waitMs: number;
-  /** CPU time of the main thread before a response. Three nodes share the cores here, so the rest of a wait is mostly the other nodes' work. */
+  /**
+   * CPU time of the main thread before a response. Three nodes share the cores here, so the rest of a wait is mostly
+   * the other nodes' work.
+   */
   readonly busyMs: number;
 }
 

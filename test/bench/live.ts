@@ -1,5 +1,6 @@
-// Benchmarks a cluster with growing numbers of resources: time until all run, cost per action, and the nodes' latency meanwhile. Then the coordinator
-// loses power and rejoins, and finally everything is stopped. Uses three local nodes with default timeouts, and dummies with a 10 s monitor.
+// Benchmarks a cluster with growing numbers of resources: time until all run, cost per action, and the nodes' latency
+// meanwhile. Then the coordinator loses power and rejoins, and finally everything is stopped. Uses three local nodes
+// with default timeouts, and dummies with a 10 s monitor.
 
 import { readFileSync } from "node:fs";
 import { setTimeout as wait } from "node:timers/promises";

@@ -1,5 +1,5 @@
-// `npm run bench -- NAME [OPTIONS]`: prints measurements, never pass or fail. Each benchmark states what it measures and its baseline. Other load on the
-// machine shows as spread between minimum and maximum.
+// `npm run bench -- NAME [OPTIONS]`: prints measurements, never pass or fail. Each benchmark states what it measures
+// and its baseline. Other load on the machine shows as spread between minimum and maximum.
 
 import { existsSync } from "node:fs";
 import { PROGRAM } from "../lab/cluster.ts";

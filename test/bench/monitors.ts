@@ -1,6 +1,6 @@
-// Benchmarks the cost of a monitor to a whole node: a single node monitors its resources every 10 seconds, evenly spread, with and without batching
-// (timetable.ts). The result is the CPU time of the main thread and the plugin process, minus that of a node of the same age with no monitors due, in the same
-// period.
+// Benchmarks the cost of a monitor to a whole node: a single node monitors its resources every 10 seconds, evenly
+// spread, with and without batching (timetable.ts). The result is the CPU time of the main thread and the plugin
+// process, minus that of a node of the same age with no monitors due, in the same period.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";

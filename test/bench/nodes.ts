@@ -1,5 +1,6 @@
-// Benchmarks scaling with the number of nodes: view changes, configuration changes and network traffic. Runs up to 16 nodes as processes in network namespaces,
-// and the membership and kernels of up to 64 in virtual time. Uses two links and the default timeouts.
+// Benchmarks scaling with the number of nodes: view changes, configuration changes and network traffic. Runs up to 16
+// nodes as processes in network namespaces, and the membership and kernels of up to 64 in virtual time. Uses two links
+// and the default timeouts.
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as wait } from "node:timers/promises";
@@ -82,7 +83,10 @@ function simulate(nodes: number): string {
   return `an idle node sends ${(bytes / nodes / 1e3).toFixed(0)} kB/s; a view ${viewMs.toFixed(1)} ms after a death was noticed`;
 }
 
-/** Simulates only the kernels, on one core, with a disk latency of 1 ms. Messages to the same peer within 1 ms are batched. */
+/**
+ * Simulates only the kernels, on one core, with a disk latency of 1 ms. Messages to the same peer within 1 ms are
+ * batched.
+ */
 function simulateChanges(nodes: number): string {
   const cluster = new SimulatedCluster({ nodes, featureLevel: FEATURE_LEVEL, wire: (message) => message });
   cluster.view([...cluster.nodes.keys()]);

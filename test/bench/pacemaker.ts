@@ -1,4 +1,5 @@
-// The CIB benchmark on a real Corosync and Pacemaker, if the lab next to the project can start them (needs Debian's packages and root).
+// The CIB benchmark on a real Corosync and Pacemaker, if the lab next to the project can start them (needs Debian's
+// packages and root).
 
 import type { SpawnSyncReturns } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -24,7 +25,10 @@ export interface Shell {
   ): SpawnSyncReturns<string>;
 }
 
-/** Prints the changes per second of Pacemaker's command line, sequentially and four at a time, or the reason for skipping. */
+/**
+ * Prints the changes per second of Pacemaker's command line, sequentially and four at a time, or the reason for
+ * skipping.
+ */
 export function benchPacemaker(shell: Shell): void {
   if (!shell.exists(LAB)) {
     process.stdout.write("Pacemaker beside it: skipped, there is no ../shared/lab/real-cluster here\n");

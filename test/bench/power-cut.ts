@@ -1,5 +1,6 @@
-// Breaks down failover time after detection, step by step. One of three nodes loses power while its BMC keeps responding. The service is a dummy, so its start
-// time is negligible. Each run uses a new cluster, so it measures the nodes' first failover.
+// Breaks down failover time after detection, step by step. One of three nodes loses power while its BMC keeps
+// responding. The service is a dummy, so its start time is negligible. Each run uses a new cluster, so it measures the
+// nodes' first failover.
 
 import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";

@@ -1,5 +1,6 @@
-// Measures the gap in a client's requests to a virtual IP with nginx when nginx is killed, and when the cable of the clients' network is pulled. The cluster
-// has another network, which stays up. Systole, Pacemaker and keepalived run with their defaults, and meet each fault in turn.
+// Measures the gap in a client's requests to a virtual IP with nginx when nginx is killed, and when the cable of the
+// clients' network is pulled. The cluster has another network, which stays up. Systole, Pacemaker and keepalived run
+// with their defaults, and meet each fault in turn.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { QUIET_MS } from "../../runtime/plugin-host/calls/watches.ts";

@@ -1,5 +1,5 @@
-// Benchmarks the overhead of plugin processes: startup time, memory, round trip, and CPU time per monitor with 100 resources at a 10 s interval. Baselines are
-// the same agent in this process and in a plain Node child.
+// Benchmarks the overhead of plugin processes: startup time, memory, round trip, and CPU time per monitor with 100
+// resources at a 10 s interval. Baselines are the same agent in this process and in a plain Node child.
 //
 // CPU time is the sum for this process and the plugin process, minus their idle usage.
 

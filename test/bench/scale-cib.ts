@@ -1,5 +1,6 @@
-// Generates a CIB of any size for the scheduler. A third of the resources are primitives with a location preference, a third are in groups of three that are
-// chained in fours, and the rest depend on clones. Everything is running, and the last node has just failed.
+// Generates a CIB of any size for the scheduler. A third of the resources are primitives with a location preference, a
+// third are in groups of three that are chained in fours, and the rest depend on clones. Everything is running, and the
+// last node has just failed.
 
 const CLONES = 3;
 const GROUP = 3;

@@ -1,6 +1,6 @@
-// Benchmarks the scheduler against crm_simulate in the same run. The result is the CPU time of one pass: a process with more passes minus a process with
-// fewer, divided by the difference. That excludes startup and parsing, but includes JIT compilation and garbage collection. The programs alternate, so that machine load affects
-// both.
+// Benchmarks the scheduler against crm_simulate in the same run. The result is the CPU time of one pass: a process with
+// more passes minus a process with fewer, divided by the difference. That excludes startup and parsing, but includes
+// JIT compilation and garbage collection. The programs alternate, so that machine load affects both.
 
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -19,7 +19,10 @@ const DEFAULT_ROUNDS = 3;
 const DEFAULT_PASSES = 4;
 const SHARED = join(dirname(fileURLToPath(import.meta.url)), "../../../shared");
 const CASES = join(SHARED, "data/scheduler/cts");
-/** Generates the large clusters that the limits refer to. If it is missing, a cluster of the same size with other groups and constraints is used. */
+/**
+ * Generates the large clusters that the limits refer to. If it is missing, a cluster of the same size with other groups
+ * and constraints is used.
+ */
 const MAKER = join(SHARED, "lab/make-scale-cib");
 
 /** Limits for one pass, as ratios to a baseline. */

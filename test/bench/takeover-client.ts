@@ -1,5 +1,6 @@
-// The client of the takeover benchmark: `takeover-client.ts ADDRESS PORT INTERVAL_MS [redis]`. It opens a new connection at every interval without waiting for
-// earlier ones, so that no timeout or retransmission of TCP adds to a gap. It prints "EPOCH_MS BODY SENT_EPOCH_MS" for each complete response.
+// The client of the takeover benchmark: `takeover-client.ts ADDRESS PORT INTERVAL_MS [redis]`. It opens a new
+// connection at every interval without waiting for earlier ones, so that no timeout or retransmission of TCP adds to a
+// gap. It prints "EPOCH_MS BODY SENT_EPOCH_MS" for each complete response.
 
 import { connect } from "node:net";
 import { Client } from "../lab/client.ts";

@@ -1,4 +1,5 @@
-// Sets up Systole, Pacemaker and keepalived for the takeover benchmark. Each keeps the virtual IP on the victim while that has power.
+// Sets up Systole, Pacemaker and keepalived for the takeover benchmark. Each keeps the virtual IP on the victim while
+// that has power.
 
 import { connectApi } from "../../runtime/client/connection.ts";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
@@ -134,7 +135,10 @@ export async function startSystole(
   return { ...contender, events };
 }
 
-/** With a detection time, the fence agent also loses its pause of 2 s after each switch, which a simulated BMC does not need. */
+/**
+ * With a detection time, the fence agent also loses its pause of 2 s after each switch, which a simulated BMC does not
+ * need.
+ */
 export async function startPacemaker(scope: Scope, detectionMs?: number, site = ON_CLUSTER_LINK): Promise<Contender> {
   const isTuned = detectionMs !== undefined;
   const token = ["--token", `${detectionMs ?? DEFAULT_TOKEN_MS}`, ...(isTuned ? ["--token-coefficient", "0"] : [])];
@@ -149,7 +153,10 @@ export async function startPacemaker(scope: Scope, detectionMs?: number, site = 
   });
 }
 
-/** As is usual with keepalived, nginx runs on all machines all the time. Intervals below a second need VRRP 3, which counts hundredths. */
+/**
+ * As is usual with keepalived, nginx runs on all machines all the time. Intervals below a second need VRRP 3, which
+ * counts hundredths.
+ */
 export async function startKeepalived(scope: Scope, detectionMs?: number, site = ON_CLUSTER_LINK): Promise<Contender> {
   const lab = await startMachines(scope, "pacemaker", ["--no-pacemaker"], site);
   const script = site.tracksNginx ? 'vrrp_script web {\nscript "/usr/bin/pgrep -x nginx"\n}\n' : "";

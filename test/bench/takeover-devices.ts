@@ -69,7 +69,10 @@ export interface Bmc {
   rebooted(): Promise<void>;
 }
 
-/** Starts OpenIPMI's simulator on the switch. The lab's `bmc-sim` listens only on loopback, which the machines cannot reach. */
+/**
+ * Starts OpenIPMI's simulator on the switch. The lab's `bmc-sim` listens only on loopback, which the machines cannot
+ * reach.
+ */
 export async function startBmc(scope: Scope, lab: Testbed): Promise<Bmc> {
   const directory = join(lab.directory, "bmc");
   const [chassis, lan, commands] = [join(directory, "chassis"), join(directory, "lan"), join(directory, "commands")];

@@ -1,5 +1,5 @@
-// Measures the gap in a client's requests to a virtual IP with nginx after a power cut: Systole and Pacemaker with IPMI fencing, and keepalived, which does not
-// fence. All clusters are up together, and lose a node in turn.
+// Measures the gap in a client's requests to a virtual IP with nginx after a power cut: Systole and Pacemaker with IPMI
+// fencing, and keepalived, which does not fence. All clusters are up together, and lose a node in turn.
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -70,7 +70,10 @@ function longestGapMs(answers: readonly Answer[]): number {
   return gapsBetween(answers.map(({ epochMs }) => epochMs))[0]?.durationMs ?? 0;
 }
 
-/** Splits the time between two answers by Systole's events. The first answer comes before the last start is reported, so its step is negative. */
+/**
+ * Splits the time between two answers by Systole's events. The first answer comes before the last start is reported, so
+ * its step is negative.
+ */
 async function stepsOf(all: readonly ClusterEvent[], layout: Layout, last: Answer, first: Answer): Promise<Figures> {
   const events = () => all.filter(({ epochMs }) => epochMs > last.epochMs);
   const whenMs = async (code: string, resource?: string): Promise<number> => {

@@ -1,5 +1,6 @@
-// Benchmarks the web console on three local nodes with many resources: the size of its script, the time to the first view and to a change on screen, and the
-// duration of a failover with and without open consoles. Server and browser run on the nodes' machine, and the server reads from the coordinator: the worst case.
+// Benchmarks the web console on three local nodes with many resources: the size of its script, the time to the first
+// view and to a change on screen, and the duration of a failover with and without open consoles. Server and browser run
+// on the nodes' machine, and the server reads from the coordinator: the worst case.
 
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -58,7 +59,10 @@ async function settle({ coordinator, victim, resources }: Omit<Lab, "browser" | 
   await wait(REST_MS);
 }
 
-/** Installs an observer, and returns the function that waits for the time of the first frame after `condition` has become true. */
+/**
+ * Installs an observer, and returns the function that waits for the time of the first frame after `condition` has
+ * become true.
+ */
 async function observe(page: Page, condition: string, install: "evaluate" | "addInitScript" = "evaluate") {
   const script = `{
     window.shownEpochMs = undefined;
@@ -118,7 +122,10 @@ async function measureChanges(lab: Lab, page: Page): Promise<void> {
   print("  from its request", figure(fromRequest));
 }
 
-/** Cuts the victim's power, and returns the time until the last of its resources has started elsewhere. Then it restores the cluster. */
+/**
+ * Cuts the victim's power, and returns the time until the last of its resources has started elsewhere. Then it restores
+ * the cluster.
+ */
 async function failOver(lab: Lab): Promise<{ tookMs: number; viewEpochMs: number }> {
   const { cluster, coordinator, victim, resources } = lab;
   const events: ClusterEvent[] = [];

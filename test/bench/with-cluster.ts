@@ -13,7 +13,10 @@ export interface Member {
 /** Higher than the priority of nodes. */
 const PRIORITY = 11;
 
-/** Raises this process's priority. Nodes run at real-time priority and can occupy all cores, which would otherwise be measured as latency. */
+/**
+ * Raises this process's priority. Nodes run at real-time priority and can occupy all cores, which would otherwise be
+ * measured as latency.
+ */
 export function raisePriority(): void {
   setScheduling(0, { policy: "real-time", priority: PRIORITY, inherited: false });
 }

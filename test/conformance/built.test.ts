@@ -1,4 +1,5 @@
-// Each bundled plugin is built into one self-contained file that matches its name and imports only Node's built-in modules.
+// Each bundled plugin is built into one self-contained file that matches its name and imports only Node's built-in
+// modules.
 
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
@@ -10,7 +11,10 @@ import { checkManifest } from "../../runtime/plugin-host/catalogue/manifest.ts";
 import { summarize } from "../../runtime/plugin-host/catalogue/summary.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-/** The largest, postgresql, has 170 kB, and all of TypeBox would add as much. A plugin that exceeds this has pulled in a dependency. */
+/**
+ * The largest, postgresql, has 170 kB, and all of TypeBox would add as much. A plugin that exceeds this has pulled in a
+ * dependency.
+ */
 const LARGEST_PLUGIN_BYTES = 200_000;
 
 test("every plugin is built, self-contained and small, and matches its name", {

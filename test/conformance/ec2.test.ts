@@ -1,4 +1,5 @@
-// The `ec2` driver through its kit, and against the states in which an instance is not off. Like all that could reach AWS, it runs without a network.
+// The `ec2` driver through its kit, and against the states in which an instance is not off. Like all that could reach
+// AWS, it runs without a network.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// The `ipmi` driver against a BMC that refuses, is busy, or drops, duplicates and corrupts responses: it names the problem, and never reports a false "off".
+// The `ipmi` driver against a BMC that refuses, is busy, or drops, duplicates and corrupts responses: it names the
+// problem, and never reports a false "off".
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

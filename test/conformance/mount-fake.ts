@@ -10,7 +10,10 @@ function minorOf(path = ""): number | undefined {
   return /^\/dev\/sdb\d+$/.test(path) ? 16 + Number(path.slice("/dev/sdb".length)) : undefined;
 }
 
-/** A machine with a root filesystem and the mount tools. `users`: pids that keep the mount busy until they get that signal. */
+/**
+ * A machine with a root filesystem and the mount tools. `users`: pids that keep the mount busy until they get that
+ * signal.
+ */
 export function mountWorld(users: Readonly<Record<string, "SIGTERM" | "never">> = {}): FakeWorld {
   const left = new Map(Object.entries(users));
   const world = createFakeWorld({

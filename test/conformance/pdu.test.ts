@@ -1,4 +1,5 @@
-// The `pdu` driver against every supported model, and against lost or corrupted responses: it switches the intended outlet, and never reports a false "off".
+// The `pdu` driver against every supported model, and against lost or corrupted responses: it switches the intended
+// outlet, and never reports a false "off".
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

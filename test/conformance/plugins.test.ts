@@ -1,4 +1,5 @@
-// Runs the plugins of the release through their kits. A plugin that has no such run in this directory fails the last test.
+// Runs the plugins of the release through their kits. A plugin that has no such run in this directory fails the last
+// test.
 
 import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";

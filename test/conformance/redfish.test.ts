@@ -1,4 +1,5 @@
-// The `redfish` driver against a BMC that refuses, is busy or returns garbage: it names the problem, and never reports a false "off".
+// The `redfish` driver against a BMC that refuses, is busy or returns garbage: it names the problem, and never reports
+// a false "off".
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,5 @@
-// A transport with views of its own, for tests: UDP, and the first node of the cluster says who is there. Without that node
-// nobody is told of anything, which no real backend would do.
+// A transport with views of its own, for tests: UDP, and the first node of the cluster says who is there. Without that
+// node nobody is told of anything, which no real backend would do.
 
 import { defineTransport, type TransportPeer, Type } from "systole/sdk";
 

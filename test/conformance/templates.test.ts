@@ -1,4 +1,5 @@
-// Each template becomes a project, as with `npm run new`: it passes its own test, it type-checks, and a node can load it.
+// Each template becomes a project, as with `npm run new`: it passes its own test, it type-checks, and a node can load
+// it.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";

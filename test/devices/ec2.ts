@@ -1,4 +1,5 @@
-// Mocks of the Query API of EC2, which verifies signatures, and of the instance metadata service (IMDSv2). After the AWS references.
+// Mocks of the Query API of EC2, which verifies signatures, and of the instance metadata service (IMDSv2). After the
+// AWS references.
 
 import { createHash, createHmac } from "node:crypto";
 import type { FetchResult } from "systole/sdk";

@@ -1,4 +1,5 @@
-// Mock of a Shelly plug, after Shelly's API documentation: generation 1 with basic authentication, later ones with RPC and digests.
+// Mock of a Shelly plug, after Shelly's API documentation: generation 1 with basic authentication, later ones with RPC
+// and digests.
 
 import { createHash } from "node:crypto";
 import type { FetchResult } from "systole/sdk";

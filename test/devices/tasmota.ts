@@ -1,4 +1,5 @@
-// Mock of a plug with Tasmota, after its documentation of commands. Every command gets the status 200, also one that fails.
+// Mock of a plug with Tasmota, after its documentation of commands. Every command gets the status 200, also one that
+// fails.
 
 import type { FetchResult } from "systole/sdk";
 import type { ReceivedRequest } from "systole/sdk/testing";

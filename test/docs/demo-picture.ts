@@ -1,5 +1,6 @@
-// Records docs/demo.svg, the picture in README.md: runs the demo in a terminal, kills the node of the web server, and keeps
-// the screens before and after the failover. Run `npm run build`, then `node --import tsx test/docs/demo-picture.ts`.
+// Records docs/demo.svg, the picture in README.md: runs the demo in a terminal, kills the node of the web server, and
+// keeps the screens before and after the failover. Run `npm run build`, then
+// `node --import tsx test/docs/demo-picture.ts`.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";

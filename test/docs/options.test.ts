@@ -1,4 +1,5 @@
-// docs/options.md matches the program, and its defaults are the effective ones. `npm run golden -- --rewrite` regenerates it.
+// docs/options.md matches the program, and its defaults are the effective ones. `npm run golden -- --rewrite`
+// regenerates it.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";

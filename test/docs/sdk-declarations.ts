@@ -1,4 +1,5 @@
-// Renders the declarations that a module of the package exports, with their doc comments, as Markdown. It reads the built dist/types/.
+// Renders the declarations that a module of the package exports, with their doc comments, as Markdown. It reads the
+// built dist/types/.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

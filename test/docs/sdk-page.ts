@@ -1,4 +1,5 @@
-// Generates docs/sdk.md from the package's types, the examples in sdk-examples/, the tables of the bundler and the sandbox, and the rules of the kit.
+// Generates docs/sdk.md from the package's types, the examples in sdk-examples/, the tables of the bundler and the
+// sandbox, and the rules of the kit.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { builtinModules } from "node:module";

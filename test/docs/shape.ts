@@ -1,5 +1,5 @@
-// Compares a program's output with a page, ignoring what varies between runs: numbers, times, digests, user and host, and column widths.
-// A line "…" on the page matches any lines, and "…" within a line matches any text.
+// Compares a program's output with a page, ignoring what varies between runs: numbers, times, digests, user and host,
+// and column widths. A line "…" on the page matches any lines, and "…" within a line matches any text.
 
 /** Normalises the parts of a line that vary between runs. */
 function shapeOf(line: string): string {

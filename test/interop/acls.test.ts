@@ -1,4 +1,5 @@
-// Compares the evaluation of ACLs with Debian's cibadmin, on generated rules and requests. We never allow or show what it denies.
+// Compares the evaluation of ACLs with Debian's cibadmin, on generated rules and requests. We never allow or show what
+// it denies.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -139,7 +140,9 @@ function factsOf({ name, attributes, children }: Element, above = ""): string[] 
   return [path, ...own, ...children.flatMap((child) => factsOf(child, path))];
 }
 
-/** Where we follow Pacemaker's manual, or close a hole, although cibadmin allows the write. docs/acls.md lists these. */
+/**
+ * Where we follow Pacemaker's manual, or close a hole, although cibadmin allows the write. docs/acls.md lists these.
+ */
 function causeOfStrictness(before: Element, after: Element, rules: readonly Rule[], kind: string): string {
   if (deniedWrite(before, after, rules) === undefined) return "names hidden content";
   if (kind === "move") return "order";

@@ -1,5 +1,6 @@
-// Compares what installed agents get from Systole and from a real Pacemaker: the environment of OCF, fence and alert agents, and the input of fence agents.
-// Both managers run the same configuration, one after the other, on the same machine.
+// Compares what installed agents get from Systole and from a real Pacemaker: the environment of OCF, fence and alert
+// agents, and the input of fence agents. Both managers run the same configuration, one after the other, on the same
+// machine.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Runs bundled resource agents on this machine without a cluster: sandboxed, with parameters in CIB form and only their declared permissions.
+// Runs bundled resource agents on this machine without a cluster: sandboxed, with parameters in CIB form and only their
+// declared permissions.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Runs Pacemaker's sample alert agent under Systole, and checks that Pacemaker's tools accept a CIB whose alerts name plugins.
+// Runs Pacemaker's sample alert agent under Systole, and checks that Pacemaker's tools accept a CIB whose alerts name
+// plugins.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,4 +1,5 @@
-// Builds the package for arm64, whatever this machine is, and runs a node from it under qemu-user, with a plugin in its sandbox.
+// Builds the package for arm64, whatever this machine is, and runs a node from it under qemu-user, with a plugin in its
+// sandbox.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

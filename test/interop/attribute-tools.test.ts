@@ -1,4 +1,5 @@
-// Compares the tools for attributes, tickets, rules and simulations with Pacemaker's on a file: exit code, output, and the resulting CIB.
+// Compares the tools for attributes, tickets, rules and simulations with Pacemaker's on a file: exit code, output, and
+// the resulting CIB.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,4 +1,5 @@
-// Runs the recipe from the tickets page with the real booth, under its default user: two sites of one node, and an arbitrator.
+// Runs the recipe from the tickets page with the real booth, under its default user: two sites of one node, and an
+// arbitrator.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdirSync } from "node:fs";

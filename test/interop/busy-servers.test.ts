@@ -37,7 +37,9 @@ function isServed(port: number): Promise<boolean> {
   });
 }
 
-/** Opens connections with unfinished requests until the server takes no more, and returns the function that closes them. */
+/**
+ * Opens connections with unfinished requests until the server takes no more, and returns the function that closes them.
+ */
 async function occupy(port: number): Promise<() => void> {
   const clients: Socket[] = [];
   const addClient = (): Socket => {

@@ -1,4 +1,5 @@
-// Switches a running cluster between backends, with real daemons. Each service keeps its process, and no node is fenced.
+// Switches a running cluster between backends, with real daemons. Each service keeps its process, and no node is
+// fenced.
 
 import { test } from "node:test";
 import { Cluster } from "../lab/cluster.ts";

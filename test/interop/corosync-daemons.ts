@@ -1,5 +1,5 @@
-// Real Corosync daemons for the transport kit. The kit runs in one process, but a daemon accepts only clients in its own namespaces, so each daemon gets a
-// client process.
+// Real Corosync daemons for the transport kit. The kit runs in one process, but a daemon accepts only clients in its
+// own namespaces, so each daemon gets a client process.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -123,7 +123,9 @@ export class RealDaemons implements TransportDaemons {
     return client;
   }
 
-  /** Messages are totally ordered, so a client that has received everyone's barrier has received all earlier messages. */
+  /**
+   * Messages are totally ordered, so a client that has received everyone's barrier has received all earlier messages.
+   */
   async settle(): Promise<void> {
     this.#settled += 1;
     const members = [...this.#clients.values()].flat().filter(({ isFree }) => !isFree);

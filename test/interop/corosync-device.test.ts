@@ -1,5 +1,5 @@
-// Tests that the vote of a real quorum device (corosync-qdevice on each node, corosync-qnetd on a third machine) counts in our quorum. With it, one of two
-// nodes continues alone; without it, that node stops its services.
+// Tests that the vote of a real quorum device (corosync-qdevice on each node, corosync-qnetd on a third machine) counts
+// in our quorum. With it, one of two nodes continues alone; without it, that node stops its services.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -1,5 +1,5 @@
-// Tests that a node on Corosync always exits with its own exit code. The daemon is flooded with messages, so the network thread is nearly always inside the
-// native library.
+// Tests that a node on Corosync always exits with its own exit code. The daemon is flooded with messages, so the
+// network thread is nearly always inside the native library.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,5 @@
-// Runs the whole demo on three nodes with real Corosync daemons. After each crash or partition the service fails over, the node rejoins, and all nodes have the
-// same configuration.
+// Runs the whole demo on three nodes with real Corosync daemons. After each crash or partition the service fails over,
+// the node rejoins, and all nodes have the same configuration.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -53,7 +53,8 @@ const LOSSES: readonly Loss[] = [
 
 test("a cluster on corosync daemons survives every loss of a node", { skip: requires(...COROSYNC) }, async (t) => {
   const lab = new CorosyncRing(3, "--no-pacemaker", "--crypto", "--token", "1000", "--token-coefficient", "0");
-  // The daemons detect failures. A node that is briefly starved of CPU must not count as failed, however busy this machine is.
+  // The daemons detect failures. A node that is briefly starved of CPU must not count as failed, however busy this
+  // machine is.
   const config = { transport: { name: "corosync" }, detectionTimeoutMs: 5_000, mainSilenceMs: 30_000 };
   const cluster = await Cluster.create(t, {
     machines: machinesOf(lab),

@@ -1,5 +1,5 @@
-// Checks that Pacemaker interprets our CIB as we do, by passing the CIB of a running cluster to Debian's crm_simulate. For an idle cluster it must plan
-// nothing; after a node failure it must plan what Systole then does.
+// Checks that Pacemaker interprets our CIB as we do, by passing the CIB of a running cluster to Debian's crm_simulate.
+// For an idle cluster it must plan nothing; after a node failure it must plan what Systole then does.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,5 +1,6 @@
-// Runs the procedures of docs/agents/postgresql-operations.md, and the password change of docs/agents/redis.md, on one cluster with a client at work.
-// Only example values are replaced: a node's name, a time and an address. Each procedure begins where the last one ended.
+// Runs the procedures of docs/agents/postgresql-operations.md, and the password change of docs/agents/redis.md, on one
+// cluster with a client at work. Only example values are replaced: a node's name, a time and an address. Each procedure
+// begins where the last one ended.
 
 import assert from "node:assert/strict";
 import { homedir } from "node:os";
@@ -65,7 +66,10 @@ async function follow(site: Site, name: string, adapt = (script: string) => scri
   await whole(site);
 }
 
-/** Waits until every server has the client's latest write. Resolves with the acknowledged numbers that any of them lacks. */
+/**
+ * Waits until every server has the client's latest write. Resolves with the acknowledged numbers that any of them
+ * lacks.
+ */
 async function lostNumbers({ cluster, writer }: Site): Promise<number[]> {
   const { number: latest } = await writer.served();
   const copies: Set<number>[] = [];

@@ -1,4 +1,5 @@
-// Tests the Debian package and the RPM with real dpkg, rpm and systemd: install, start, upgrade while a service runs, and removal.
+// Tests the Debian package and the RPM with real dpkg, rpm and systemd: install, start, upgrade while a service runs,
+// and removal.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -66,7 +67,10 @@ function appConfiguration(cluster: Cluster, home: ClusterNode): string {
 
 type Run = (program: string, ...args: string[]) => string;
 
-/** The test machine sees only linked units, lacks a device that PrivateDevices needs, and has the socket in a private directory. */
+/**
+ * The test machine sees only linked units, lacks a device that PrivateDevices needs, and has the socket in a private
+ * directory.
+ */
 function linkWebUnit(run: Run, node: ClusterNode): void {
   run("ln", "-s", "/usr/lib/systemd/system/systole-web.service", "/run/systemd/system/");
   run("ln", "-s", "pts/ptmx", "/dev/ptmx");

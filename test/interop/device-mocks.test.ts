@@ -1,5 +1,6 @@
-// Checks the mocks of our drivers against independent clients: Debian's fence agents as black boxes, and the AWS SDK. The mock of EC2 accepts a signature
-// only if it is right, so these clients vouch for those of our driver. The namespace has only loopback.
+// Checks the mocks of our drivers against independent clients: Debian's fence agents as black boxes, and the AWS SDK.
+// The mock of EC2 accepts a signature only if it is right, so these clients vouch for those of our driver. The
+// namespace has only loopback.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Tests that every bundled network fence device reaches its device by host name from the sandbox, and the handling of a BMC with only old TLS.
+// Tests that every bundled network fence device reaches its device by host name from the sandbox, and the handling of a
+// BMC with only old TLS.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

@@ -1,4 +1,5 @@
-// One short sequence of the differential soak: Systole and a real Pacemaker must do the same to a group and a clone, up to a failed stop and its fence.
+// One short sequence of the differential soak: Systole and a real Pacemaker must do the same to a group and a clone, up
+// to a failed stop and its fence.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

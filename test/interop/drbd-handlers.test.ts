@@ -1,7 +1,8 @@
-// Tests DRBD's own fence-peer handlers against running nodes. Only the kernel's part is simulated: the output of `drbdsetup events2`.
+// Tests DRBD's own fence-peer handlers against running nodes. Only the kernel's part is simulated: the output of
+// `drbdsetup events2`.
 //
-// The exit code tells DRBD whether it may go on writing: 4, the peer is outdated; 7, it is fenced; 5, it is unreachable, which suffices only for a
-// disk that is up to date; anything else, no.
+// The exit code tells DRBD whether it may go on writing: 4, the peer is outdated; 7, it is fenced; 5, it is
+// unreachable, which suffices only for a disk that is up to date; anything else, no.
 
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";

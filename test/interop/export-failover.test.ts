@@ -1,5 +1,5 @@
-// Runs each bundled agent, exported, with its real program under a real Pacemaker: start, crash detection and failover. Left out are
-// the agents that need a manager or a shared disk on these machines.
+// Runs each bundled agent, exported, with its real program under a real Pacemaker: start, crash detection and failover.
+// Left out are the agents that need a manager or a shared disk on these machines.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

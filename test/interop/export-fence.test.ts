@@ -1,5 +1,5 @@
-// Tests exported fence devices as replacements for Pacemaker's fence agents: the lab's scenarios without the originals and their tools, Pacemaker's own checks,
-// and the fence agent schema.
+// Tests exported fence devices as replacements for Pacemaker's fence agents: the lab's scenarios without the originals
+// and their tools, Pacemaker's own checks, and the fence agent schema.
 
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";

@@ -1,5 +1,5 @@
-// Real nodes fence a frozen node through each driver for a vendor's API, created with the command of the manual. The mocks have the manual's addresses, in a
-// namespace that has only loopback.
+// Real nodes fence a frozen node through each driver for a vendor's API, created with the command of the manual. The
+// mocks have the manual's addresses, in a namespace that has only loopback.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";

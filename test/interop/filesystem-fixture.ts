@@ -51,7 +51,10 @@ export class FilesystemFixture {
     return readFileSync("/proc/self/mountinfo", "utf8").includes(` ${this.path(name)} `);
   }
 
-  /** Starts a process that runs `script` and then idles. `wrapper`: command prefix for `sh`. Resolves with a liveness check. */
+  /**
+   * Starts a process that runs `script` and then idles. `wrapper`: command prefix for `sh`. Resolves with a liveness
+   * check.
+   */
   process(script: string, wrapper: readonly string[] = []): Promise<() => boolean> {
     return this.#start([...wrapper, "sh", "-ec", `cd ${this.#root}; ${script}; echo ready; exec sleep 1000`]);
   }
@@ -70,8 +73,8 @@ print("ready", flush=True); time.sleep(1000)`;
   }
 
   /**
-   * Mounts `server:/export` from a FUSE server that never responds. As with a hard NFS mount, every access hangs. Resolves with a liveness check for a
-   * process that uses it.
+   * Mounts `server:/export` from a FUSE server that never responds. As with a hard NFS mount, every access hangs.
+   * Resolves with a liveness check for a process that uses it.
    */
   async silentShare(name: string): Promise<() => boolean> {
     this.sh(`mkdir ${name}`);

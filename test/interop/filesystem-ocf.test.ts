@@ -1,4 +1,5 @@
-// Compares `filesystem` with Debian's ocf:heartbeat:Filesystem on one table of scenarios. Our agent's manual page must list each difference.
+// Compares `filesystem` with Debian's ocf:heartbeat:Filesystem on one table of scenarios. Our agent's manual page must
+// list each difference.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -31,7 +32,8 @@ function ours(agents: AgentHarness, fixture: FilesystemFixture, { directory = "d
     agents.said.push(`${verb}: ${outcome} ${reason ?? ""}`);
     return outcome === "done";
   };
-  // A scenario's short timeout is for the shell agent, which hangs. This one must answer, also if its process starts slowly.
+  // A scenario's short timeout is for the shell agent, which hangs. This one must answer, also if its process starts
+  // slowly.
   const monitor = async (): Promise<string> => {
     const seen = await resource.call("monitor", { timeoutMs: CALL_MS, intervalMs: 1_000 });
     if (seen.outcome !== "state") return `${seen.outcome}: ${seen.reason}`;

@@ -1,4 +1,5 @@
-// Runs the recipe from the filesystem page: the site moves with its disk, on request and after a power loss. Cloning that disk is refused.
+// Runs the recipe from the filesystem page: the site moves with its disk, on request and after a power loss. Cloning
+// that disk is refused.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,5 @@
-// Tests the filesystem agent with the real `mount`: images, bind mounts and tmpfs, detection of a read-only remount, and termination of processes that block a
-// stop.
+// Tests the filesystem agent with the real `mount`: images, bind mounts and tmpfs, detection of a read-only remount,
+// and termination of processes that block a stop.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";

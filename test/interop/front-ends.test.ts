@@ -1,4 +1,5 @@
-// Runs the short chapters of the front-end judge on a live cluster. `npm run soak -- front-ends` runs all of them, also against Pacemaker.
+// Runs the short chapters of the front-end judge on a live cluster. `npm run soak -- front-ends` runs all of them, also
+// against Pacemaker.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// Lab of real Heartbeat daemons, each in separate namespaces, with Systole nodes among them. Needs root and Debian's heartbeat.
+// Lab of real Heartbeat daemons, each in separate namespaces, with Systole nodes among them. Needs root and Debian's
+// heartbeat.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
@@ -128,7 +129,10 @@ export class HeartbeatLab {
     return join(this.#directory, "lab", node, "ha.d", name);
   }
 
-  /** Restarts a daemon so that it drops a fraction of the packets that it sends and receives, using Heartbeat's own test hook. */
+  /**
+   * Restarts a daemon so that it drops a fraction of the packets that it sends and receives, using Heartbeat's own test
+   * hook.
+   */
   lose(daemon: string, part: number): void {
     writeFileSync(this.#file(daemon, "OnlyForTesting"), `rcvloss=${part}\nxmitloss=${part}\nallownodes=;\n`);
     this.run("kill", daemon);

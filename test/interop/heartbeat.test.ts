@@ -1,4 +1,5 @@
-// Tests that real Heartbeat daemons and Systole nodes accept each other as members, over each medium and with each digest.
+// Tests that real Heartbeat daemons and Systole nodes accept each other as members, over each medium and with each
+// digest.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -20,7 +20,10 @@ function sh(script: string): string {
   return execFileSync("sh", ["-ec", script], { encoding: "utf8" }).trim();
 }
 
-/** Recreates eth0 with a static IPv4 and IPv6 address. Its veth peer is `peer` in the namespace `neighbour`, which counts announcements. */
+/**
+ * Recreates eth0 with a static IPv4 and IPv6 address. Its veth peer is `peer` in the namespace `neighbour`, which
+ * counts announcements.
+ */
 function reset(): void {
   spawnSync("ip", ["link", "del", "eth0"]);
   sh(`ip link add eth0 type veth peer name peer netns neighbour

@@ -1,4 +1,5 @@
-// Tests ip-address where it could disconnect a node: routes that others claim or change (`source`), and the node's own address.
+// Tests ip-address where it could disconnect a node: routes that others claim or change (`source`), and the node's own
+// address.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";

@@ -1,5 +1,5 @@
-// Tests the ip-address agent with the real `ip` and `arping` in private network namespaces. It adds and removes addresses, and updates a neighbour's stale
-// cache entry, also after a link loss.
+// Tests the ip-address agent with the real `ip` and `arping` in private network namespaces. It adds and removes
+// addresses, and updates a neighbour's stale cache entry, also after a link loss.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -171,7 +171,10 @@ describe("ip-address with the real ip", { skip }, () => {
   });
 });
 
-/** IPv6 is in use on a new interface when its link-local address has passed duplicate address detection: a second or two. */
+/**
+ * IPv6 is in use on a new interface when its link-local address has passed duplicate address detection: a second or
+ * two.
+ */
 async function linkSettles(): Promise<void> {
   const settled = (namespace: string): boolean => {
     const shown = ip("-n", namespace, "address", "show", "dev", DEVICE, "scope", "link");

@@ -1,5 +1,5 @@
-// Tests the sandboxed `ipmi` fence device against two third-party BMCs: OpenIPMI's simulator, and one in Python that also duplicates and delays
-// datagrams. The simulator's power state is the oracle. Also runs fence_ipmilan as a device.
+// Tests the sandboxed `ipmi` fence device against two third-party BMCs: OpenIPMI's simulator, and one in Python that
+// also duplicates and delays datagrams. The simulator's power state is the oracle. Also runs fence_ipmilan as a device.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";

@@ -1,4 +1,5 @@
-// Runs a pair of the real keepalived through the failures of its checks, follows docs/keepalived.md, and expects the same choices of Systole.
+// Runs a pair of the real keepalived through the failures of its checks, follows docs/keepalived.md, and expects the
+// same choices of Systole.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";

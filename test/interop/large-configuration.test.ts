@@ -1,4 +1,5 @@
-// Tests that a configuration over 1 MB reaches all nodes over third-party daemons with far smaller messages, and that a rejoining node receives all of it.
+// Tests that a configuration over 1 MB reaches all nodes over third-party daemons with far smaller messages, and that a
+// rejoining node receives all of it.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";

@@ -1,5 +1,5 @@
-// Tests popular npm libraries in agents of a running cluster, against real servers, with the default memory limit. Runs in an isolated network namespace,
-// because one of them is a cloud SDK.
+// Tests popular npm libraries in agents of a running cluster, against real servers, with the default memory limit. Runs
+// in an isolated network namespace, because one of them is a cloud SDK.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";

@@ -1,4 +1,5 @@
-// Tests the `libvirt` fence device against the real virsh and its "test" driver, whose single domain lasts for one command.
+// Tests the `libvirt` fence device against the real virsh and its "test" driver, whose single domain lasts for one
+// command.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -9,14 +10,20 @@ import libvirt from "../../plugins/fence/libvirt.ts";
 import { requires } from "../lab/requires.ts";
 
 const URI = "test:///default";
-/** virsh 9.0 with this driver sometimes hangs on a busy machine. Each run starts with a new domain, so it can be retried. */
+/**
+ * virsh 9.0 with this driver sometimes hangs on a busy machine. Each run starts with a new domain, so it can be
+ * retried.
+ */
 const TIMEOUT_MS = 10_000;
 const ATTEMPTS = 12;
 
 const skip = requires({ virsh: "libvirt-clients" });
 const { power, setPower, list, check } = libvirt.spec;
 
-/** The domain after these commands. The device's mutating commands are appended, and all are replayed before the next one. */
+/**
+ * The domain after these commands. The device's mutating commands are appended, and all are replayed before the next
+ * one.
+ */
 function machineAfter(...history: string[]) {
   const run = (command: string): Partial<RunResult> => {
     for (let attempt = 1; attempt <= ATTEMPTS; attempt += 1) {

@@ -1,4 +1,5 @@
-// Runs the recipe of the agent mariadb with a real server on a shared disk. No row that a client has committed may be lost.
+// Runs the recipe of the agent mariadb with a real server on a shared disk. No row that a client has committed may be
+// lost.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

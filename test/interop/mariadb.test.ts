@@ -21,7 +21,10 @@ const FIRST_ROWS = `CREATE USER ${USER.name}@'%' IDENTIFIED BY '${USER.password}
 CREATE DATABASE shop; CREATE TABLE shop.colours (name VARCHAR(20) PRIMARY KEY);
 SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos;`;
 
-/** Creates one database and copies it to each node, as an administrator would. Its first changes are in the binary log, where the agent compares positions. */
+/**
+ * Creates one database and copies it to each node, as an administrator would. Its first changes are in the binary log,
+ * where the agent compares positions.
+ */
 function makeDatabases(cluster: Cluster): (node: string) => string {
   chmodSync(cluster.directory, 0o711);
   const home = join(cluster.directory, "mariadb");
@@ -94,7 +97,8 @@ test("MariaDB finds its primary, fails over with its rows, and the old primary c
   const copies = cluster.nodes.filter(({ name }) => name !== before).map(({ name }) => name);
   for (const name of copies) await pollUntil(`the row on ${name}`, () => query(name, rows), "blue");
 
-  // A powered-off machine does not respond. A server that is only killed resets connections, which the agent treats as a failure of the replica.
+  // A powered-off machine does not respond. A server that is only killed resets connections, which the agent treats as
+  // a failure of the replica.
   plug(cluster, before, false);
   await cluster.powerOff(cluster.node(before));
   assert.equal(query(before, rows, 3), "", "the database has died with its node");

@@ -1,4 +1,5 @@
-// Migrates a Systole cluster to real Pacemaker with the commands of docs/migrate.md. Its services keep running, also those of Systole's own agents.
+// Migrates a Systole cluster to real Pacemaker with the commands of docs/migrate.md. Its services keep running, also
+// those of Systole's own agents.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";

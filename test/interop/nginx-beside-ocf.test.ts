@@ -1,4 +1,5 @@
-// Compares the bundled nginx agent with Debian's OCF agent in the same scenarios, and tests both web servers when another server holds their port.
+// Compares the bundled nginx agent with Debian's OCF agent in the same scenarios, and tests both web servers when
+// another server holds their port.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";

@@ -70,7 +70,8 @@ describe("OCF agents", { skip }, () => {
     skip: requires({ "redis-server": "redis-server" }),
   }, async (t) => {
     const cluster = await begin(t, redis);
-    // Redis changes its user and overwrites its environment, so nothing else finds it where this test may not set other processes' limits.
+    // Redis changes its user and overwrites its environment, so nothing else finds it where this test may not set other
+    // processes' limits.
     const end = (of: Cluster, node: string): string => inside(of, node, "redis-cli", "shutdown", "nosave");
     try {
       const before = await promoted(cluster, first(cluster), "store");

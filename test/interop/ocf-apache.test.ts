@@ -1,4 +1,5 @@
-// Tests ocf:heartbeat:apache with the real server: status page monitoring, restart after a crash, and failover with its address.
+// Tests ocf:heartbeat:apache with the real server: status page monitoring, restart after a crash, and failover with its
+// address.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";

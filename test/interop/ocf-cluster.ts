@@ -65,7 +65,10 @@ export interface OcfClusterOptions {
   readonly attributes?: (node: ClusterNode) => Values;
 }
 
-/** Starts nodes with these resources and waits for one view. The resources' prerequisites are created before any node starts. */
+/**
+ * Starts nodes with these resources and waits for one view. The resources' prerequisites are created before any node
+ * starts.
+ */
 export async function begin(
   t: TestContext,
   resources: (cluster: Cluster) => string,
@@ -91,7 +94,10 @@ export function etcOf(cluster: Cluster, { id }: ClusterNode): string {
   return join("/etc/netns", cluster.networks?.enter(id).at(-1) ?? "");
 }
 
-/** The /proc directory of the node's process. `mounts` and `root` show the node's private mounts and its view of the files. */
+/**
+ * The /proc directory of the node's process. `mounts` and `root` show the node's private mounts and its view of the
+ * files.
+ */
 export async function procDirectory(cluster: Cluster, node: string): Promise<string> {
   const [pid] = await processesOf(cluster, cluster.node(node), cluster.node(node).configPath);
   return `/proc/${pid}`;

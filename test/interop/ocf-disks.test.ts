@@ -1,4 +1,5 @@
-// Tests disk agents with a real shared disk: ocf:heartbeat:Filesystem and exportfs move with it, and LVM-activate needs a volume.
+// Tests disk agents with a real shared disk: ocf:heartbeat:Filesystem and exportfs move with it, and LVM-activate needs
+// a volume.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

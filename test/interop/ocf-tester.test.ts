@@ -1,5 +1,5 @@
-// Runs Debian's ocf-tester on each bundled agent, exported, with its real program and private network and mount namespaces. Left out are
-// `systemd-unit`, `container` and `virtual-machine`, which need a machine with their manager.
+// Runs Debian's ocf-tester on each bundled agent, exported, with its real program and private network and mount
+// namespaces. Left out are `systemd-unit`, `container` and `virtual-machine`, which need a machine with their manager.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

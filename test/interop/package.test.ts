@@ -1,5 +1,5 @@
-// Installs the output of `npm pack` in an empty directory, as a new user would. Tests the demo, the SDK from JavaScript and TypeScript, and a new plugin
-// project.
+// Installs the output of `npm pack` in an empty directory, as a new user would. Tests the demo, the SDK from JavaScript
+// and TypeScript, and a new plugin project.
 
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
@@ -15,7 +15,9 @@ const here = join(directory, "here");
 const SYSTOLE = join(here, "node_modules/.bin/systole");
 const TSC = join(here, "node_modules/.bin/tsc");
 const QUIET = ["--prefer-offline", "--no-audit", "--no-fund"];
-/** `npm test` sets many variables that a separate installation must not see. A private registry needs its certificates. */
+/**
+ * `npm test` sets many variables that a separate installation must not see. A private registry needs its certificates.
+ */
 const env = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^(npm_|NODE_(?!EXTRA_CA_CERTS)|INIT_CWD)/.test(name)),
 );

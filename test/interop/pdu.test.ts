@@ -1,4 +1,5 @@
-// Tests the sandboxed `pdu` fence device against Net-SNMP's daemon with the outlet tables of three vendors. The simulator's power state is the oracle.
+// Tests the sandboxed `pdu` fence device against Net-SNMP's daemon with the outlet tables of three vendors. The
+// simulator's power state is the oracle.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";

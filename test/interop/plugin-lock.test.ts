@@ -1,4 +1,5 @@
-// Tests that Pacemaker's tools preserve the plugin lock in the CIB when they validate it, plan with it and change something else.
+// Tests that Pacemaker's tools preserve the plugin lock in the CIB when they validate it, plan with it and change
+// something else.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

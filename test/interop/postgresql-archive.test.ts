@@ -1,4 +1,5 @@
-// Tests PostgreSQL with the settings of a real installation: a WAL archive, a replication role, and defaults that would mislead the agent's own session.
+// Tests PostgreSQL with the settings of a real installation: a WAL archive, a replication role, and defaults that would
+// mislead the agent's own session.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";

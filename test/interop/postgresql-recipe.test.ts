@@ -1,4 +1,5 @@
-// Runs the recipe of docs/agents/postgresql.md unchanged, then the recovery procedures for a broken standby and for lost data.
+// Runs the recipe of docs/agents/postgresql.md unchanged, then the recovery procedures for a broken standby and for
+// lost data.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,6 @@
-// Tests three nodes with real PostgreSQL servers. One has a database, and the others clone it. When the primary's node loses power, a standby with all data is
-// promoted. The old primary returns, discards its unreplicated writes, and becomes a standby.
+// Tests three nodes with real PostgreSQL servers. One has a database, and the others clone it. When the primary's node
+// loses power, a standby with all data is promoted. The old primary returns, discards its unreplicated writes, and
+// becomes a standby.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,5 +1,5 @@
-// Tests three nodes as in a rack: each has a BMC, and a PDU outlet that feeds both node and BMC. Our drivers control third-party simulators. A power cut kills
-// all processes of that node, and an outlet also kills its BMC.
+// Tests three nodes as in a rack: each has a BMC, and a PDU outlet that feeds both node and BMC. Our drivers control
+// third-party simulators. A power cut kills all processes of that node, and an outlet also kills its BMC.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -16,7 +16,10 @@ import { LAB } from "./fence-harness.ts";
 const POLL_INTERVAL_MS = 20;
 const LOGIN = { username: "admin", password: "secret" };
 
-/** Timeouts by what the BMC does. Only those that are meant to expire are short: a simulator may wait seconds for a core. */
+/**
+ * Timeouts by what the BMC does. Only those that are meant to expire are short: a simulator may wait seconds for a
+ * core.
+ */
 const BMC_TIMEOUTS = {
   works: { answerTimeout: "20s", pcmk_off_timeout: "60s" },
   lies: { answerTimeout: "20s", pcmk_off_timeout: "10s" },

@@ -1,4 +1,5 @@
-// Tests that real nodes react to events, crash loops and lost carriers. The monitors run once an hour, so only an event can have triggered one.
+// Tests that real nodes react to events, crash loops and lost carriers. The monitors run once an hour, so only an event
+// can have triggered one.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";

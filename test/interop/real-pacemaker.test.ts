@@ -1,5 +1,5 @@
-// Tests that a real Pacemaker fences through one of our devices, exported as fence_ipmilan: on request, and after a node failure. The BMC is a simulator on the
-// loopback interface of the calling nodes.
+// Tests that a real Pacemaker fences through one of our devices, exported as fence_ipmilan: on request, and after a
+// node failure. The BMC is a simulator on the loopback interface of the calling nodes.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,4 +1,5 @@
-// One resource of a recipe on two hosts, with a client. Its monitor runs once an hour, so only an event can trigger a recovery.
+// One resource of a recipe on two hosts, with a client. Its monitor runs once an hour, so only an event can trigger a
+// recovery.
 
 import assert from "node:assert/strict";
 import { Client } from "../lab/client.ts";

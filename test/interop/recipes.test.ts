@@ -1,4 +1,5 @@
-// Runs the recipes of ip-address, nginx and haproxy unchanged. A client must reach the service, also after its node loses power.
+// Runs the recipes of ip-address, nginx and haproxy unchanged. A client must reach the service, also after its node
+// loses power.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,4 +1,5 @@
-// Tests the `redfish` and `pdu` drivers against recorded responses of real BMCs and PDUs. ORIGIN.md beside the recordings credits their sources.
+// Tests the `redfish` and `pdu` drivers against recorded responses of real BMCs and PDUs. ORIGIN.md beside the
+// recordings credits their sources.
 
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
@@ -48,7 +49,10 @@ const treeSchema = Type.Record(
   }),
 );
 
-/** A BMC that serves these documents and accepts only the reset types that they allow. `powers`: the state of each resettable system, by path. */
+/**
+ * A BMC that serves these documents and accepts only the reset types that they allow. `powers`: the state of each
+ * resettable system, by path.
+ */
 function recordedBmc(tree: Static<typeof treeSchema>) {
   const powers = new Map<string, string>();
   const urls: Record<string, ScriptedFetch> = {};
@@ -95,7 +99,10 @@ const RPDU = "1.3.6.1.4.1.318.1.1.12.";
 const INTEGER = "2";
 const NO_SUCH_NAME = 2;
 
-/** An agent of SNMP version 1 that answers get and get-next from rows `OID, type, value`, which are in the order of a walk. */
+/**
+ * An agent of SNMP version 1 that answers get and get-next from rows `OID, type, value`, which are in the order of a
+ * walk.
+ */
 function recordedAgent(rows: readonly (readonly string[])[]) {
   const parts = (bytes: Uint8Array | undefined) => readItems(bytes ?? new Uint8Array()) ?? [];
   const collator = new Intl.Collator("en", { numeric: true });

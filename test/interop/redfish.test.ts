@@ -1,4 +1,5 @@
-// Tests the sandboxed `redfish` fence device against a Python BMC over real TLS. The simulator's power state is the oracle.
+// Tests the sandboxed `redfish` fence device against a Python BMC over real TLS. The simulator's power state is the
+// oracle.
 
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";

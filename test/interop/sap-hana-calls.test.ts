@@ -1,5 +1,6 @@
-// Makes the calls of SAP HANA's agents and hooks on a running cluster, and parses the answers as they do. Also covers crmadmin and crm_node --remove.
-// Source of the calls: SUSE's SAPHanaSR, in the classic version (SAPHana, SAPHanaTopology) and the current one (SAPHanaController).
+// Makes the calls of SAP HANA's agents and hooks on a running cluster, and parses the answers as they do. Also covers
+// crmadmin and crm_node --remove. Source of the calls: SUSE's SAPHanaSR, in the classic version (SAPHana,
+// SAPHanaTopology) and the current one (SAPHanaController).
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -11,7 +12,9 @@ import { promotable, promoted } from "./ocf-cluster.ts";
 
 const PATH = `${join(dirname(PROGRAM), "cluster-tools")}:${process.env["PATH"]}`;
 
-/** Runs shell commands on a node, for the agent of `resource` or for an operator. A failure is appended to the output. */
+/**
+ * Runs shell commands on a node, for the agent of `resource` or for an operator. A failure is appended to the output.
+ */
 function shellOf(cluster: Cluster, node: string, resource?: string): (script: string) => Promise<string> {
   const env = { PATH, SYSTOLE_SOCKET: cluster.node(node).socketPath, OCF_RESOURCE_INSTANCE: resource };
   return (script) =>

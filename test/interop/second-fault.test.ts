@@ -1,4 +1,5 @@
-// Failovers at awkward moments: right after a promotion, before a monitor of the recipe's interval has run anywhere; and after a slow fence.
+// Failovers at awkward moments: right after a promotion, before a monitor of the recipe's interval has run anywhere;
+// and after a slow fence.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,5 @@
-// Tests two nodes with watchdogs and a shared disk against the real `sbd`, which formats the disk, reads Systole's slots and messages, and resets a node with
-// its own message.
+// Tests two nodes with watchdogs and a shared disk against the real `sbd`, which formats the disk, reads Systole's
+// slots and messages, and resets a node with its own message.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

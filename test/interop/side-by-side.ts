@@ -1,4 +1,5 @@
-// Runs one table of scenarios against a bundled agent and its Debian OCF counterpart. The agent's page must list each difference.
+// Runs one table of scenarios against a bundled agent and its Debian OCF counterpart. The agent's page must list each
+// difference.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

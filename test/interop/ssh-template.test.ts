@@ -1,4 +1,5 @@
-// Runs the template for PDUs over SSH in the sandbox, with the real ssh and sshd. The shell behind sshd is the template's mock.
+// Runs the template for PDUs over SSH in the sandbox, with the real ssh and sshd. The shell behind sshd is the
+// template's mock.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

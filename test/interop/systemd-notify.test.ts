@@ -1,4 +1,5 @@
-// Tests sd_notify with a real systemd: readiness, status, reload and watchdog. The unit of earlier releases, which has no notifications, keeps working.
+// Tests sd_notify with a real systemd: readiness, status, reload and watchdog. The unit of earlier releases, which has
+// no notifications, keeps working.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

@@ -1,4 +1,5 @@
-// Tests machine shutdown under a real systemd: every service keeps its file system until its last write, regardless of its unit's ordering.
+// Tests machine shutdown under a real systemd: every service keeps its file system until its last write, regardless of
+// its unit's ordering.
 
 import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, readFileSync } from "node:fs";

@@ -1,5 +1,5 @@
-// Tests systemd units as resources, on nodes that are units themselves, as documented. Only the cluster monitors, restarts and moves them; they stop in its
-// order at shutdown; and systemd's refusals are explained.
+// Tests systemd units as resources, on nodes that are units themselves, as documented. Only the cluster monitors,
+// restarts and moves them; they stop in its order at shutdown; and systemd's refusals are explained.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -105,7 +105,10 @@ test("systemd units are monitored, restarted, moved, and stopped in the cluster'
 
 const CAUSE = /has failed \(exit-code\).*exit code 3/;
 
-/** Units that systemd refuses or cannot keep running, with the expected messages: from the class for c-NAME, from the agent for a-NAME. */
+/**
+ * Units that systemd refuses or cannot keep running, with the expected messages: from the class for c-NAME, from the
+ * agent for a-NAME.
+ */
 const REFUSED = [
   ["masked", "", /systemctl unmask c-masked\.service/, /systemctl unmask a-masked\.service/],
   ["absent", undefined, /not found/, /This node has no unit a-absent/],

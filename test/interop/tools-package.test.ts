@@ -1,4 +1,5 @@
-// Tests the package systole-pacemaker-tools with real dpkg, beside a running Pacemaker and instead of it. The machine is an overlay on the host's files.
+// Tests the package systole-pacemaker-tools with real dpkg, beside a running Pacemaker and instead of it. The machine
+// is an overlay on the host's files.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -15,7 +16,10 @@ const NAME = "systole-pacemaker-tools";
 const WORK = "/run/work";
 const SETTINGS = `/etc/default/${NAME}`;
 
-/** Pacemaker can reboot a machine through sysrq, which must not reach the host. Indexing manual pages would take most of the time. */
+/**
+ * Pacemaker can reboot a machine through sysrq, which must not reach the host. Indexing manual pages would take most of
+ * the time.
+ */
 const MACHINE = `ip link set lo up
 mount -t tmpfs -o mode=755 run /run; mount -t tmpfs shm /dev/shm; mkdir ${WORK}
 if [ -e /proc/sysrq-trigger ]; then mount --bind /dev/null /proc/sysrq-trigger; fi

@@ -28,7 +28,10 @@ const skip = requires("namespaces", "overlays", "../shared/lab", {
 /** The IPMI command Chassis Control with the argument "power down". */
 const POWER_OFF = /netfn 00 cmd 02 data 00/;
 
-/** The simulator listens only on loopback, so every machine gets its own copy of each BMC. Returns a function that reads a BMC's logs. */
+/**
+ * The simulator listens only on loopback, so every machine gets its own copy of each BMC. Returns a function that reads
+ * a BMC's logs.
+ */
 async function startBmcs(t: TestContext, cluster: Cluster): Promise<(node: string) => string> {
   const directory = mkdtempSync(join(tmpdir(), "systole-tutorial-"));
   const simulator = join(LAB, "bmc-sim");

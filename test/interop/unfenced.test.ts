@@ -1,4 +1,5 @@
-// Tests the unfenced mode with two real nodes and a neighbour on their network: a power cut, a cold start alone, and a partition that heals.
+// Tests the unfenced mode with two real nodes and a neighbour on their network: a power cut, a cold start alone, and a
+// partition that heals.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -18,7 +19,10 @@ const CONFIGURATION = `<configuration><crm_config><cluster_property_set id="opti
 <primitive id="six" class="ocf" provider="systole" type="ip-address"><instance_attributes id="six-i">${pairs("six", { address: `${ADDRESSES[1]}/64`, device: "eth0" })}</instance_attributes></primitive>
 </group></resources><constraints><rsc_location id="home" rsc="site" node="n1" score="50"/></constraints></configuration>`;
 
-/** Waits until the neighbour's cache names the node for both addresses, and then reaches them. It sends nothing before, so only an announcement gets it there. */
+/**
+ * Waits until the neighbour's cache names the node for both addresses, and then reaches them. It sends nothing before,
+ * so only an announcement gets it there.
+ */
 async function expectServedBy(cluster: Cluster, node: ClusterNode): Promise<void> {
   const hardware = /link\/ether (\S+)/.exec(await cluster.sh(node, "ip link show eth0"))?.[1] ?? assert.fail("no eth0");
   for (const address of ADDRESSES) {
@@ -28,7 +32,10 @@ async function expectServedBy(cluster: Cluster, node: ClusterNode): Promise<void
   }
 }
 
-/** The neighbour forgets nothing and asks nobody, as a router with a long timeout. A spare port keeps its carrier while both nodes are off. */
+/**
+ * The neighbour forgets nothing and asks nobody, as a router with a long timeout. A spare port keeps its carrier while
+ * both nodes are off.
+ */
 const PASSIVE_NEIGHBOUR = `ip link add name spare up master lan type veth peer name spare-end; ip link set spare-end up
 for version in 4 6; do sysctl -qw net.ipv$version.neigh.lan.delay_first_probe_time=3600; done
 sysctl -qw net.ipv4.neigh.lan.locktime=0

@@ -1,4 +1,5 @@
-// A guest that fits into a boot sector. It answers each byte on a TCP port with a counter that it keeps in a register, and obeys the power button.
+// A guest that fits into a boot sector. It answers each byte on a TCP port with a counter that it keeps in a register,
+// and obeys the power button.
 
 export const GUEST_PORT = 7_000;
 /** The guest writes "B" there before it powers off. */

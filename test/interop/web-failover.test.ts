@@ -1,5 +1,6 @@
-// Tests a typical web site: a group of a disk, a virtual IP, nginx and HAProxy, on nodes in separate network namespaces. It fails over when its node loses
-// external connectivity (ping, http-check) or power. An external client reads the same page each time.
+// Tests a typical web site: a group of a disk, a virtual IP, nginx and HAProxy, on nodes in separate network
+// namespaces. It fails over when its node loses external connectivity (ping, http-check) or power. An external client
+// reads the same page each time.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";

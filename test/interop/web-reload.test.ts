@@ -1,4 +1,5 @@
-// Tests nginx and HAProxy reloads that pass the configuration check but cannot work. The result must say which configuration is active.
+// Tests nginx and HAProxy reloads that pass the configuration check but cannot work. The result must say which
+// configuration is active.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";

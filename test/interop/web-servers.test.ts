@@ -1,5 +1,5 @@
-// Tests the real nginx and HAProxy under their agents: reload without dropping a request, rejection of an invalid configuration, and graceful stop. Also tests
-// http-check and ping against the same servers.
+// Tests the real nginx and HAProxy under their agents: reload without dropping a request, rejection of an invalid
+// configuration, and graceful stop. Also tests http-check and ping against the same servers.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

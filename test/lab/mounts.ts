@@ -12,7 +12,10 @@ export async function shareDirectory(cluster: Cluster, path: string, owner: stri
     await cluster.sh(node, `mkdir -p ${path}; mount --bind ${source} ${path}; chown ${owner}: ${path}`);
 }
 
-/** A script for one machine, after which its changes below this directory stay private. What is mounted below it stays mounted. */
+/**
+ * A script for one machine, after which its changes below this directory stay private. What is mounted below it stays
+ * mounted.
+ */
 export function overlayScript(path: string): string {
   return `(cd ${path}
 layers=$(mktemp -d -p /mnt); mount -t tmpfs layers "$layers"; mkdir "$layers/upper" "$layers/work"
@@ -21,7 +24,10 @@ mount -t overlay -o "lowerdir=${path},upperdir=$layers/upper,workdir=$layers/wor
 for name in $below; do mount --no-canonicalize --bind "$name" "${path}/$name"; done)`;
 }
 
-/** A script for one machine, after which all users can reach this directory. A build has its prefix compiled in, which may lie in root's home. */
+/**
+ * A script for one machine, after which all users can reach this directory. A build has its prefix compiled in, which
+ * may lie in root's home.
+ */
 export function openingScript(path: string): string {
   const parent = dirname(path);
   if (parent === path) return "";

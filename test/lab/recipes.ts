@@ -37,7 +37,10 @@ export async function recipeCluster(
   return cluster;
 }
 
-/** Like `recipeCluster`, with two machines that do not see each other's processes. `setUp` runs on each before its node starts. */
+/**
+ * Like `recipeCluster`, with two machines that do not see each other's processes. `setUp` runs on each before its node
+ * starts.
+ */
 export async function recipeHosts(scope: Scope, setUp = ""): Promise<Cluster> {
   const cluster = await recipeMachines(scope, 2, { quorum: { twoNode: true } }, hostMachines);
   for (const node of cluster.nodes) await cluster.sh(node, setUp);

@@ -1,12 +1,13 @@
-// Real remote nodes for a cluster: a machine, a directory and an address for each, on loopback or on the first link of its network.
-// They join as a user's would, with an invitation.
+// Real remote nodes for a cluster: a machine, a directory and an address for each, on loopback or on the first link of
+// its network. They join as a user's would, with an invitation.
 //
 //   const remotes = await RemoteNodes.create(cluster, { count: 2 });
 //   await cluster.startAll();
 //   await cluster.give(n1, configuration(cluster, { resources: remotes.connections() + dummy("app") }));
 //   await remotes.joinAll(n1);
 //
-// The default fence device of `configuration` fences them like members. `remotes.machine(r1)` freezes them and cuts their power.
+// The default fence device of `configuration` fences them like members. `remotes.machine(r1)` freezes them and cuts
+// their power.
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -132,7 +133,10 @@ export class RemoteNodes<Kind extends Machine = Machine> {
     outputOf(await attempt([...this.machine(node).enter(), ...command]), `${node.name} joins`);
   }
 
-  /** Starts and joins one node after the other, and waits until all are online. The configuration must have their connections. */
+  /**
+   * Starts and joins one node after the other, and waits until all are online. The configuration must have their
+   * connections.
+   */
   async joinAll(member: ClusterNode): Promise<void> {
     for (const node of this.nodes) {
       await this.start(node);

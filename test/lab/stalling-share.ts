@@ -1,4 +1,5 @@
-// A FUSE server that stops responding, like a share: it never answers a write, or the look-up of the name "hangs". Every other name is one file. Source: fuse(4).
+// A FUSE server that stops responding, like a share: it never answers a write, or the look-up of the name "hangs".
+// Every other name is one file. Source: fuse(4).
 
 import { closeSync, constants, openSync, readSync, writeSync } from "node:fs";
 import type { Scope } from "../scope.ts";

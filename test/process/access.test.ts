@@ -1,4 +1,5 @@
-// Tests access control at the control socket of a real node: read-only users, users who may make changes, and denied users.
+// Tests access control at the control socket of a real node: read-only users, users who may make changes, and denied
+// users.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";

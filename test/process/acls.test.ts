@@ -1,4 +1,5 @@
-// ACLs on one real node, with real users: commands, the client library, Pacemaker's commands, the console and the metrics.
+// ACLs on one real node, with real users: commands, the client library, Pacemaker's commands, the console and the
+// metrics.
 
 import assert from "node:assert/strict";
 import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";

@@ -1,5 +1,5 @@
-// Tests alerts from real nodes to a real web server: routing, ordering, signatures and no duplicates. Recipients that hang, throw or are down must not affect
-// the cluster.
+// Tests alerts from real nodes to a real web server: routing, ordering, signatures and no duplicates. Recipients that
+// hang, throw or are down must not affect the cluster.
 
 import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";

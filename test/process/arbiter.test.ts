@@ -1,5 +1,5 @@
-// Tests two nodes with an arbiter at a third site. In a partition, one node continues and the other waits. If the active node then dies, the other keeps
-// waiting, because it lacks the latest changes, and reports why.
+// Tests two nodes with an arbiter at a third site. In a partition, one node continues and the other waits. If the
+// active node then dies, the other keeps waiting, because it lacks the latest changes, and reports why.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";

@@ -1,4 +1,5 @@
-// The availability record on real nodes: it is replicated, survives the loss of all of them, and leaves the configuration alone.
+// The availability record on real nodes: it is replicated, survives the loss of all of them, and leaves the
+// configuration alone.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -1,5 +1,5 @@
-// Switches the backend while services keep running, as in docs/backends.md. The new backend is `udp` with addresses and ports that cannot reach the old ones.
-// test/interop/change-backend.test.ts switches between different backends.
+// Switches the backend while services keep running, as in docs/backends.md. The new backend is `udp` with addresses and
+// ports that cannot reach the old ones. test/interop/change-backend.test.ts switches between different backends.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -45,7 +45,10 @@ export function fences(cluster: Cluster, since: number): readonly string[] {
   return cluster.watch.events.slice(since).flatMap(({ kind, text }) => (kind === "fence" ? [text] : []));
 }
 
-/** Performs all steps. `changes` apply to each node's configuration. Fails if a service process exits or a node is fenced. */
+/**
+ * Performs all steps. `changes` apply to each node's configuration. Fails if a service process exits or a node is
+ * fenced.
+ */
 export async function changeBackend(
   cluster: Cluster,
   changes: (node: ClusterNode) => Readonly<Record<string, unknown>>,

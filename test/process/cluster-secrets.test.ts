@@ -1,4 +1,5 @@
-// Tests `systole secret` on real nodes: rotation, absent and new nodes, restarts, a restore and an upgrade. The values begin with "kiwi".
+// Tests `systole secret` on real nodes: rotation, absent and new nodes, restarts, a restore and an upgrade. The values
+// begin with "kiwi".
 
 import assert from "node:assert/strict";
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Tests `systole conform` with a correct plugin, a buggy one, one that would hang every test, and files that are not plugins.
+// Tests `systole conform` with a correct plugin, a buggy one, one that would hang every test, and files that are not
+// plugins.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

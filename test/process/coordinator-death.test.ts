@@ -1,5 +1,5 @@
-// Kills the coordinator while its operations are running on other nodes. Its successor must fence it and take over the pending operations, so that finally
-// nothing is pending and the status is accurate.
+// Kills the coordinator while its operations are running on other nodes. Its successor must fence it and take over the
+// pending operations, so that finally nothing is pending and the status is accurate.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

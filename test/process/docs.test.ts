@@ -1,6 +1,7 @@
-// Runs every command of README.md and docs/ as written: in order, in a separate directory per page, against the demo cluster. Each must exit with 0 and print
-// what the page shows (test/docs/shape.ts defines what may differ).
-// With --rewrite the pages are updated with the actual output. Commands that cannot run here are listed with their reasons.
+// Runs every command of README.md and docs/ as written: in order, in a separate directory per page, against the demo
+// cluster. Each must exit with 0 and print what the page shows (test/docs/shape.ts defines what may differ).
+// With --rewrite the pages are updated with the actual output. Commands that cannot run here are listed with their
+// reasons.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -156,7 +157,10 @@ function commandsOf({ language, text, note }: Block): Shown[] {
     });
 }
 
-/** Maps the page's change numbers to the actual ones, which differ between runs. The page's "cib history" output defines the mapping. */
+/**
+ * Maps the page's change numbers to the actual ones, which differ between runs. The page's "cib history" output defines
+ * the mapping.
+ */
 class Numbers {
   readonly #actual = new Map<string, string>();
 

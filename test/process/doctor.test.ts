@@ -1,4 +1,5 @@
-// Tests `systole doctor` in a real cluster: healthy, then with a small MTU, a wrong name and a lost node; and on a machine without a node.
+// Tests `systole doctor` in a real cluster: healthy, then with a small MTU, a wrong name and a lost node; and on a
+// machine without a node.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

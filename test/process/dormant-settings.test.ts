@@ -1,4 +1,5 @@
-// Tests shutdown-lock through a rolling upgrade of real nodes: it stays dormant, and holds the service once it is activated.
+// Tests shutdown-lock through a rolling upgrade of real nodes: it stays dormant, and holds the service once it is
+// activated.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

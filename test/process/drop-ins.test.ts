@@ -1,4 +1,5 @@
-// Tests plugins in the drop-in directory of real nodes: they are discovered without a restart, and never run before approval.
+// Tests plugins in the drop-in directory of real nodes: they are discovered without a restart, and never run before
+// approval.
 
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";

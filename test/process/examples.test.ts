@@ -1,5 +1,5 @@
-// Runs each example from the help verbatim against a running node. It may fail on an unknown name, but not with a usage error. The examples contain external
-// addresses, so the node and the commands run in an isolated network namespace.
+// Runs each example from the help verbatim against a running node. It may fail on an unknown name, but not with a usage
+// error. The examples contain external addresses, so the node and the commands run in an isolated network namespace.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,10 @@ import { Cluster, type CommandResult, configuration, dummy } from "../lab/cluste
 import { requires } from "../lab/requires.ts";
 import { runCommand } from "./in-process.ts";
 
-/** Examples that would not terminate, or would write outside the test's directory. `demo`, `web`, `cluster` and `remote` have their own tests. */
+/**
+ * Examples that would not terminate, or would write outside the test's directory. `demo`, `web`, `cluster` and `remote`
+ * have their own tests.
+ */
 const NOT_HERE =
   /--watch|logs \w+ -f|^systole (demo|web)|^systole (new |migrate)|^systole cluster (init|join|stop)|^systole remote join|\/etc\//;
 /** Mapped below the test's directory: `export` would install agents on this machine, in front of Debian's. */

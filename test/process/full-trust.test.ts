@@ -8,7 +8,10 @@ import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { Cluster, type CommandResult, configuration, PROGRAM } from "../lab/cluster.ts";
 
-/** `start` records what libc reports about the process. Loading the plugin creates a marker file, which nothing else does. */
+/**
+ * `start` records what libc reports about the process. Loading the plugin creates a marker file, which nothing else
+ * does.
+ */
 const native = (marks: string): string => `import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import koffi from "koffi";

@@ -1,4 +1,5 @@
-// Tests three real nodes on the heartbeat backend without a Heartbeat daemon: they form a cluster, run a service and fail over.
+// Tests three real nodes on the heartbeat backend without a Heartbeat daemon: they form a cluster, run a service and
+// fail over.
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

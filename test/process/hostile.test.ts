@@ -1,5 +1,5 @@
-// Tests bad input and bad disks on a running node: invalid configuration files from the command line, and a full or read-only disk. Each is refused atomically
-// with a clear message, and services keep running.
+// Tests bad input and bad disks on a running node: invalid configuration files from the command line, and a full or
+// read-only disk. Each is refused atomically with a clear message, and services keep running.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,4 +1,5 @@
-// A node with resources on a share that stops responding. The hung share is a FUSE mount without a server, in the node's own mount namespace.
+// A node with resources on a share that stops responding. The hung share is a FUSE mount without a server, in the
+// node's own mount namespace.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

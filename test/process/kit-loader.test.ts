@@ -1,4 +1,5 @@
-// Tests that the kit runs the same code as a cluster: under `systole conform`, and in tests with and without the module hook.
+// Tests that the kit runs the same code as a cluster: under `systole conform`, and in tests with and without the module
+// hook.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,4 +1,5 @@
-// A pair changes its addresses, gets a new machine, grows to three nodes and shrinks again, while a client uses its service.
+// A pair changes its addresses, gets a new machine, grows to three nodes and shrinks again, while a client uses its
+// service.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

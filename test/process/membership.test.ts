@@ -1,4 +1,5 @@
-// Tests membership with three real processes: they agree on view and quorum state, detect a killed node, and readmit a suspended one.
+// Tests membership with three real processes: they agree on view and quorum state, detect a killed node, and readmit a
+// suspended one.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

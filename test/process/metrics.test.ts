@@ -1,4 +1,5 @@
-// Tests that the metrics endpoint works as soon as a node runs, with or without quorum, and that a node survives a port conflict.
+// Tests that the metrics endpoint works as soon as a node runs, with or without quorum, and that a node survives a port
+// conflict.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,6 @@
-// Tests live migration with a counting process as the virtual machine: after a live migration it keeps counting, after a restart it begins at 1. Whatever
-// fails, exactly one machine runs in the end, and never two at once. Uses a custom agent, both as a plugin and as an OCF script.
+// Tests live migration with a counting process as the virtual machine: after a live migration it keeps counting, after
+// a restart it begins at 1. Whatever fails, exactly one machine runs in the end, and never two at once. Uses a custom
+// agent, both as a plugin and as an OCF script.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Tests daily operations and common failures through the CLI: stopping nodes, crashing services, failed starts and stops, and custom plugins.
+// Tests daily operations and common failures through the CLI: stopping nodes, crashing services, failed starts and
+// stops, and custom plugins.
 
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -70,7 +71,10 @@ async function mustRun(cluster: Cluster, node: ClusterNode, ...args: readonly st
   return output.out;
 }
 
-/** A cleanup returns once the history is cleared. The cluster does not know where a service runs until it has probed again. */
+/**
+ * A cleanup returns once the history is cleared. The cluster does not know where a service runs until it has probed
+ * again.
+ */
 async function waitForProbes(cluster: Cluster, node: ClusterNode, ...resources: readonly string[]): Promise<void> {
   await mustRun(cluster, node, "resource", "start", ...resources, "--wait");
 }
@@ -229,7 +233,10 @@ async function mistakes({ cluster, one }: Trio): Promise<void> {
   assert.ok(started.node !== victim.name && started.epochMs >= fenced.epochMs);
 }
 
-/** With a fence device that refuses, misreports or hangs, nothing starts elsewhere, and the status gives reason and remedy. Begins with n3 off. */
+/**
+ * With a fence device that refuses, misreports or hangs, nothing starts elsewhere, and the status gives reason and
+ * remedy. Begins with n3 off.
+ */
 async function failingDevices({ cluster, one, two, three }: Trio): Promise<void> {
   const device = (of: Cluster, mode: string): string =>
     `<primitive id="power" class="stonith" type="systole:dummy">${parameters("power", { directory: join(of.directory, "marks"), mode, pcmk_host_list: "n1 n2 n3" })}</primitive>`;

@@ -1,5 +1,5 @@
-// Tests partitions between real nodes in network namespaces with two links. Losing one link is harmless. A node that loses both is fenced before its resources
-// start elsewhere. A one-way loss counts as a loss.
+// Tests partitions between real nodes in network namespaces with two links. Losing one link is harmless. A node that
+// loses both is fenced before its resources start elsewhere. A one-way loss counts as a loss.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,5 @@
-// Tests a plugin's lifecycle in a real cluster through the CLI: added on one node, fetched by the others, updated while a resource runs, refused when its
-// results differ, and rolled back. No resource is stopped.
+// Tests a plugin's lifecycle in a real cluster through the CLI: added on one node, fetched by the others, updated while
+// a resource runs, refused when its results differ, and rolled back. No resource is stopped.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,4 +1,5 @@
-// The readiness assessment on real nodes: all show the same verdict, and follow a fence device that breaks and a coordinator that stops.
+// The readiness assessment on real nodes: all show the same verdict, and follow a fence device that breaks and a
+// coordinator that stops.
 
 import assert from "node:assert/strict";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Parameters that change without a restart, on real nodes, also for a service that an earlier version of its agent has started.
+// Parameters that change without a restart, on real nodes, also for a service that an earlier version of its agent has
+// started.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Tests a promotable clone on real nodes: its instances see each other, get notifications with lists, and read each other's reports.
+// Tests a promotable clone on real nodes: its instances see each other, get notifications with lists, and read each
+// other's reports.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Tests the report of a real cluster: its contents, that it can be read elsewhere, and that it contains no secret from any source.
+// Tests the report of a real cluster: its contents, that it can be read elsewhere, and that it contains no secret from
+// any source.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

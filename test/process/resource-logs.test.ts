@@ -1,4 +1,5 @@
-// Tests on real nodes that a failure names its cause, and that administrators, and only they, can read a service's output from any node.
+// Tests on real nodes that a failure names its cause, and that administrators, and only they, can read a service's
+// output from any node.
 
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";

@@ -1,5 +1,5 @@
-// Tests restarts: of the whole cluster after a stop or power cut, and of nodes with a lost, damaged or outdated store. Every acknowledged change must be on
-// every node.
+// Tests restarts: of the whole cluster after a stop or power cut, and of nodes with a lost, damaged or outdated store.
+// Every acknowledged change must be on every node.
 
 import assert from "node:assert/strict";
 import { readdirSync, rmSync, writeFileSync } from "node:fs";

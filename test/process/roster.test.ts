@@ -1,4 +1,5 @@
-// Tests that the node list and key in the replicated log survive absent nodes, full restarts, and a crash during a change.
+// Tests that the node list and key in the replicated log survive absent nodes, full restarts, and a crash during a
+// change.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -132,7 +133,8 @@ async function lateFile({ cluster, one, two, three, four }: Machines): Promise<v
 async function interruptedKeyChange({ cluster, one, two, three }: Machines): Promise<void> {
   const nodes = [one, two, three];
   const changing = cluster.systole(two, "key", "change");
-  // No delay, to kill the nodes while the key is being distributed. The command may still finish first; the outcome must be the same.
+  // No delay, to kill the nodes while the key is being distributed. The command may still finish first; the outcome
+  // must be the same.
   const before = keyFingerprint(readKeyFile(keyFileOf(one)));
   const hasBegun = () => existsSync(`${keyFileOf(one)}.next`) || keyFingerprint(readKeyFile(keyFileOf(one))) !== before;
   let isOver = false;

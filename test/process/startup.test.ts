@@ -85,7 +85,10 @@ async function start(program: string, ...words: readonly string[]): Promise<Star
 const made = await node(SOCKET, "--import", "tsx", "runtime/launcher/make-caches.ts", DIST);
 assert.equal(made.code, 0, made.errors);
 
-/** Each limit is about a fifth above what is loaded today. Before you raise one, look for an import that can wait until it is needed. */
+/**
+ * Each limit is about a fifth above what is loaded today. Before you raise one, look for an import that can wait until
+ * it is needed.
+ */
 const BUDGETS = [
   { program: "systole", words: ["--version"], code: 0, kilobytes: 130 },
   { program: "systole", words: ["status"], code: 0, kilobytes: 650 },

@@ -1,4 +1,5 @@
-// Vetoes and operator actions on real nodes: the request reaches the instance on another node, and the primary is not touched.
+// Vetoes and operator actions on real nodes: the request reaches the instance on another node, and the primary is not
+// touched.
 
 import assert from "node:assert/strict";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";

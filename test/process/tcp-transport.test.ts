@@ -1,4 +1,5 @@
-// Tests third-party backends in real clusters: the TCP template over `ctx`, and a full-trust one that uses node:net directly.
+// Tests third-party backends in real clusters: the TCP template over `ctx`, and a full-trust one that uses node:net
+// directly.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -1,4 +1,5 @@
-// Tests two network threads over real sockets with a transport that has its own views, which they must treat as authoritative.
+// Tests two network threads over real sockets with a transport that has its own views, which they must treat as
+// authoritative.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

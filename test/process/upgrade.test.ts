@@ -1,5 +1,5 @@
-// Tests a rolling upgrade: nodes of an earlier release and of this one form one cluster and recover each other's services, while the configuration is changed
-// through each of them.
+// Tests a rolling upgrade: nodes of an earlier release and of this one form one cluster and recover each other's
+// services, while the configuration is changed through each of them.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,8 +14,8 @@ import { SteadyChanges } from "./steady-changes.ts";
 const LONG_TIMEOUTS = { detectionTimeoutMs: 2_500, mainSilenceMs: 30_000, persistTimeoutMs: 60_000 };
 
 /**
- * A defect of ebed24a, in words that this release does not log: after a pause of its main thread, it may apply changes out of order, and then exits.
- * A pause of one second is enough, and no setting raises that limit.
+ * A defect of ebed24a, in words that this release does not log: after a pause of its main thread, it may apply changes
+ * out of order, and then exits. A pause of one second is enough, and no setting raises that limit.
  */
 const DIVERGED_AFTER_PAUSE = /before the pulse has confirmed the view.*\n(.*\n){0,3}.*"code":"diverged"/;
 const ATTEMPTS = 3;
@@ -27,7 +27,10 @@ async function restart(cluster: Cluster, node: ClusterNode, program: string): Pr
   await cluster.together(...cluster.nodes);
 }
 
-/** Powers off the node that runs `app`. It must be fenced, and `app` must fail over, and fail back when the node returns. */
+/**
+ * Powers off the node that runs `app`. It must be fenced, and `app` must fail over, and fail back when the node
+ * returns.
+ */
 async function failOver(
   cluster: Cluster,
   victim: ClusterNode,

@@ -1,4 +1,5 @@
-// Grows a cluster from three nodes to five, and shrinks it to four. The nodes' files change one by one, and the votes follow automatically, one at a time.
+// Grows a cluster from three nodes to five, and shrinks it to four. The nodes' files change one by one, and the votes
+// follow automatically, one at a time.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

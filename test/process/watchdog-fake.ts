@@ -1,4 +1,5 @@
-// Fake watchdog for one test node: a pipe that the node feeds. If it expires, everything in the node's PID namespace is killed at once, as in a machine reset.
+// Fake watchdog for one test node: a pipe that the node feeds. If it expires, everything in the node's PID namespace is
+// killed at once, as in a machine reset.
 
 import { spawnSync } from "node:child_process";
 import { constants, openSync } from "node:fs";

@@ -1,4 +1,5 @@
-// A node does not start on a machine that its watchdog is about to reset, and starts on the same machine after the reset.
+// A node does not start on a machine that its watchdog is about to reset, and starts on the same machine after the
+// reset.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -18,7 +19,10 @@ const MACHINE = ["--pid", "--fork", "--kill-child=SIGKILL", "--mount-proc"];
 const missing = spawnSync("unshare", [...MACHINE, "mkfifo", pipe]).status !== 0;
 const skip = missing && "missing: the right to make a PID namespace (root)";
 
-/** Starts repeatedly on one machine, arming the watchdog and crashing each time. Returns "started" or the refusal for each start. */
+/**
+ * Starts repeatedly on one machine, arming the watchdog and crashing each time. Returns "started" or the refusal for
+ * each start.
+ */
 function boot(starts: number): string[] {
   const module = fileURLToPath(new URL("../../runtime/node/fencing/watchdog-device.ts", import.meta.url));
   const code = `import { armWatchdog, refuseBeforeReset } from ${JSON.stringify(module)};

@@ -1,4 +1,5 @@
-// Checks that every consumer of the CIB agrees with the scheduler, on documents with scores, rules, id-ref, templates and defaults.
+// Checks that every consumer of the CIB agrees with the scheduler, on documents with scores, rules, id-ref, templates
+// and defaults.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -48,7 +49,10 @@ const condition = fc.constantFrom<(id: string) => Element>(
   (id) => element("rsc_expression", { id, class: "stonith" }),
 );
 
-/** Up to three sets, with the ids OWNER-0 and so on. References lead into the first set of `lenders`, or nowhere if that is not drawn. */
+/**
+ * Up to three sets, with the ids OWNER-0 and so on. References lead into the first set of `lenders`, or nowhere if that
+ * is not drawn.
+ */
 function sets(
   kind: string,
   owner: string,

@@ -1,5 +1,6 @@
-// Fuzzes the input from a corosync daemon's group: the node keeps running and retains no memory. Half of the malformed messages are correctly encrypted, and a
-// quarter have only a valid header, so that they reach the later stages. SYSTOLE_MUTATIONS=1000000 is the long run.
+// Fuzzes the input from a corosync daemon's group: the node keeps running and retains no memory. Half of the malformed
+// messages are correctly encrypted, and a quarter have only a valid header, so that they reach the later stages.
+// SYSTOLE_MUTATIONS=1000000 is the long run.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

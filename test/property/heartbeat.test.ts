@@ -1,5 +1,6 @@
-// Fuzzes the network input of a member of a Heartbeat cluster: it keeps running, and its replies and output stay bounded. Half of the malformed messages have a
-// valid digest, so that they reach the later stages. SYSTOLE_MUTATIONS=1000000 is the long run.
+// Fuzzes the network input of a member of a Heartbeat cluster: it keeps running, and its replies and output stay
+// bounded. Half of the malformed messages have a valid digest, so that they reach the later stages.
+// SYSTOLE_MUTATIONS=1000000 is the long run.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";

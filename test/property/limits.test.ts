@@ -1,4 +1,5 @@
-// Whatever the cluster accepts arrives: sizes around every limit go through the validator, whole nodes and the real codec.
+// Whatever the cluster accepts arrives: sizes around every limit go through the validator, whole nodes and the real
+// codec.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

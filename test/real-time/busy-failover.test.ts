@@ -11,7 +11,10 @@ import { skip } from "./scheduling.ts";
 const BUSY_LOOPS = 12;
 /** Also ends the loops if this process is killed. */
 const LIMIT_SECONDS = 80;
-/** Longer than the defaults of `mainSilenceMs` and `detectionTimeoutMs` together, so that a stalled node would be evicted. */
+/**
+ * Longer than the defaults of `mainSilenceMs` and `detectionTimeoutMs` together, so that a stalled node would be
+ * evicted.
+ */
 const OBSERVATION_MS = 5_000;
 
 test("a service fails over beside 12 busy loops, and no healthy node is evicted", {

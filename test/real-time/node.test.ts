@@ -16,7 +16,10 @@ import { PRINT_SETTINGS, skip, threadPriorities } from "./scheduling.ts";
 
 const ordinarySettings = execSync(PRINT_SETTINGS, { encoding: "utf8" });
 
-/** Writes a service and an OCF agent that record their settings, and returns their resources. The agent leaves a daemon without a mark behind. */
+/**
+ * Writes a service and an OCF agent that record their settings, and returns their resources. The agent leaves a daemon
+ * without a mark behind.
+ */
 function writeResources(directory: string): string {
   const record = (name: string): string => `cd ${directory}; (${PRINT_SETTINGS}) >$$; mv $$ ${name}.settings`;
   const agent = `case $1 in

@@ -1,5 +1,5 @@
-// Tests two-node clusters. A node that starts alone waits and reports why. A dead node is fenced by the survivor, which takes over. Without fencing, a node
-// that was suspended does not act on stale state.
+// Tests two-node clusters. A node that starts alone waits and reports why. A dead node is fenced by the survivor, which
+// takes over. Without fencing, a node that was suspended does not act on stale state.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

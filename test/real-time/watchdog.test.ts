@@ -1,5 +1,5 @@
-// Tests watchdog fencing without a power switch. A hung node is reset before its service starts elsewhere. A partitioned node stops its service instead,
-// survives, and rejoins.
+// Tests watchdog fencing without a power switch. A hung node is reset before its service starts elsewhere. A
+// partitioned node stops its service instead, survives, and rejoins.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

@@ -33,7 +33,10 @@ const SLOW = [
 /** Slow, but part of `npm test`: the failover of three real nodes, and the example of the README. */
 const SMOKE = ["process/demo.test.ts", "process/readme.test.ts"];
 
-/** Code that may read the date or the time zone. Kernel, model and services have no clock, which test/tidy.test.ts checks. */
+/**
+ * Code that may read the date or the time zone. Kernel, model and services have no clock, which test/tidy.test.ts
+ * checks.
+ */
 const DATED = ["process/os/log", "process/plugin-host/trust/signature", "golden/", "unit/", "docs/"];
 const TIMELESS = ["golden/kernel/", "unit/kernel/", "unit/model/", "unit/services/"];
 

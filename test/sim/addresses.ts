@@ -1,4 +1,5 @@
-// The addresses and the generation of one machine, and those that its process accepts of the others; simulates runtime/node/network/routes.ts.
+// The addresses and the generation of one machine, and those that its process accepts of the others; simulates
+// runtime/node/network/routes.ts.
 
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
 import { type NodeList, transportAddress } from "../../runtime/model/node-list.ts";

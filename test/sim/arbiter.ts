@@ -1,5 +1,6 @@
-// The arbiter of a simulated cluster: a register at a third site. It is at times unreachable or down, and may execute a request after the caller has timed out.
-// It may lose all its data, but never reverts to an earlier value and never lies.
+// The arbiter of a simulated cluster: a register at a third site. It is at times unreachable or down, and may execute a
+// request after the caller has timed out. It may lose all its data, but never reverts to an earlier value and never
+// lies.
 
 import type { ArbiterCall, ArbiterOutcome } from "../../runtime/kernel/messages.ts";
 import { formatLineage } from "../../runtime/kernel/quorum/lineage.ts";

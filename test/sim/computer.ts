@@ -1,5 +1,5 @@
-// A simulated machine: power, clocks, disk, resources, and Systole's process, which a supervisor restarts when it exits.
-// Resources survive the process; only the disk survives a power loss.
+// A simulated machine: power, clocks, disk, resources, and Systole's process, which a supervisor restarts when it
+// exits. Resources survive the process; only the disk survives a power loss.
 
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
 import type { LogSnapshot } from "../../runtime/kernel/messages.ts";
@@ -173,7 +173,10 @@ export class Computer implements NodeFacts {
     this.tickets = snapshot;
   }
 
-  /** `systole restore --overwrite`. It is carried out before the next start, and repeated if the disk or the power fails. */
+  /**
+   * `systole restore --overwrite`. It is carried out before the next start, and repeated if the disk or the power
+   * fails.
+   */
   restore(backup: LogSnapshot): void {
     this.#plan += 1;
     this.staysStopped = true;

@@ -1,5 +1,6 @@
-// The configuration of a simulated cluster: primitives, a group, a clone, a promotable clone, constraints and a fence device. It also has registers, to which
-// operators write numbered values, so that a lost or reapplied change is detected.
+// The configuration of a simulated cluster: primitives, a group, a clone, a promotable clone, constraints and a fence
+// device. It also has registers, to which operators write numbered values, so that a lost or reapplied change is
+// detected.
 
 import { childNamed, childrenNamed, type Element, element } from "../../runtime/kernel/cib/element.ts";
 import type { CibPath } from "../../runtime/kernel/messages.ts";
@@ -21,7 +22,9 @@ export interface NodeName {
 export const FENCE_DEVICE = "power";
 /** Registers that operators write. */
 export const REGISTERS = 4;
-/** The first registers are properties that Systole knows not to affect plans. A change of the others causes a new plan. */
+/**
+ * The first registers are properties that Systole knows not to affect plans. A change of the others causes a new plan.
+ */
 const REGISTERS_WITHOUT_PLAN = 2;
 
 /** The set of properties that the cluster writes. */

@@ -1,6 +1,7 @@
-// The simulated fence device: a BMC or an outlet for each machine, or the shared storage. Switching takes time, and may fail, hang, or falsely report success
-// or failure. Power may linger briefly afterwards. A status call is correct, fails, reports "on" for a machine that is off, or reports "unknown". An outlet
-// reads "off" at once, while its machine rides through a short cut. No cluster survives a false "off", so only an injected bug causes one.
+// The simulated fence device: a BMC or an outlet for each machine, or the shared storage. Switching takes time, and may
+// fail, hang, or falsely report success or failure. Power may linger briefly afterwards. A status call is correct,
+// fails, reports "on" for a machine that is off, or reports "unknown". An outlet reads "off" at once, while its machine
+// rides through a short cut. No cluster survives a false "off", so only an injected bug causes one.
 
 import type { DeviceCall, DeviceOutcome, OffTiming } from "../../runtime/services/calls.ts";
 import type { EventQueue } from "../../runtime/sim/queue.ts";

@@ -1,5 +1,5 @@
-// The parameters of a simulation: cluster size, speeds and fault rates. Each is drawn from the seed, many from zero to far worse than reality, because bugs
-// show where two faults coincide.
+// The parameters of a simulation: cluster size, speeds and fault rates. Each is drawn from the seed, many from zero to
+// far worse than reality, because bugs show where two faults coincide.
 
 import type { DiskOptions, NetworkOptions, ProcessOptions } from "../../runtime/sim/options.ts";
 import type { Random } from "../../runtime/sim/random.ts";
@@ -15,7 +15,10 @@ export interface AgentDials {
   readonly hangRate: number;
   /** Share of starts and promotions that report success without any effect. */
   readonly lieRate: number;
-  /** Injected bug: stops nothing, and reports running resources as stopped. No cluster survives that; the checkers must detect it. */
+  /**
+   * Injected bug: stops nothing, and reports running resources as stopped. No cluster survives that; the checkers must
+   * detect it.
+   */
   readonly deniesRunning: boolean;
 }
 
@@ -38,7 +41,10 @@ export interface DeviceDials {
   readonly bannedNodes: number;
   /** Time for which a machine keeps running after its outlet was switched off. 0: the device is a BMC. */
   readonly rideThroughMs: number;
-  /** No seed sets this: a node's key is registered at the end of a slow call, perhaps after the node was cut off. The product does not survive that. */
+  /**
+   * No seed sets this: a node's key is registered at the end of a slow call, perhaps after the node was cut off. The
+   * product does not survive that.
+   */
   readonly unfencesLate?: boolean;
   /** Injected bug: reads "off" for a machine that is on. */
   readonly readsOff: boolean;
@@ -168,7 +174,10 @@ const LEAST_FOR_VOTES = 5;
 /** Shorter than the settle time that outlets declare. */
 const LONGEST_RIDE_THROUGH_MS = 1_500;
 
-/** The fewest nodes that can have a majority, or half of the votes and the tie-breaker. Where the votes change, one node may have two. */
+/**
+ * The fewest nodes that can have a majority, or half of the votes and the tie-breaker. Where the votes change, one node
+ * may have two.
+ */
 export function fewestOfMajority({ setup, votesIntervalMs, rings }: Dials, nodes: number): number {
   if (isTwoNode(setup) || (setup.fencing === "none" && nodes === 2)) return 1;
   const one = votesIntervalMs === undefined ? 0 : 1;
@@ -379,8 +388,9 @@ export function isOlderRelease({ featureLevels }: Dials, id: number): boolean {
 }
 
 /**
- * The same parameters with enable-startup-probes=false. An older release then takes for stopped whatever the status does not know. So with such nodes, faults
- * that this makes unsafe are left out: crashes of all processes while their services keep running, and failures that need `resource cleanup`.
+ * The same parameters with enable-startup-probes=false. An older release then takes for stopped whatever the status
+ * does not know. So with such nodes, faults that this makes unsafe are left out: crashes of all processes while their
+ * services keep running, and failures that need `resource cleanup`.
  */
 export function withoutProbes(dials: Dials): Dials {
   const operationWeights = { ...dials.operationWeights, "keep-services": 1 };
@@ -423,9 +433,9 @@ function drawAlerts(random: Random): AlertDials {
 const FALSE_ALARM_MS = 600_000;
 
 /**
- * The datagram loss rate at which a cluster can converge. A node is falsely suspected when all its heartbeats within the detection timeout are lost on
- * every link. With 20% loss on a single link, that happens every few seconds among eleven nodes, and no view lasts. Such loss is a fault, and ends with the
- * others.
+ * The datagram loss rate at which a cluster can converge. A node is falsely suspected when all its heartbeats within
+ * the detection timeout are lost on every link. With 20% loss on a single link, that happens every few seconds among
+ * eleven nodes, and no view lasts. Such loss is a fault, and ends with the others.
  */
 export function bearableLossRate({ nodes, network, heartbeatIntervalMs, detectionTimeoutMs }: Dials): number {
   const beats = Math.floor(detectionTimeoutMs / heartbeatIntervalMs);

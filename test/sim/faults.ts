@@ -1,5 +1,5 @@
-// Injects faults. They occur at random and overlap. Each is logged in the trace, and ends by itself or at the healing. At most a minority of disks is damaged
-// at a time, which is what the product guarantees to survive.
+// Injects faults. They occur at random and overlap. Each is logged in the trace, and ends by itself or at the healing.
+// At most a minority of disks is damaged at a time, which is what the product guarantees to survive.
 
 import type { Random } from "../../runtime/sim/random.ts";
 import type { Computer } from "./computer.ts";
@@ -59,7 +59,10 @@ export class Faults {
     this.#repairRound();
   }
 
-  /** Operators find computers that are off, and switch them on: those that were fenced and those that lost their power. They reboot those that were cut off. */
+  /**
+   * Operators find computers that are off, and switch them on: those that were fenced and those that lost their power.
+   * They reboot those that were cut off.
+   */
   #powerOnLater(): void {
     this.#world.queue.after(this.#random.exponential(this.#world.dials.powerOnMs), () => {
       if (!this.#active) return;
@@ -71,8 +74,8 @@ export class Faults {
   }
 
   /**
-   * With stonith-action "off", fenced nodes stay off until an operator acts. If most were fenced, powering them on one at a time at random would exceed the
-   * convergence bound, which would measure the operators and not the cluster.
+   * With stonith-action "off", fenced nodes stay off until an operator acts. If most were fenced, powering them on one
+   * at a time at random would exceed the convergence bound, which would measure the operators and not the cluster.
    */
   #repairRound(): void {
     for (const node of this.#inUse()) this.#bringUp(node, "by an operator, after the faults");
@@ -329,7 +332,8 @@ export class Faults {
     }
     const damagedCount = this.#damaged.size + (this.#damaged.has(node) ? 0 : 1);
     const { members, dials } = this.#world;
-    // The store of a retired or removed member is as good as lost while its vote counts, and so is that of a new node which an engine expects.
+    // The store of a retired or removed member is as good as lost while its vote counts, and so is that of a new node
+    // which an engine expects.
     if (this.#world.hasRemovedVoter) return false;
     if (members.some(({ isRetired }) => isRetired) || this.#inUse().some(({ isNew }) => isNew)) return false;
     // A member may be removed before it has caught up.
@@ -344,7 +348,10 @@ export class Faults {
     this.#world.observe({ seen: "store-lost", node });
   }
 
-  /** Flips bits in old data, which shows at the next read. Recent data is spared: losing both the last write and the evidence of it would be a double fault. */
+  /**
+   * Flips bits in old data, which shows at the next read. Recent data is spared: losing both the last write and the
+   * evidence of it would be a double fault.
+   */
   #rot(node: Computer): string | undefined {
     if (node.power === "off" || node.life === undefined || !this.#mayDamage(node)) return undefined;
     node.processEnds(false, "killed, with a rotten disk");

@@ -1,5 +1,6 @@
-// A simulated file system for the product's real store. Writes stay in memory until they are synced. A power loss keeps a random subset of the unsynced
-// 512-byte sectors, and a prefix of the unsynced directory changes. A process exit loses nothing.
+// A simulated file system for the product's real store. Writes stay in memory until they are synced. A power loss keeps
+// a random subset of the unsynced 512-byte sectors, and a prefix of the unsynced directory changes. A process exit
+// loses nothing.
 
 import { diskError, type StoreFile, type StoreFiles } from "../../runtime/node/store/files.ts";
 import type { Random } from "../../runtime/sim/random.ts";
@@ -49,7 +50,10 @@ export class SimulatedFiles implements StoreFiles {
     return this.#names.size === 0;
   }
 
-  /** The process has ended: the next one reads all that was written, and a loss of power still takes what was not synced. */
+  /**
+   * The process has ended: the next one reads all that was written, and a loss of power still takes what was not
+   * synced.
+   */
   processEnded(): void {
     this.#generation += 1;
   }

@@ -1,5 +1,5 @@
-// Tests that the simulator finds injected bugs: some checker reports a violation within the stated number of seeds, although none was written for that bug. The
-// same scenario without the bug has no violation.
+// Tests that the simulator finds injected bugs: some checker reports a violation within the stated number of seeds,
+// although none was written for that bug. The same scenario without the bug has no violation.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

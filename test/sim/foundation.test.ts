@@ -1,5 +1,5 @@
-// Runs five nodes under a few seeds: no invariant is violated, a seed reproduces its history, and the checkers detect lying disks, agents and devices. Use `npm
-// run sim` for many seeds.
+// Runs five nodes under a few seeds: no invariant is violated, a seed reproduces its history, and the checkers detect
+// lying disks, agents and devices. Use `npm run sim` for many seeds.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";

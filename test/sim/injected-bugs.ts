@@ -1,6 +1,7 @@
-// The bugs that can be injected into the product (runtime/kernel/injected-bug.ts), each with the scenario that exposes it. Some checker must report a violation
-// within `seeds` seeds; no checker knows of any bug. Every change of the product shifts the random streams, so the parameters aim at the situation: a scenario
-// that depends on a lucky seed will eventually fail.
+// The bugs that can be injected into the product (runtime/kernel/injected-bug.ts), each with the scenario that exposes
+// it. Some checker must report a violation within `seeds` seeds; no checker knows of any bug. Every change of the
+// product shifts the random streams, so the parameters aim at the situation: a scenario that depends on a lucky seed
+// will eventually fail.
 
 import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
 import { Random } from "../../runtime/sim/random.ts";
@@ -135,7 +136,10 @@ const shortCuts = (dials: Dials): Dials => ({
   faultLength: 0.4,
   faultWeights: { ...NO_FAULTS, isolation: 1, partition: 1 },
 });
-/** One of two machines goes down while the other continues. Then that one goes down too, and the first returns alone, with time to fence the other. */
+/**
+ * One of two machines goes down while the other continues. Then that one goes down too, and the first returns alone,
+ * with time to fence the other.
+ */
 const oneAfterTheOther = (dials: Dials): Dials => ({
   ...quiet(dials),
   stonithAction: "off",
@@ -144,7 +148,9 @@ const oneAfterTheOther = (dials: Dials): Dials => ({
   faultWeights: { ...NO_FAULTS, "power-loss": 1 },
   powerOnMs: 30_000,
 });
-/** The quorum device lets one node alone go on; computers are off so long that often one is alone, and then another one. */
+/**
+ * The quorum device lets one node alone go on; computers are off so long that often one is alone, and then another one.
+ */
 const strongDevice = (dials: Dials): Dials => ({
   ...dials,
   rings: { tokenMs: 200, lagMs: 5, doubtRate: 0, doubtMs: 1, votes: { device: 2, mindMs: 60_000, shiftRate: 0 } },
@@ -214,7 +220,10 @@ function frequent(operations: Partial<Dials["operationWeights"]>, faults: Partia
   });
 }
 
-/** One remote node with only these faults, every second or two. Its connection and services move as often. A lost owner lives on until its slow fence. */
+/**
+ * One remote node with only these faults, every second or two. Its connection and services move as often. A lost owner
+ * lives on until its slow fence.
+ */
 function frequentOnRemote(faultWeights: RemoteDials["faultWeights"]) {
   return ({ remotes, ...dials }: Dials): Dials => ({
     ...withLeanMembers(quiet(dials), new Random("lean")),

@@ -1,5 +1,6 @@
-// npm run sim: simulates whole clusters under seeds, on one process per core, and exits with status 1 on a violation. With --inject the product has that bug,
-// and the status is 0 if it was found. See docs/internals/simulator.md for the options.
+// npm run sim: simulates whole clusters under seeds, on one process per core, and exits with status 1 on a violation.
+// With --inject the product has that bug, and the status is 0 if it was found. See docs/internals/simulator.md for the
+// options.
 
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";

@@ -1,7 +1,8 @@
 // Membership workers on an in-memory network, under virtual time. A seed determines the run.
 //
-// Datagrams are delayed, lost, duplicated and reordered. Links can be cut in one direction. Nodes crash, restart, pause and resume. The network checks for
-// violations as it runs: one view id with two memberships, a member that did not accept its view, and a decreasing view number.
+// Datagrams are delayed, lost, duplicated and reordered. Links can be cut in one direction. Nodes crash, restart, pause
+// and resume. The network checks for violations as it runs: one view id with two memberships, a member that did not
+// accept its view, and a decreasing view number.
 
 import type { Machine } from "../../runtime/kernel/machine.ts";
 import type { Datagram } from "../../runtime/kernel/membership/datagram.ts";

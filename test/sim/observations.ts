@@ -1,5 +1,5 @@
-// The interface of checkers. They observe the simulation from outside, on its own clock: the true state of every machine, and the messages and effects of each
-// node. They know nothing of the product's internals.
+// The interface of checkers. They observe the simulation from outside, on its own clock: the true state of every
+// machine, and the messages and effects of each node. They know nothing of the product's internals.
 
 import type { NodeList } from "../../runtime/model/node-list.ts";
 import type { NodeFacts, Observation } from "../../runtime/sim/observations.ts";

@@ -1,5 +1,5 @@
-// Simulated operators, who change the configuration during the faults. Each change has an id. If the response is "unknown" or missing, they retry with the same
-// id, often on another node, as a careful client does.
+// Simulated operators, who change the configuration during the faults. Each change has an id. If the response is
+// "unknown" or missing, they retry with the same id, often on another node, as a careful client does.
 
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import { element } from "../../runtime/kernel/cib/element.ts";
@@ -108,7 +108,10 @@ export class Operators {
     });
   }
 
-  /** Another node has more votes than the others, or none: the files are changed on all computers, and then each node starts again. */
+  /**
+   * Another node has more votes than the others, or none: the files are changed on all computers, and then each node
+   * starts again.
+   */
   #changeVotesLater(): void {
     const { queue, dials } = this.#world;
     if (dials.votesIntervalMs === undefined) return;
@@ -152,8 +155,8 @@ export class Operators {
   }
 
   /**
-   * Stops all actions and undoes temporary changes, so that everything may run. First waits until every request in flight is answered or expired: a late
-   * "stop" would stay in effect forever.
+   * Stops all actions and undoes temporary changes, so that everything may run. First waits until every request in
+   * flight is answered or expired: a late "stop" would stay in effect forever.
    */
   repair(): void {
     this.#active = false;
@@ -169,8 +172,9 @@ export class Operators {
   }
 
   /**
-   * If a store was lost while the cluster first formed, only the operator can know that nothing was acknowledged yet: `systole cib recover --accept-loss`.
-   * This is never used after a primary view, because acknowledged changes must not be lost.
+   * If a store was lost while the cluster first formed, only the operator can know that nothing was acknowledged yet:
+   * `systole cib recover --accept-loss`. This is never used after a primary view, because acknowledged changes must not
+   * be lost.
    */
   #recover(): void {
     if (this.#world.founded) return;

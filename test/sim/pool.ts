@@ -1,5 +1,6 @@
-// Runs seeds on a pool of processes. Each takes one seed at a time, so that a long one delays no others. They run a bundle: the TypeScript loader preserves
-// function names, which costs a call per closure, and a simulation creates many.
+// Runs seeds on a pool of processes. Each takes one seed at a time, so that a long one delays no others. They run a
+// bundle: the TypeScript loader preserves function names, which costs a call per closure, and a simulation creates
+// many.
 
 import { fork } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";

@@ -1,8 +1,10 @@
-// A simulated cluster engine that agrees on views by itself, like Corosync, with a daemon on each running machine. Machines that reach each other form a ring.
-// Their Systole processes form its group, and each is notified of every change.
+// A simulated cluster engine that agrees on views by itself, like Corosync, with a daemon on each running machine.
+// Machines that reach each other form a ring. Their Systole processes form its group, and each is notified of every
+// change.
 //
-// The engine detects a lost machine or link after a delay, and a process exit at once. It does not detect a paused process. Datagrams use the same links and
-// ignore rings, so a process may receive from others before or after its engine lists them. Some rings are without quorum for a while, whatever their size.
+// The engine detects a lost machine or link after a delay, and a process exit at once. It does not detect a paused
+// process. Datagrams use the same links and ignore rings, so a process may receive from others before or after its
+// engine lists them. Some rings are without quorum for a while, whatever their size.
 
 import type { BackendVotes, NodeId } from "../../runtime/kernel/membership/view.ts";
 import { given } from "../../runtime/kernel/objects.ts";

@@ -1,5 +1,6 @@
-// The files of one machine (node list and keys) and its process's copy of them; simulates runtime/node/config/ for the roster. Files survive everything. A
-// process reads them at its start, so an operator's edit takes effect at the next one.
+// The files of one machine (node list and keys) and its process's copy of them; simulates runtime/node/config/ for the
+// roster. Files survive everything. A process reads them at its start, so an operator's edit takes effect at the next
+// one.
 
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
 import { given } from "../../runtime/kernel/objects.ts";
@@ -107,7 +108,9 @@ export class Settings {
     return this.#acceptedNodes.some((node) => node.id === id);
   }
 
-  /** Whether a datagram from this machine reaches the membership worker. One from a removed node is reported instead. */
+  /**
+   * Whether a datagram from this machine reaches the membership worker. One from a removed node is reported instead.
+   */
   admits(sender: Computer): boolean {
     if (!this.#opens(sender)) return false;
     const isReplaced = this.addresses.refuses(sender.settings.addresses);

@@ -1,4 +1,5 @@
-// The combinations of backend, quorum mode and fencing kind. Seeds take them in turn, so any run of `SETUPS.length` seeds has them all.
+// The combinations of backend, quorum mode and fencing kind. Seeds take them in turn, so any run of `SETUPS.length`
+// seeds has them all.
 
 /** `engine`: a cluster engine such as Corosync agrees on the members. */
 export const BACKENDS = ["datagrams", "engine"] as const;
@@ -11,7 +12,9 @@ export const QUORUM_MODES = [
   "engineTwoNode",
   "quorumDevice",
 ] as const;
-/** `sharedDisk`: watchdogs, and a disk for messages to them. `storage`: a device that cuts nodes off, with unfencing. */
+/**
+ * `sharedDisk`: watchdogs, and a disk for messages to them. `storage`: a device that cuts nodes off, with unfencing.
+ */
 export const FENCING_KINDS = ["power", "watchdog", "sharedDisk", "storage"] as const;
 
 export interface Setup {

@@ -1,4 +1,5 @@
-// Simulated alert recipients, reached through a plugin on each node. A delivery takes time, and may fail, be refused, or hang until its deadline.
+// Simulated alert recipients, reached through a plugin on each node. A delivery takes time, and may fail, be refused,
+// or hang until its deadline.
 
 import type { AlertCall, AlertOutcome } from "../../runtime/services/calls.ts";
 import type { EventQueue } from "../../runtime/sim/queue.ts";

@@ -1,4 +1,5 @@
-// The shared disk with the SBD slots, through which nodes request each other's reset. It is slow, and at times unreachable for one node or all.
+// The shared disk with the SBD slots, through which nodes request each other's reset. It is slow, and at times
+// unreachable for one node or all.
 
 import type { Incarnation } from "../../runtime/kernel/membership/view.ts";
 import type { SbdSlotOrder } from "../../runtime/kernel/watchdog/types.ts";

@@ -1,5 +1,6 @@
-// Shared storage with a fence device that switches no power, as fence_scsi: a node has access while its key is registered. A node registers
-// itself (unfencing), and only a node with access can take away the key of another one. Keys outlive reboots.
+// Shared storage with a fence device that switches no power, as fence_scsi: a node has access while its key is
+// registered. A node registers itself (unfencing), and only a node with access can take away the key of another one.
+// Keys outlive reboots.
 
 import type { DeviceCall, DeviceOutcome } from "../../runtime/services/calls.ts";
 import type { NodeFacts } from "./observations.ts";

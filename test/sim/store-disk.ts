@@ -1,5 +1,6 @@
-// A disk with the product's real store on simulated files: frames, checksums, rotation and recovery are those of production. The store awaits promises. Virtual
-// time stops until they settle (see EventQueue.yield), which keeps runs deterministic.
+// A disk with the product's real store on simulated files: frames, checksums, rotation and recovery are those of
+// production. The store awaits promises. Virtual time stops until they settle (see EventQueue.yield), which keeps runs
+// deterministic.
 
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";

@@ -1,4 +1,5 @@
-// Tests the unfenced mode: scenarios without other faults, and seeds with all of them. For more seeds: npm run sim -- --fencing none
+// Tests the unfenced mode: scenarios without other faults, and seeds with all of them. For more seeds: npm run sim --
+// --fencing none
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

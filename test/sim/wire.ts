@@ -1,5 +1,5 @@
-// With --codec, all traffic between nodes goes through the product's codecs and validation. That is several times slower, and proves that the schemas accept
-// what nodes really send.
+// With --codec, all traffic between nodes goes through the product's codecs and validation. That is several times
+// slower, and proves that the schemas accept what nodes really send.
 
 import type { Datagram } from "../../runtime/kernel/membership/datagram.ts";
 import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";

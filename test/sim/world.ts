@@ -1,4 +1,5 @@
-// Wires up the simulation of one seed: machines, network, power switches, operators and checkers. Each part is in its own file.
+// Wires up the simulation of one seed: machines, network, power switches, operators and checkers. Each part is in its
+// own file.
 
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
@@ -152,7 +153,10 @@ export class World implements Facts {
     }
   }
 
-  /** All stores were replaced by a backup. The operator has given up what came after it, so the checkers of the log forget that. */
+  /**
+   * All stores were replaced by a backup. The operator has given up what came after it, so the checkers of the log
+   * forget that.
+   */
   logRestored(): void {
     this.#watchWith(logCheckers());
   }
@@ -165,7 +169,9 @@ export class World implements Facts {
     return this.#layer.name === "all";
   }
 
-  /** The register of an arbiter that has its vote from the beginning: where there are no services, nobody gives it one. */
+  /**
+   * The register of an arbiter that has its vote from the beginning: where there are no services, nobody gives it one.
+   */
   get register(): string | undefined {
     return this.hasServices || this.dials.arbiter === undefined ? undefined : REGISTER;
   }

@@ -1,4 +1,5 @@
-// `npm run soak -- NAME [OPTIONS]`: campaigns that are too long for `npm test`. Each prints one line of statistics, and exits with 1 if it found a violation.
+// `npm run soak -- NAME [OPTIONS]`: campaigns that are too long for `npm test`. Each prints one line of statistics, and
+// exits with 1 if it found a violation.
 
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";

@@ -15,7 +15,10 @@ import {
 
 const TEXT = { type: "string" } as const;
 
-/** `--calls`: only those with this text. `--cache`: keeps Debian's answers. `--save`: writes both outputs of each difference. */
+/**
+ * `--calls`: only those with this text. `--cache`: keeps Debian's answers. `--save`: writes both outputs of each
+ * difference.
+ */
 export async function output(args: readonly string[]): Promise<boolean> {
   const options = { calls: TEXT, cache: TEXT, save: TEXT };
   const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });

@@ -1,6 +1,7 @@
-// Crash consistency test. A kernel and its store run on an in-memory disk that records every write and sync, and power is cut at any of these points. A disk
-// state that POSIX permits is written to a real directory, and a real node is started on it. The node must start, form its cluster, have every change
-// acknowledged before the cut, and accept new ones.
+// Crash consistency test. A kernel and its store run on an in-memory disk that records every write and sync, and power
+// is cut at any of these points. A disk state that POSIX permits is written to a real directory, and a real node is
+// started on it. The node must start, form its cluster, have every change acknowledged before the cut, and accept new
+// ones.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -124,8 +125,8 @@ export async function cutsOf(seed: number): Promise<readonly Cut[]> {
 }
 
 /**
- * Starts a node on the directory. Returns the problem, or undefined. If a busy machine kept its network thread from starting in time, the node is restarted
- * on the same directory.
+ * Starts a node on the directory. Returns the problem, or undefined. If a busy machine kept its network thread from
+ * starting in time, the node is restarted on the same directory.
  */
 async function startOn(directory: string, program: string, port: number, cut: Cut): Promise<string | undefined> {
   const stateDirectory = mkdtempSync(join(directory, "state-"));

@@ -4,7 +4,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { byPath, layer, SCHEDULER, sources, target } from "./sources.ts";
 
-/** The layers of the program, lowest first. Each may import those before it; the drawing is in docs/internals/architecture.md. */
+/**
+ * The layers of the program, lowest first. Each may import those before it; the drawing is in
+ * docs/internals/architecture.md.
+ */
 const LAYERS = [
   "kernel",
   "model",

@@ -1,4 +1,5 @@
-// Synchronous I/O in a node's process is confined to paths that no resource, secret reference or service chooses. See docs/internals/hung-file-systems.md.
+// Synchronous I/O in a node's process is confined to paths that no resource, secret reference or service chooses. See
+// docs/internals/hung-file-systems.md.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,5 @@
-// Finds what keeps a disk in use after it was unmounted from the resource's directory. Stop waits for that, and the monitor reports it:
-// the cluster accepts a failed stop if the monitor then returns "stopped".
+// Finds what keeps a disk in use after it was unmounted from the resource's directory. Stop waits for that, and the
+// monitor reports it: the cluster accepts a failed stop if the monitor then returns "stopped".
 
 import { driverEntry, type Identified, isBind, mediumOf, mountTable } from "./identity.ts";
 import type { Ctx, Parameters } from "./manifest.ts";

@@ -1,6 +1,7 @@
 // Identifies the resource's own mount: its device on its directory. Any other mount there is foreign.
 //
-// An identified mount is recorded, because the name of a disk disappears when the disk fails, which is when it must be unmounted.
+// An identified mount is recorded, because the name of a disk disappears when the disk fails, which is when it must be
+// unmounted.
 
 import { AgentError } from "systole/sdk";
 import { type Ctx, type Parameters, TOLERANT } from "./manifest.ts";
@@ -52,8 +53,8 @@ export async function configuredDisk(ctx: Ctx): Promise<{ path: string; number: 
 }
 
 /**
- * Where ext4, XFS, btrfs and some others list a block device while they use it, also after a lazy unmount and in any namespace:
- * `/sys/fs/ext4/sdb1`, `/sys/fs/btrfs/UUID/devices/sdb1`.
+ * Where ext4, XFS, btrfs and some others list a block device while they use it, also after a lazy unmount and in any
+ * namespace: `/sys/fs/ext4/sdb1`, `/sys/fs/btrfs/UUID/devices/sdb1`.
  */
 export async function driverEntry(ctx: Ctx, path: string): Promise<string | undefined> {
   const number = await blockDevice(ctx, path);
@@ -82,7 +83,8 @@ async function isConfiguredDisk(ctx: Ctx, mount: Mount): Promise<boolean> {
   if (!mount.device.startsWith("0:")) return mount.device === disk.number;
   if ((await blockDevice(ctx, mount.source)) === disk.number) return true;
   // btrfs on several disks names only one of them as its source.
-  const [ours, theirs] = [await driverEntry(ctx, disk.path), await driverEntry(ctx, mount.source)];
+  const ours = await driverEntry(ctx, disk.path);
+  const theirs = await driverEntry(ctx, mount.source);
   return ours?.includes("/devices/") === true && ours.replace(/[^/]+$/, "") === theirs?.replace(/[^/]+$/, "");
 }
 
@@ -132,14 +134,20 @@ async function scopeOf({ fs, params }: Ctx): Promise<string> {
 const escaped = (field: string): string =>
   field.replace(/[ \t\n\\]/g, (character) => `\\${character.charCodeAt(0).toString(8).padStart(3, "0")}`);
 
-/** Identifies a mounted subvolume or directory across renames, without contacting a server. Empty for a whole filesystem. */
+/**
+ * Identifies a mounted subvolume or directory across renames, without contacting a server. Empty for a whole
+ * filesystem.
+ */
 async function rootIdOf({ run }: Ctx, { root, directory, options }: Mount): Promise<string> {
   if (root === "/") return "";
   const { stdout } = await run("stat", ["-L", "--cached=always", "-c", "%i", directory], TOLERANT);
   return [stdout.trim(), ...options.filter((option) => option.startsWith("subvolid="))].join(" ");
 }
 
-/** Records the mount as the resource's own: the scope, the medium, a line in the format of mountinfo, and the id of its root. */
+/**
+ * Records the mount as the resource's own: the scope, the medium, a line in the format of mountinfo, and the id of its
+ * root.
+ */
 export async function record(ctx: Ctx, mount: Mount): Promise<void> {
   const { id, parent, device, root, directory, options, type, source } = mount;
   const medium = await mediumOf(ctx, mount);

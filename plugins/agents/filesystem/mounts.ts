@@ -50,7 +50,10 @@ export function isOnDisk({ device, type }: Mount): boolean {
   return !device.startsWith("0:") || type === "btrfs" || type === "bcachefs";
 }
 
-/** The mount that a path resolves to. Table order is not enough: a mount can be moved, or hidden by one on a parent directory. */
+/**
+ * The mount that a path resolves to. Table order is not enough: a mount can be moved, or hidden by one on a parent
+ * directory.
+ */
 export function mountOf(mounts: readonly Mount[], path: string): Mount | undefined {
   const onPath = mounts
     .filter(({ directory }) => isWithin(path, directory))

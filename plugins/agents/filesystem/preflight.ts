@@ -14,7 +14,8 @@ async function exists({ run }: Ctx, path: string): Promise<boolean> {
 }
 
 async function checkDirectory(ctx: Ctx): Promise<PreflightResult> {
-  const [mounts, directory] = [await mountTable(ctx), await realPath(ctx, ctx.params.directory)];
+  const mounts = await mountTable(ctx);
+  const directory = await realPath(ctx, ctx.params.directory);
   const other = hiddenMount(mounts, directory);
   if (other === undefined || (other.directory === directory && (await isConfigured(ctx, mounts, other))))
     return "ready";

@@ -1,5 +1,5 @@
-// Unmounts a filesystem, and waits until nothing on this machine holds it. It never unmounts lazily: that would report success while processes still write to a
-// disk that another node then mounts.
+// Unmounts a filesystem, and waits until nothing on this machine holds it. It never unmounts lazily: that would report
+// success while processes still write to a disk that another node then mounts.
 
 import { AgentError } from "systole/sdk";
 import { hasServer, probeServer } from "./health.ts";
@@ -65,7 +65,10 @@ class Eviction {
   }
 }
 
-/** An unmount propagates to the peers of its parent. Peers that stay, such as the source of a bind mount, must keep their submounts. */
+/**
+ * An unmount propagates to the peers of its parent. Peers that stay, such as the source of a bind mount, must keep
+ * their submounts.
+ */
 async function isolateParent(
   ctx: Ctx,
   mounts: readonly Mount[],
@@ -123,7 +126,10 @@ async function releaseDisk(ctx: Ctx, eviction: Eviction, identified: Identified)
     );
 }
 
-/** Removes the resource's mount, which may be gone already. For a disk, also removes every other mount of the same files. */
+/**
+ * Removes the resource's mount, which may be gone already. For a disk, also removes every other mount of the same
+ * files.
+ */
 export async function unmount(ctx: Ctx, identified: Identified): Promise<void> {
   const { mount } = identified;
   const eviction = new Eviction(ctx);

@@ -1,5 +1,6 @@
-// Finds the processes that keep a mount busy: by an open or mapped file, their executable, their working directory, a bound socket or their mount namespace. A
-// path alone proves nothing: in a container, or underneath the mount, it names another file.
+// Finds the processes that keep a mount busy: by an open or mapped file, their executable, their working directory, a
+// bound socket or their mount namespace. A path alone proves nothing: in a container, or underneath the mount, it names
+// another file.
 
 import { isAgentError } from "systole/sdk";
 import { realPath } from "./identity.ts";

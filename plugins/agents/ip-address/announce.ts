@@ -1,5 +1,5 @@
-// Announces an IPv6 address to its neighbours by the kernel's unsolicited neighbour advertisement. arping.ts does the same for IPv4.
-// An address works without that, so a failure is returned as a reason, never thrown.
+// Announces an IPv6 address to its neighbours by the kernel's unsolicited neighbour advertisement. arping.ts does the
+// same for IPv4. An address works without that, so a failure is returned as a reason, never thrown.
 
 import type { Run } from "systole/sdk";
 import type { Address } from "./addresses.ts";
@@ -20,12 +20,18 @@ export interface Version6 {
   readonly isSource: boolean;
 }
 
-/** Linux prefers the newest IPv6 address as a source, unless it is deprecated. A deprecated address accepts connections like any other. */
+/**
+ * Linux prefers the newest IPv6 address as a source, unless it is deprecated. A deprecated address accepts connections
+ * like any other.
+ */
 function flagsOf({ isSource }: Version6): readonly string[] {
   return isSource ? [] : ["preferred_lft", "0"];
 }
 
-/** Adds IPv6 addresses that are usable at once, and advertises each several times. Resolves with the reason if they were not advertised. They are added after `ready`. */
+/**
+ * Adds IPv6 addresses that are usable at once, and advertises each several times. Resolves with the reason if they were
+ * not advertised. They are added after `ready`.
+ */
 export async function addVersion6(
   link: Link,
   addresses: readonly Version6[],
@@ -50,7 +56,10 @@ export async function announceVersion6(link: Link, addresses: readonly Version6[
   return addresses.length === 0 ? undefined : await advertising(link, () => addAgain(link, addresses));
 }
 
-/** The kernel advertises only new addresses, so each is removed for a few milliseconds. Connections survive by retransmission. */
+/**
+ * The kernel advertises only new addresses, so each is removed for a few milliseconds. Connections survive by
+ * retransmission.
+ */
 async function addAgain({ run, device }: Link, addresses: readonly Version6[]): Promise<void> {
   for (const one of addresses) {
     await remove(run, one.address, device);
@@ -59,12 +68,14 @@ async function addAgain({ run, device }: Link, addresses: readonly Version6[]): 
 }
 
 /**
- * Runs `perform` while the kernel advertises new addresses immediately, or resolves with the reason why it cannot. The kernel advertises (`ndisc_notify`)
- * after duplicate address detection, which takes a second or two: too long for a failover, and needless after fencing. With the flag `nodad` it would not
- * advertise at all, so detection is disabled on this interface meanwhile (`accept_dad`).
+ * Runs `perform` while the kernel advertises new addresses immediately, or resolves with the reason why it cannot. The
+ * kernel advertises (`ndisc_notify`) after duplicate address detection, which takes a second or two: too long for a
+ * failover, and needless after fencing. With the flag `nodad` it would not advertise at all, so detection is disabled
+ * on this interface meanwhile (`accept_dad`).
  */
 async function advertising({ run, device }: Link, perform: () => Promise<void>): Promise<string | undefined> {
-  const [dad, notify] = [sysctlName(6, device, "accept_dad"), sysctlName(6, device, "ndisc_notify")];
+  const dad = sysctlName(6, device, "accept_dad");
+  const notify = sysctlName(6, device, "ndisc_notify");
   const work = async (): Promise<string | undefined> => {
     const before = await tryRun(run, "sysctl", ["-n", dad]);
     if ("problem" in before) return `${before.problem}. It needs sysctl (Debian: procps)`;

@@ -1,5 +1,6 @@
-// When addresses are announced: at the start, and again after a link loss or when a node rejoins, because neighbour caches may be stale then. The following
-// monitors repeat an IPv4 announcement, so that it spans seconds without delaying the start.
+// When addresses are announced: at the start, and again after a link loss or when a node rejoins, because neighbour
+// caches may be stale then. The following monitors repeat an IPv4 announcement, so that it spans seconds without
+// delaying the start.
 
 import { type Address, ofVersion } from "./addresses.ts";
 import { announceVersion6, type Link, type Version6 } from "./announce.ts";
@@ -31,8 +32,8 @@ export async function onlineNodes({ cluster }: Pick<Ctx, "cluster">): Promise<st
 }
 
 /**
- * Why the addresses must be announced again; undefined if not. Both arguments are `CARRIER_CHANGES|ONLINE NODES`. During a partition, another node may have
- * held the address.
+ * Why the addresses must be announced again; undefined if not. Both arguments are `CARRIER_CHANGES|ONLINE NODES`.
+ * During a partition, another node may have held the address.
  */
 function reannounceReason(now: string, announced: string): string | undefined {
   const [[links, nodes = ""], [linksThen, nodesThen = ""]] = [now.split("|"), announced.split("|")];

@@ -1,7 +1,7 @@
 // Sends gratuitous ARP requests and probes with `arping` of iputils.
 //
-// arping sends at once, and then waits a second before it exits. SIGINT ends that wait, with exit code 0. If the signal comes before arping is ready to send,
-// it kills the process instead, and the next attempt gets more time.
+// arping sends at once, and then waits a second before it exits. SIGINT ends that wait, with exit code 0. If the signal
+// comes before arping is ready to send, it kills the process instead, and the next attempt gets more time.
 
 import { type ByteReader, isAgentError, type Spawn } from "systole/sdk";
 import type { Address } from "./addresses.ts";
@@ -9,11 +9,17 @@ import { startProblem } from "./interface.ts";
 
 export const ARPING_PERMISSIONS = ["arping -q -U -c 1 -I * *", "arping -D -c 1 -I * *"] as const;
 
-/** The time of each attempt before SIGINT. An idle machine needs about 2 ms. The sum is well below the recommended timeout of a monitor. */
+/**
+ * The time of each attempt before SIGINT. An idle machine needs about 2 ms. The sum is well below the recommended
+ * timeout of a monitor.
+ */
 const ATTEMPTS_MS = [5, 20, 80, 320, 1_280];
 /** Half of the programs that a resource may run at a time. */
 export const MAX_PROCESSES = 8;
-/** Short, because a stop waits for the monitor that probes. A host in the same network answers within a few milliseconds. */
+/**
+ * Short, because a stop waits for the monitor that probes. A host in the same network answers within a few
+ * milliseconds.
+ */
 const PROBE_MS = 50;
 
 interface Deps {
@@ -40,7 +46,10 @@ async function sendRequest({ params, sleep, spawn }: Deps, { local }: Address): 
   return "arping did not respond in time";
 }
 
-/** Asks who has the address. Resolves with arping's output if a host has answered. The announcements report an arping that cannot run. */
+/**
+ * Asks who has the address. Resolves with arping's output if a host has answered. The announcements report an arping
+ * that cannot run.
+ */
 export async function probe({ params, sleep, spawn }: Deps, { local }: Address): Promise<string | undefined> {
   const arping = await spawn("arping", ["-D", "-c", "1", "-I", params.device, local]).catch((error: unknown) => {
     if (!isAgentError(error)) throw error;
@@ -52,7 +61,10 @@ export async function probe({ params, sleep, spawn }: Deps, { local }: Address):
   return code === 1 ? output : undefined;
 }
 
-/** Sends `count` requests per address, spread over `withinMs`. Resolves when every arping has exited, with the reason if a request was not sent. */
+/**
+ * Sends `count` requests per address, spread over `withinMs`. Resolves when every arping has exited, with the reason if
+ * a request was not sent.
+ */
 export async function announceVersion4(
   deps: Deps,
   addresses: readonly Address[],

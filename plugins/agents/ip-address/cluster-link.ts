@@ -1,7 +1,8 @@
 // Detects that `address` is the node's own address by mistake. Removing it would isolate the node and get it fenced.
 //
-// That the agent did not add an address proves nothing: it may come from another cluster manager, and must then be stopped. The proof is a UDP socket of the
-// cluster on it. The node publishes that in an attribute, because other nodes must not start the address either.
+// That the agent did not add an address proves nothing: it may come from another cluster manager, and must then be
+// stopped. The proof is a UDP socket of the cluster on it. The node publishes that in an attribute, because other nodes
+// must not start the address either.
 
 import type { Attributes, Cluster, ReadFiles, Run } from "systole/sdk";
 import { type Address, canonicalAddress } from "./addresses.ts";

@@ -1,6 +1,7 @@
 // Finds other hosts that have one of the addresses. A start never waits for an answer: monitors report it.
 //
-// IPv4 is probed with ARP (RFC 5227). The kernel drops the answer for an IPv6 address that the node has itself, so that is solicited only before it is added.
+// IPv4 is probed with ARP (RFC 5227). The kernel drops the answer for an IPv6 address that the node has itself, so that
+// is solicited only before it is added.
 
 import type { Run, Spawn, State } from "systole/sdk";
 import { type Address, ofVersion } from "./addresses.ts";
@@ -37,7 +38,10 @@ export function isProbeDue(resource: string): boolean {
   return last === undefined || last.warning !== undefined || Math.abs(Date.now() - last.atMs) >= PROBE_INTERVAL_MS;
 }
 
-/** The hardware address in a program's output, unless it is this node's: a second interface in the same network answers too. */
+/**
+ * The hardware address in a program's output, unless it is this node's: a second interface in the same network answers
+ * too.
+ */
 async function foreignHost(run: Run, output: string): Promise<string | undefined> {
   const host = HARDWARE_ADDRESS.exec(output)?.[0].toLowerCase();
   if (host === undefined) return undefined;

@@ -1,4 +1,5 @@
-// Fast path of the monitor: reads kernel files and starts no program. It can only confirm that nothing has changed; otherwise `ip` decides.
+// Fast path of the monitor: reads kernel files and starts no program. It can only confirm that nothing has changed;
+// otherwise `ip` decides.
 
 import type { ReadFiles } from "systole/sdk";
 import { type Address, canonicalAddress } from "./addresses.ts";
@@ -37,7 +38,10 @@ function countVersion4(tree: string, { local }: Address): number {
   return entries.flatMap((entry) => (entry.split("-- ")[0] ?? "").match(/\/32 host LOCAL/g) ?? []).length;
 }
 
-/** A fingerprint of the interface, if it is up and has all addresses. An equal fingerprint means that nothing has happened to it. */
+/**
+ * A fingerprint of the interface, if it is up and has all addresses. An equal fingerprint means that nothing has
+ * happened to it.
+ */
 export async function readFingerprint(
   fs: ReadFiles,
   addresses: readonly Address[],

@@ -50,7 +50,10 @@ function problemOf(found: Interface | undefined, addresses: readonly Address[], 
   return undefined;
 }
 
-/** A stop and its read-back get only the parameters that are valid. Without an address nothing was added, and a failed stop would fence the node. */
+/**
+ * A stop and its read-back get only the parameters that are valid. Without an address nothing was added, and a failed
+ * stop would fence the node.
+ */
 function isIncomplete({ address }: Partial<Configured["params"]>): boolean {
   return address === undefined;
 }

@@ -1,5 +1,5 @@
-// Removes a resource's addresses and no others. With the first IPv4 address of a network, the kernel removes all later ones of that network unless
-// `promote_secondaries` is set. They may belong to other resources or to the node.
+// Removes a resource's addresses and no others. With the first IPv4 address of a network, the kernel removes all later
+// ones of that network unless `promote_secondaries` is set. They may belong to other resources or to the node.
 
 import type { Log, Run } from "systole/sdk";
 import type { Address } from "./addresses.ts";

@@ -46,7 +46,10 @@ function networkOf({ local, prefix }: Present): string {
     .join(".")}/${prefix}`;
 }
 
-/** The source that the kernel gives an IPv4 prefix route: the network's first address. It removes the route only if that source is unchanged. */
+/**
+ * The source that the kernel gives an IPv4 prefix route: the network's first address. It removes the route only if that
+ * source is unchanged.
+ */
 export function kernelSourceOf(route: Route, found: Interface): string | undefined {
   if (!isOfKernel(route)) return undefined;
   return found.addresses.find((one) => !one.secondary && !one.local.includes(":") && networkOf(one) === route[0])

@@ -1,4 +1,5 @@
-// Applies `source` for a resource: waits until its addresses can be a source, and serializes the changes of one interface's routes.
+// Applies `source` for a resource: waits until its addresses can be a source, and serializes the changes of one
+// interface's routes.
 
 import { pollUntil } from "systole/sdk";
 import type { Address } from "./addresses.ts";
@@ -7,7 +8,10 @@ import { withLock } from "./lock.ts";
 import type { Ctx } from "./manifest.ts";
 import { type Claim, claimSource } from "./source.ts";
 
-/** A new IPv6 address needs a moment before it can be a source. Without a link it never can, which the route check reports. */
+/**
+ * A new IPv6 address needs a moment before it can be a source. Without a link it never can, which the route check
+ * reports.
+ */
 export async function waitUntilUsable({ params, run, sleep }: Ctx, addresses: readonly Address[]): Promise<void> {
   if (addresses.length === 0) return;
   await pollUntil({ sleep }, { interval: 50, timeoutMs: 2_500 }, async () => {

@@ -1,7 +1,7 @@
 // Makes the virtual IP the source address (`src`) of the routes through its interface.
 //
-// A route has one source. If several resources want it, the first keeps the routes and the others wait. A route without the source is repaired or reported, but
-// is never a failure: restarting the address would be an outage.
+// A route has one source. If several resources want it, the first keeps the routes and the others wait. A route without
+// the source is repaired or reported, but is never a failure: restarting the address would be an outage.
 //
 // The kernel drops a route together with its source address, so the routes are restored before the address is removed.
 
@@ -112,8 +112,8 @@ async function claimRoutes(
 }
 
 /**
- * Restores the routes, including those that the kernel dropped because the address was removed manually. A failure is only a warning, because a failed stop
- * would fence the node.
+ * Restores the routes, including those that the kernel dropped because the address was removed manually. A failure is
+ * only a warning, because a failed stop would fence the node.
  */
 export async function releaseSource(routing: Routing, found: Interface, addresses: readonly Address[]): Promise<void> {
   const { log, params, run, state } = routing;

@@ -45,7 +45,10 @@ export async function candidateDevices(run: Run, addresses: readonly Address[]):
   return [...new Set(addresses.flatMap((address) => inSubnet(interfaces, address)))];
 }
 
-/** The same, or else the interface that was found last: a network manager may remove a subnet while its link has no carrier. */
+/**
+ * The same, or else the interface that was found last: a network manager may remove a subnet while its link has no
+ * carrier.
+ */
 export async function rememberedDevices(
   { run, state }: { readonly run: Run; readonly state: State },
   addresses: readonly Address[],

@@ -1,5 +1,6 @@
-// Extracts the TCP listen addresses from an nginx or HAProxy configuration, and detects reloads that would fail. The servers' own checks miss a port that is in
-// use. The parser is incomplete, so syntax that it does not understand never blocks a reload.
+// Extracts the TCP listen addresses from an nginx or HAProxy configuration, and detects reloads that would fail. The
+// servers' own checks miss a port that is in use. The parser is incomplete, so syntax that it does not understand never
+// blocks a reload.
 
 import type { PreflightResult, Run } from "systole/sdk";
 import {

@@ -28,8 +28,8 @@ async function waitsForEvents({ fs }: PollingDeps, pid: string): Promise<boolean
 }
 
 /**
- * For a server with event-driven workers. At its limit, nginx drops new connections while it holds others. HAProxy leaves them in the kernel's queue, as a
- * frozen server does, but its workers still reach their event loop.
+ * For a server with event-driven workers. At its limit, nginx drops new connections while it holds others. HAProxy
+ * leaves them in the kernel's queue, as a frozen server does, but its workers still reach their event loop.
  */
 export async function areWorkersFull(deps: PollingDeps, symptom: Symptom): Promise<boolean> {
   const sockets = await socketsOf(deps);

@@ -24,7 +24,10 @@ interface Problem {
 export type Health = "running" | ResourceReport | { readonly failed: string };
 
 const SHOWN_CHARACTERS = 60;
-/** Unauthorized and Too Many Requests. Health pages report a failure with 503, and web servers a lost directory with 403. */
+/**
+ * Unauthorized and Too Many Requests. Health pages report a failure with 503, and web servers a lost directory with
+ * 403.
+ */
 const BUSY_STATUSES = [401, 429];
 const SYMPTOMS = new Map<string | undefined, Symptom>([
   ["ECONNRESET", "dropped"],
@@ -80,7 +83,10 @@ export async function urlProblem(
   }
 }
 
-/** A busy server is degraded, because a restart would only interrupt its clients. `isFull`: whether the symptom means that it is out of connections. */
+/**
+ * A busy server is degraded, because a restart would only interrupt its clients. `isFull`: whether the symptom means
+ * that it is out of connections.
+ */
 export async function urlHealth(
   fetch: Fetch,
   url: string,
@@ -107,7 +113,10 @@ const FAST_BACKOFF = backoff(2, 8);
 /** A program that takes longer to start is polled less often. */
 const FAST_POLL_PERIOD_MS = 1_000;
 const SLOW_POLL_MS = 100;
-/** The first requests that time out, since a starting program may never serve an early connection. Later ones get all the time that is left. */
+/**
+ * The first requests that time out, since a starting program may never serve an early connection. Later ones get all
+ * the time that is left.
+ */
 const EARLY_TIMEOUTS_MS = [1_000, 4_000];
 
 interface ReadinessDeps {
@@ -117,7 +126,9 @@ interface ReadinessDeps {
   readonly remainingMs: () => number;
 }
 
-/** Polls until the URL responds. Rejects when the program exits, or with the last problem shortly before the deadline. */
+/**
+ * Polls until the URL responds. Rejects when the program exits, or with the last problem shortly before the deadline.
+ */
 export async function untilReady(url: string, { daemon, fetch, sleep, remainingMs }: ReadinessDeps): Promise<void> {
   const reserveMs = Math.min(REPORTING_MS, remainingMs() * REPORTING_SHARE);
   let timeouts = 0;

@@ -1,4 +1,5 @@
-// Observes and terminates a process that is not the instance's daemon, because another program has started it. Source: proc(5).
+// Observes and terminates a process that is not the instance's daemon, because another program has started it. Source:
+// proc(5).
 
 import { AgentError, type BaseContext, backoff, type FileReader, isAgentError, pollUntil, type Run } from "systole/sdk";
 import type { Health } from "./http.ts";

@@ -11,7 +11,10 @@ const CHECK_TIMEOUT_MS = 20_000;
 const REPORTING_MS = 2_000;
 const POLLING = backoff(20, 1_000);
 
-/** Polls until the service runs. Rejects at once for a final failure, and otherwise with the last one, shortly before the deadline. */
+/**
+ * Polls until the service runs. Rejects at once for a final failure, and otherwise with the last one, shortly before
+ * the deadline.
+ */
 export async function untilRunning(
   { remainingMs, sleep }: BaseContext<unknown>,
   observe: (timeoutMs: number) => Promise<Observation>,

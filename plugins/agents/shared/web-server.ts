@@ -89,7 +89,9 @@ export async function startServer({ daemon, params, state }: Service, args: read
   await daemon.start(params.program, args);
 }
 
-/** Lets open connections drain first, unless the master has died: the service is then down until this stop has ended. */
+/**
+ * Lets open connections drain first, unless the master has died: the service is then down until this stop has ended.
+ */
 export async function stopServer({ daemon, params }: Service, signal: string): Promise<void> {
   const { identity } = await daemon.adopt();
   await daemon.stop({ signal, to: "leader", graceMs: identity === undefined ? 0 : params.finishWithin });
@@ -124,7 +126,10 @@ interface Reload {
   readonly signals: { readonly reload: "SIGHUP" | "SIGUSR2"; readonly stop: string };
 }
 
-/** Reloads the server, and waits until the new configuration serves all new requests. A changed program or configuration path needs a restart. */
+/**
+ * Reloads the server, and waits until the new configuration serves all new requests. A changed program or configuration
+ * path needs a restart.
+ */
 export async function reloadServer(
   service: Service & PollingDeps,
   { words: args, binds, signals }: Reload,

@@ -1,5 +1,6 @@
-// Tracks the worker processes of a server and their listening sockets. A start is complete when a worker listens. A reload is complete when no old worker
-// listens any more, because those briefly keep accepting requests with the old configuration.
+// Tracks the worker processes of a server and their listening sockets. A start is complete when a worker listens. A
+// reload is complete when no old worker listens any more, because those briefly keep accepting requests with the old
+// configuration.
 
 import { AgentError, backoff, type Daemon, pollUntil, type ReadFiles, type Run } from "systole/sdk";
 
@@ -9,7 +10,10 @@ export const WORKER_PERMISSIONS = { run: "ss -Hltnp", read: "/proc/*/task/*/chil
 const BACKOFF = backoff(5, 160);
 /** Time reserved for reporting an error before the deadline. */
 const REPORT_RESERVE_MS = 500;
-/** nginx retries a taken port for 2.5 s before it exits. A server that lives longer without a listening worker may have only Unix sockets. */
+/**
+ * nginx retries a taken port for 2.5 s before it exits. A server that lives longer without a listening worker may have
+ * only Unix sockets.
+ */
 const BIND_WAIT_MS = 10_000;
 
 export interface SocketDeps {
@@ -85,7 +89,10 @@ export function formatPortInUse({ host, port, pids, program }: Listener): string
   return `${host}:${port} is already in use by ${who}, which this resource did not start. Stop that server and disable its systemd unit, or use another port.`;
 }
 
-/** Another server's listener on a port of this one. With SO_REUSEPORT, which HAProxy sets by default, both bind without an error and share the connections. */
+/**
+ * Another server's listener on a port of this one. With SO_REUSEPORT, which HAProxy sets by default, both bind without
+ * an error and share the connections.
+ */
 export function sharedPort(sockets: Sockets | undefined): Listener | undefined {
   if (sockets === undefined) return undefined;
   const own = sockets.listeners.filter((one) => isOwn(sockets, one));
@@ -95,8 +102,9 @@ export function sharedPort(sockets: Sockets | undefined): Listener | undefined {
 }
 
 /**
- * Waits until a worker listens, which means that all ports are bound; before that, a response may come from another server. Resolves with the last reading,
- * even if no worker listens. Undefined if the server has exited or its sockets are not visible.
+ * Waits until a worker listens, which means that all ports are bound; before that, a response may come from another
+ * server. Resolves with the last reading, even if no worker listens. Undefined if the server has exited or its sockets
+ * are not visible.
  */
 export async function untilListening(deps: PollingDeps): Promise<Sockets | undefined> {
   let sockets: Sockets | undefined;
@@ -109,8 +117,8 @@ export async function untilListening(deps: PollingDeps): Promise<Sockets | undef
 }
 
 /**
- * Waits until only new workers accept connections. It is not enough that the `old` ones have stopped: an HAProxy that cannot bind pauses them for some
- * seconds, and then resumes them.
+ * Waits until only new workers accept connections. It is not enough that the `old` ones have stopped: an HAProxy that
+ * cannot bind pauses them for some seconds, and then resumes them.
  */
 export async function untilReplaced(old: readonly string[], deps: PollingDeps): Promise<void> {
   let silentMs = 0;

@@ -1,4 +1,5 @@
-// Transport over the local corosync daemon, which provides messaging and membership. The Systole nodes form a closed process group (CPG).
+// Transport over the local corosync daemon, which provides messaging and membership. The Systole nodes form a closed
+// process group (CPG).
 
 import { defineTransport, Type } from "systole/sdk";
 import { Link } from "./link.ts";

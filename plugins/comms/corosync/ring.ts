@@ -1,4 +1,5 @@
-// Combines corosync's membership and quorum events into views. They arrive separately, and belong together when they name the same ring.
+// Combines corosync's membership and quorum events into views. They arrive separately, and belong together when they
+// name the same ring.
 
 import type { CorosyncEvent, CorosyncVotes, TransportView } from "systole/sdk";
 

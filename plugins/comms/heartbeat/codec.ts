@@ -1,8 +1,8 @@
-// Wire format of Linux-HA Heartbeat. A message is an ordered list of fields, in netstring format (`###` to `%%%`, which daemons send) or in the classic format
-// (`>>>` to `<<<`). Both are parsed; the first is written.
+// Wire format of Linux-HA Heartbeat. A message is an ordered list of fields, in netstring format (`###` to `%%%`, which
+// daemons send) or in the classic format (`>>>` to `<<<`). Both are parsed; the first is written.
 //
-// Parsing has two steps, to limit unauthenticated work: `unwrap` finds the digest and the bytes it covers, and `readFields` runs only after the digest was
-// verified.
+// Parsing has two steps, to limit unauthenticated work: `unwrap` finds the digest and the bytes it covers, and
+// `readFields` runs only after the digest was verified.
 
 import { Buffer } from "node:buffer";
 import { inflateSync } from "node:zlib";
@@ -104,7 +104,9 @@ function unwrapClassic(bytes: Buffer): Wrapped | undefined {
 /** Why an authenticated message cannot be parsed. */
 export type Unreadable = "malformed" | "bz2" | "too-much";
 
-/** Decompresses if necessary. For a repeated name, the first value wins. `unpacking`: the budget for decompressed bytes. */
+/**
+ * Decompresses if necessary. For a repeated name, the first value wins. `unpacking`: the budget for decompressed bytes.
+ */
 export function readFields({ body, form }: Pick<Wrapped, "body" | "form">, unpacking?: Budget): Fields | Unreadable {
   const fields = form === "netstring" ? readNetstring(viewOf(body)) : readClassic(viewOf(body));
   const packed = fields?.get("_compressed_payload");

@@ -1,5 +1,5 @@
-// Membership protocol of Linux-HA Heartbeat: sends heartbeats, detects dead and restarted nodes, and retransmits lost messages.
-// A pure state machine: messages and time go in, messages and log lines come out.
+// Membership protocol of Linux-HA Heartbeat: sends heartbeats, detects dead and restarted nodes, and retransmits lost
+// messages. A pure state machine: messages and time go in, messages and log lines come out.
 
 import { type Field, text, textOf } from "./codec.ts";
 import { shouldLog } from "./drops.ts";

@@ -1,4 +1,5 @@
-// Header fields of Heartbeat messages: type, sender, recipient, generation and sequence number. Numbers are text, in base 10 or 16.
+// Header fields of Heartbeat messages: type, sender, recipient, generation and sequence number. Numbers are text, in
+// base 10 or 16.
 
 import { BINARY, type Field, type Fields, text, textOf } from "./codec.ts";
 
@@ -47,9 +48,11 @@ export function decimalIn(fields: Fields, name: string): number | undefined {
 
 /** Undefined if a required header field is missing. */
 export function readMessage(fields: Fields): Message | undefined {
-  const [type, from] = [textOf(fields, "t"), textOf(fields, "src")];
+  const type = textOf(fields, "t");
+  const from = textOf(fields, "src");
   if (!type || !from || !isName(from) || !hexIn(fields, "ts")) return undefined;
-  const [generation, seq] = [hexIn(fields, "hg"), hexIn(fields, "seq")];
+  const generation = hexIn(fields, "hg");
+  const seq = hexIn(fields, "seq");
   if (!type.startsWith("NS_") && (generation === undefined || !seq)) return undefined;
   return { type, from: from.toLowerCase(), to: textOf(fields, "dest")?.toLowerCase(), generation, seq, fields };
 }

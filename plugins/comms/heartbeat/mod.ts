@@ -1,5 +1,5 @@
-// Transport that joins a cluster of Linux-HA Heartbeat daemons. Systole's encrypted datagrams travel as a message type that the daemons ignore.
-// Systole's kernel retransmits lost ones.
+// Transport that joins a cluster of Linux-HA Heartbeat daemons. Systole's encrypted datagrams travel as a message type
+// that the daemons ignore. Systole's kernel retransmits lost ones.
 
 import { defineTransport, Type } from "systole/sdk";
 import { createAlarm } from "./alarm.ts";
@@ -54,7 +54,9 @@ export default defineTransport({
     };
     const deliver = ({ from, to, fields }: Message, address: string): void => {
       if (from === origin.name || to !== origin.name) return;
-      const [peer, bytes, link] = [byName.get(from), fields.get("data"), hexIn(fields, "link")];
+      const peer = byName.get(from);
+      const bytes = fields.get("data");
+      const link = hexIn(fields, "link");
       if (peer === undefined) drop("not-a-node", address);
       else if (bytes === undefined || link === undefined || link >= media.links) drop("incomplete", address);
       else sink.datagram(peer.id, link, new Uint8Array(bytes));

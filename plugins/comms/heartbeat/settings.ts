@@ -47,8 +47,9 @@ export function refuseNameCollisions(names: readonly string[]): void {
 }
 
 /**
- * A daemon without Pacemaker restarts itself, and stops its services, when any node returns from a partition. Nothing that this node sends can prevent
- * that. Throws AgentError, unless the node has run before: an upgrade must not keep it from starting.
+ * A daemon without Pacemaker restarts itself, and stops its services, when any node returns from a partition. Nothing
+ * that this node sends can prevent that. Throws AgentError, unless the node has run before: an upgrade must not keep it
+ * from starting.
  */
 export async function refuseHaresources(
   { hasPacemaker, nodes }: HaCf,

@@ -1,5 +1,6 @@
 // Fence device for instances of Amazon EC2. A target is the ID of an instance, or its tag Name.
-// Source: the EC2 API reference (DescribeInstances, StopInstances, StartInstances), and the user guide on instance metadata.
+// Source: the EC2 API reference (DescribeInstances, StopInstances, StartInstances), and the user guide on instance
+// metadata.
 
 import { AgentError, defineFenceDevice, type Power } from "systole/sdk";
 import { type Api, connect, Ec2Error, parameters } from "./api.ts";

@@ -107,7 +107,8 @@ async function logIn(peer: UdpClient, account: Account): Promise<Login> {
   const userKey = keyOf("password", password);
   const role = BY_NAME | PRIVILEGES[privilege];
   const identity = Uint8Array.from([role, name.length, ...name]);
-  const [ownId, theirId] = [number32(own), number32(theirs)];
+  const ownId = number32(own);
+  const theirId = number32(theirs);
 
   const ownNonce = new Uint8Array(randomBytes(16));
   const rakp1 = Uint8Array.from([0, 0, 0, 0, ...theirId, ...ownNonce, role, 0, 0, name.length, ...name]);
@@ -120,7 +121,8 @@ async function logIn(peer: UdpClient, account: Account): Promise<Login> {
   const status = response[1] ?? 0xff;
   if (status !== 0) throw loginFault(account, status);
 
-  const [theirNonce, theirGuid] = [response.subarray(8, 24), response.subarray(24, 40)];
+  const theirNonce = response.subarray(8, 24);
+  const theirGuid = response.subarray(24, 40);
   const code = hmacOf(suite, userKey, ownId, theirId, ownNonce, theirNonce, theirGuid, identity);
   if (theirGuid.length < 16 || !constantTimeEqual(code, response.subarray(40, 40 + code.length))) {
     // Frees the BMC's session slot.
@@ -165,8 +167,8 @@ function responseFor(own: number, payload: Uint8Array | undefined): Uint8Array |
 }
 
 /**
- * Alternates between the candidate suites, because a BMC may ignore one of them. Any refusal moves on to the next suite: vendors refuse a disabled one with
- * all sorts of codes.
+ * Alternates between the candidate suites, because a BMC may ignore one of them. Any refusal moves on to the next
+ * suite: vendors refuse a disabled one with all sorts of codes.
  */
 async function open(
   peer: UdpClient,
@@ -208,8 +210,9 @@ async function open(
 }
 
 /**
- * The privilege is encoded as by ipmitool, because some BMCs derive keys from this byte and are tested with that tool: 0 (the highest that the suite
- * allows) only for an administrator. Three records follow: authentication, integrity, confidentiality.
+ * The privilege is encoded as by ipmitool, because some BMCs derive keys from this byte and are tested with that tool:
+ * 0 (the highest that the suite allows) only for an administrator. Three records follow: authentication, integrity,
+ * confidentiality.
  */
 function openRequest(tag: number, own: number, privilege: Account["privilege"], suite: Suite): Uint8Array {
   const { authentication, integrity, confidentiality } = suite;

@@ -1,5 +1,6 @@
 // The supported IPMI 2.0 cipher suites and their HMACs.
-// Source: IPMI 2.0 specification, tables 22-20 (suites), 13-17 to 13-19 (algorithms), section 13.31 and following (codes, keys).
+// Source: IPMI 2.0 specification, tables 22-20 (suites), 13-17 to 13-19 (algorithms), section 13.31 and following
+// (codes, keys).
 
 import { createHmac, timingSafeEqual } from "node:crypto";
 

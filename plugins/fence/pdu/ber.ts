@@ -82,7 +82,8 @@ export function readFirst(bytes: Uint8Array): Item | undefined {
 }
 
 function readItem(bytes: Uint8Array, at: number): { readonly item: Item; readonly end: number } | undefined {
-  const [tag, short] = [bytes[at], bytes[at + 1]];
+  const tag = bytes[at];
+  const short = bytes[at + 1];
   if (tag === undefined || short === undefined) return undefined;
   let begin = at + 2;
   let length = short;

@@ -1,4 +1,5 @@
-// Fence device for rack PDUs over SNMP. pcmk_host_map maps each node to its outlet, or to a comma-separated list for several power supplies.
+// Fence device for rack PDUs over SNMP. pcmk_host_map maps each node to its outlet, or to a comma-separated list for
+// several power supplies.
 
 import {
   AgentError,

@@ -1,5 +1,6 @@
 // Encodes SNMP requests and decodes responses, without their message envelope.
-// Source: RFC 3416, 3 (PDUs); RFC 1157, 4.1 for version 1, which says "noSuchName" where later versions say which value is missing.
+// Source: RFC 3416, 3 (PDUs); RFC 1157, 4.1 for version 1, which says "noSuchName" where later versions say which value
+// is missing.
 
 import { randomBytes } from "node:crypto";
 import { type Item, item, numberItem, oidItem, readItems, readNumber, readOid, Tag } from "./ber.ts";
@@ -43,7 +44,8 @@ export function emptyRequest(number: number): Uint8Array {
 
 export function readResponse({ tag, content }: Item): SnmpResponse | undefined {
   const [first, second, , list] = readItems(content) ?? [];
-  const [number, error] = [readNumber(first), readNumber(second)];
+  const number = readNumber(first);
+  const error = readNumber(second);
   if (number === undefined || error === undefined || list?.tag !== Tag.Sequence) return undefined;
   const [pair] = readItems(list.content) ?? [];
   return { kind: tag, number, error, variable: pair && readVariable(pair) };

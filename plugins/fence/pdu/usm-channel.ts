@@ -70,7 +70,8 @@ function readMessage(bytes: Uint8Array, { number, keys }: Envelope): Message | u
   const isOurs =
     readNumber(version) === VERSION && readNumber(responseId) === number && readNumber(model) === USER_BASED;
   const [id, first, second, , code, salt] = readItems(readFirst(security?.content ?? bytes)?.content ?? bytes) ?? [];
-  const [boots, time] = [readNumber(first), readNumber(second)];
+  const boots = readNumber(first);
+  const time = readNumber(second);
   if (!isOurs || data === undefined || id === undefined || boots === undefined || time === undefined) return undefined;
   const claims = ((flags?.content[0] ?? 0) & Flag.Authenticated) !== 0;
   if (claims && (keys === undefined || code === undefined || !isAuthentic(keys, bytes, code.content))) return undefined;

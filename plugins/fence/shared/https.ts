@@ -8,7 +8,10 @@ export function originOf(scheme: "http" | "https", address: string, port: number
   return `${scheme}://${address.includes(":") ? `[${address}]` : address}:${port}`;
 }
 
-/** Sends a request. The server's certificate must have the fingerprint, or else be signed by `ca` or by an authority of this machine. */
+/**
+ * Sends a request. The server's certificate must have the fingerprint, or else be signed by `ca` or by an authority of
+ * this machine.
+ */
 export async function fetchTrusted(
   fetch: Fetch,
   url: string,

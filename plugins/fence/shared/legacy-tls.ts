@@ -6,7 +6,10 @@ export const LegacyTls = Type.Optional(
   Type.Boolean({ description: "Also accept TLS 1.0 and 1.1, small keys and unsafe renegotiation, for old firmware" }),
 );
 
-/** Replaces the node's advice to authors by advice to operators. Undefined for any other error. `better`: what to try first. */
+/**
+ * Replaces the node's advice to authors by advice to operators. Undefined for any other error. `better`: what to try
+ * first.
+ */
 export function obsoleteTls(error: unknown, better: string): AgentError | undefined {
   if (!(error instanceof Error) || !error.message.includes("legacyTls")) return undefined;
   const [what] = error.message.split(". ");

@@ -1,5 +1,5 @@
-// The common part of smart plugs. One device serves several plugs. A target is ADDRESS, ADDRESS/CHANNEL, or several of these with commas, for a machine with
-// several power supplies.
+// The common part of smart plugs. One device serves several plugs. A target is ADDRESS, ADDRESS/CHANNEL, or several of
+// these with commas, for a machine with several power supplies.
 
 import { AgentError, Duration, type Power, powerOfAll, Secret, type Static, Type, Words } from "systole/sdk";
 

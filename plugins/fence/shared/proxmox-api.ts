@@ -82,7 +82,9 @@ export class Api {
     this.#credentials = { cookie: `PVEAuthCookie=${ticket}`, csrfpreventiontoken: CSRFPreventionToken };
   }
 
-  /** A host without quorum has an outdated configuration: a guest that it reports as stopped may run on another host. */
+  /**
+   * A host without quorum has an outdated configuration: a guest that it reports as stopped may run on another host.
+   */
   async requireQuorum(): Promise<void> {
     const members = await this.call("/cluster/status", Members);
     // A standalone host has no entry of this type.
@@ -123,7 +125,10 @@ export class Api {
   }
 }
 
-/** Logs in to the first host that has quorum. The host that has failed is often the one with the node, so responsive ones come first. */
+/**
+ * Logs in to the first host that has quorum. The host that has failed is often the one with the node, so responsive
+ * ones come first.
+ */
 export async function connect(ctx: Context): Promise<Api> {
   const hosts = ctx.params.addresses.map((address) => new Api(address, ctx));
   const responds = hosts.length > 1 ? await Promise.all(hosts.map((host) => host.isResponsive())) : [];

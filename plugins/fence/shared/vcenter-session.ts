@@ -41,7 +41,9 @@ const QUOTED_CHARACTERS = 300;
 
 const Messages = Type.Object({ messages: Type.Array(Type.Object({ default_message: Type.String() })) });
 
-/** Tests for an error such as ALREADY_IN_DESIRED_STATE, which /rest writes in lower case at the end of a longer name. */
+/**
+ * Tests for an error such as ALREADY_IN_DESIRED_STATE, which /rest writes in lower case at the end of a longer name.
+ */
 function isError({ status, text }: FetchResult, type: string): boolean {
   return status >= 400 && new RegExp(`[".]${type}"`, "i").test(text);
 }

@@ -1,4 +1,5 @@
-// `cib-change` under ACLs. The request is tied to the configuration on which it was judged, so the coordinator applies it to no other.
+// `cib-change` under ACLs. The request is tied to the configuration on which it was judged, so the coordinator applies
+// it to no other.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { isSameConfiguration } from "../../kernel/cib/precondition.ts";
@@ -24,7 +25,8 @@ export async function limitedChange(
   if (!isSameConfiguration(base, current)) {
     if (compareVersions(base, current) > 0)
       return { outcome: "refused", code: "stale", reason: "This node does not have that version yet. Try again." };
-    // Only the coordinator knows whether this is the retry of a change that it has committed. Otherwise it answers "stale".
+    // Only the coordinator knows whether this is the retry of a change that it has committed. Otherwise it answers
+    // "stale".
     return await call("cib-change", { ...options, change: { ...change, edits: [] } });
   }
 

@@ -91,7 +91,8 @@ const POLICIES: { readonly [Method in HandledMethod]: Policy<Method> } = {
     allows: (user, { resources }) => user.writesAll || resources.every((resource) => user.operates(resource)),
     needs: OPERATES,
   },
-  // Within the node, a tool reads and writes the CIB directly. After this refusal, it runs in the caller's process, as an ordinary client.
+  // Within the node, a tool reads and writes the CIB directly. After this refusal, it runs in the caller's process, as
+  // an ordinary client.
   "cluster-tool": WRITES_ALL,
   backup: WRITES_ALL,
   invite: WRITES_ALL,

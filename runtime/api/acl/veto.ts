@@ -1,4 +1,5 @@
-// Asks for the vetoes of promoted instances in place of a client, which cannot plan a change if it sees only a part of the CIB.
+// Asks for the vetoes of promoted instances in place of a client, which cannot plan a change if it sees only a part of
+// the CIB.
 
 import { checkVetoes, isVeto } from "../../client/change/veto.ts";
 import type { MoveGoal } from "../../client/wait/goal.ts";

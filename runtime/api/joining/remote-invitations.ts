@@ -1,7 +1,9 @@
-// Admits the machine of a remote or guest node with a token, and revokes its key. Nothing here can reach the cluster key.
+// Admits the machine of a remote or guest node with a token, and revokes its key. Nothing here can reach the cluster
+// key.
 //
-// The machine makes its key and starts its daemon first. Only when this member has reached that daemon does one change store the key, spend the token and
-// enable the connection. So a join that fails halfway changes nothing in the cluster, and causes no failure and no fence.
+// The machine makes its key and starts its daemon first. Only when this member has reached that daemon does one change
+// store the key, spend the token and enable the connection. So a join that fails halfway changes nothing in the
+// cluster, and causes no failure and no fence.
 
 import { randomBytes, randomUUID } from "node:crypto";
 import { Compile } from "typebox/schema";

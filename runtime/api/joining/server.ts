@@ -1,5 +1,6 @@
-// The TCP port on which invited machines call. It is open only while an invitation is, and all invitations share it, so that one firewall rule is enough.
-// A connection is bound to the invitation whose secret it has proved, and reaches no other.
+// The TCP port on which invited machines call. It is open only while an invitation is, and all invitations share it, so
+// that one firewall rule is enough. A connection is bound to the invitation whose secret it has proved, and reaches no
+// other.
 
 import { once } from "node:events";
 import type { Server, TLSSocket } from "node:tls";
@@ -115,7 +116,10 @@ async function respond(offer: Offer, line: string, from: string): Promise<object
   }
 }
 
-/** Listens on the first link whose address this machine has. Prefers the link's own port number, which a firewall is likely to allow. */
+/**
+ * Listens on the first link whose address this machine has. Prefers the link's own port number, which a firewall is
+ * likely to allow.
+ */
 async function listenOnFirst(server: Server, links: ConfiguredNode["links"]): Promise<Place> {
   let failure: unknown;
   for (const { address, port } of links.flatMap((link) => [link, { ...link, port: 0 }])) {

@@ -1,6 +1,8 @@
-// Keeps the assessment current, on one node of the view. It works only while the cluster is quiet, and gives up at the next change, so no failover waits for it.
+// Keeps the assessment current, on one node of the view. It works only while the cluster is quiet, and gives up at the
+// next change, so no failover waits for it.
 //
-// The members are polled for what only they know. While that and the CIB stay the same, the result is published again without planning. Nothing is stored.
+// The members are polled for what only they know. While that and the CIB stay the same, the result is published again
+// without planning. Nothing is stored.
 
 import { isSkewed } from "../../client/what-if/clocks.ts";
 import type { Snapshot } from "../../client/what-if/predict.ts";

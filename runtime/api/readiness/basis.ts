@@ -1,4 +1,5 @@
-// Tells whether a change of the CIB can change the assessment. It runs on every change, so it compares by identity where it can.
+// Tells whether a change of the CIB can change the assessment. It runs on every change, so it compares by identity
+// where it can.
 
 import { reportedFailover } from "../../client/what-if/candidates.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
@@ -19,7 +20,8 @@ export function differsForAssessment(before: Element, after: Element): boolean {
   if (childNamed(before, "configuration") !== childNamed(after, "configuration")) return true;
 
   const statesOf = (cib: Element) => childrenNamed(childNamed(cib, "status"), "node_state");
-  const [earlier, later] = [statesOf(before), statesOf(after)];
+  const earlier = statesOf(before);
+  const later = statesOf(after);
   return earlier.length !== later.length || later.some((state, at) => differs(earlier[at], state, after));
 }
 

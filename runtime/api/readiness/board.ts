@@ -1,4 +1,5 @@
-// The latest assessment on one node. Each node decides for itself whether that is still current, so a lost or slow assessor leaves no stale verdict.
+// The latest assessment on one node. Each node decides for itself whether that is still current, so a lost or slow
+// assessor leaves no stale verdict.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
@@ -37,7 +38,8 @@ export class ReadinessBoard {
   /** Call on every change of the cluster. True if it outdates the assessment. */
   track(): boolean {
     const { cib, standing } = this.#cluster;
-    const [view, version] = [viewKey(standing), versionOf(cib)];
+    const view = viewKey(standing);
+    const version = versionOf(cib);
     // A node that joins may adopt a lower version.
     const matters =
       view !== this.#view || compareVersions(version, this.#since) < 0 || differsForAssessment(this.#cib, cib);

@@ -1,4 +1,5 @@
-// Chooses the thread for an assessment by the planner's rule. A large cluster gets one of its own, so that a failover plan never waits behind it.
+// Chooses the thread for an assessment by the planner's rule. A large cluster gets one of its own, so that a failover
+// plan never waits behind it.
 
 import { once } from "node:events";
 import { setImmediate as nextTurn } from "node:timers/promises";

@@ -1,4 +1,5 @@
-// The attributes that a guest may write for the node of its machine or container, under `container-attribute-target=host`.
+// The attributes that a guest may write for the node of its machine or container, under
+// `container-attribute-target=host`.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
@@ -16,7 +17,10 @@ export interface HostWrite {
   readonly name: string;
 }
 
-/** Only the resource's promotion score and the names that begin with its id, so that a guest cannot stop or fence its host. */
+/**
+ * Only the resource's promotion score and the names that begin with its id, so that a guest cannot stop or fence its
+ * host.
+ */
 export function mayWriteOnHost(cib: Element, { guest, resource, node, name }: HostWrite): boolean {
   const id = baseId(resource);
   const isOwnName = name === `master-${id}` || name === `master-${resource}` || name.startsWith(`${id}-`);

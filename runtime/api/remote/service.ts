@@ -1,4 +1,5 @@
-// Connects a member's links to remote nodes with the rest of the node, and relays the requests of other members to their daemons.
+// Connects a member's links to remote nodes with the rest of the node, and relays the requests of other members to
+// their daemons.
 
 import { sanitizeMessage } from "../../kernel/cib/content.ts";
 import type { NodeConfig } from "../../node/config/config.ts";

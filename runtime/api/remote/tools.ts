@@ -1,4 +1,5 @@
-// Runs Pacemaker's tools for the agents of a remote node. They see a part of the CIB, and can change only the attributes of that node.
+// Runs Pacemaker's tools for the agents of a remote node. They see a part of the CIB, and can change only the
+// attributes of that node.
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -45,7 +46,10 @@ const TOOLS: ReadonlySet<string> = new Set([
   "crm_standby",
 ]);
 
-/** A remote node has no process that could read the CIB instead. A status of this size keeps the main thread busy for some 100 ms. */
+/**
+ * A remote node has no process that could read the CIB instead. A status of this size keeps the main thread busy for
+ * some 100 ms.
+ */
 const MAX_CIB_ELEMENTS = 40_000;
 /** Calls whose cost grows with the CIB get at most a quarter of the main thread. */
 const PAUSE_FACTOR = 3;
@@ -81,7 +85,8 @@ export class RemoteTools {
     if (call.placement === "process" || (isExpensive && !hasAtMost(this.#deps.host.cib, MAX_CIB_ELEMENTS)))
       return NEEDS_PROCESS;
 
-    let [out, err] = ["", ""];
+    let out = "";
+    let err = "";
     const writes: RemoteAttribute[] = [];
     const context: ToolContext = {
       // An operator there counts as an agent: the tool cannot wait for a write that the daemon makes after it.
@@ -184,11 +189,13 @@ export function requireOwnAttributes(cib: Element, result: EditResult, node: str
   const applied = applyEdits(cib, result.edits);
   if (!applied.ok) throw foreignChange(node);
 
-  const [before, after] = [configuredNode(cib, node), configuredNode(applied.cib, node)];
+  const before = configuredNode(cib, node);
+  const after = configuredNode(applied.cib, node);
   const isOwnEntry = after === before || (after?.attributes["type"] === "remote" && after.attributes["uname"] === node);
   if (!isOwnEntry || !sameElements(allBut(node, cib), allBut(node, applied.cib))) throw foreignChange(node);
 
-  const [old, now] = [pairsOf(before), pairsOf(after)];
+  const old = pairsOf(before);
+  const now = pairsOf(after);
   const isUnchanged = (pair: Element, others: readonly Element[]) => others.some((one) => sameElement(one, pair));
   for (const { attributes } of old.filter((pair) => !isUnchanged(pair, now)))
     requireAllowed(cib, node, attributes["name"] ?? "", null);

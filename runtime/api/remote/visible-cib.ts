@@ -1,4 +1,5 @@
-// The CIB as the tools on a remote node see it. It starts from what a read-only user sees, and keeps only what agents need.
+// The CIB as the tools on a remote node see it. It starts from what a read-only user sees, and keeps only what agents
+// need.
 
 import { type Element, withChildren } from "../../kernel/cib/element.ts";
 import { isResource, primitiveIds } from "../../model/cib/resources.ts";

@@ -1,4 +1,5 @@
-// Fallback for ask.pl where Perl is missing. It imports nothing from the project, because every module would slow down each monitor.
+// Fallback for ask.pl where Perl is missing. It imports nothing from the project, because every module would slow down
+// each monitor.
 
 import { spawnSync } from "node:child_process";
 import { connect } from "node:net";

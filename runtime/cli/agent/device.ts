@@ -1,4 +1,5 @@
-// The verbs of `systole agent run` for a fence device. As in a cluster, a switch counts only when the power has been read back.
+// The verbs of `systole agent run` for a fence device. As in a cluster, a switch counts only when the power has been
+// read back.
 
 import type { Power } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/objects.ts";

@@ -1,5 +1,5 @@
-// Implements `systole agent run`: performs one operation with the executor's own steps (start, then monitor until running), and traces each agent call and
-// capability call. device.ts has the verbs of a fence device.
+// Implements `systole agent run`: performs one operation with the executor's own steps (start, then monitor until
+// running), and traces each agent call and capability call. device.ts has the verbs of a fence device.
 
 import { randomUUID } from "node:crypto";
 import { homedir } from "node:os";
@@ -226,8 +226,8 @@ async function validate(
 }
 
 /**
- * The host performs a stop or demotion even with invalid parameters, because something may be running. Without stored state, the agent would get no
- * parameters.
+ * The host performs a stop or demotion even with invalid parameters, because something may be running. Without stored
+ * state, the agent would get no parameters.
  */
 function endWithoutParameters(
   agent: StandaloneAgent,

@@ -1,5 +1,5 @@
-// The simulated cluster of `agent run`. Each node is a directory that holds its attributes and the last observed role of each resource, so two instances on one
-// machine can be tried as primary and replica.
+// The simulated cluster of `agent run`. Each node is a directory that holds its attributes and the last observed role
+// of each resource, so two instances on one machine can be tried as primary and replica.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -57,8 +57,8 @@ interface Call {
 }
 
 /**
- * Prints as the operation proceeds, or one JSON document at the end. The executor polls until the expected state is reached, so consecutive calls with the
- * same result are only counted.
+ * Prints as the operation proceeds, or one JSON document at the end. The executor polls until the expected state is
+ * reached, so consecutive calls with the same result are only counted.
  */
 export class TracePrinter {
   readonly #io: CliIo;

@@ -1,5 +1,5 @@
-// Completes names from the running cluster: resources, nodes, agents and their parameters. An unreachable node yields no names and no error.
-// What only one kind of name needs is imported when it is asked for.
+// Completes names from the running cluster: resources, nodes, agents and their parameters. An unreachable node yields
+// no names and no error. What only one kind of name needs is imported when it is asked for.
 
 import type { Agent } from "../../client/agents.ts";
 import type { Connection } from "../../client/connection.ts";

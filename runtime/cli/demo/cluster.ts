@@ -1,5 +1,5 @@
-// Launches the nodes of the demo and of `systole dev` as local processes in one temporary directory. The launcher only starts and signals them, so they detect every fault
-// themselves.
+// Launches the nodes of the demo and of `systole dev` as local processes in one temporary directory. The launcher only
+// starts and signals them, so they detect every fault themselves.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";

@@ -1,4 +1,5 @@
-// The demo's idle timeout: a wait fails only when the cluster stops making progress, because a busy machine is merely slow.
+// The demo's idle timeout: a wait fails only when the cluster stops making progress, because a busy machine is merely
+// slow.
 
 /** Idle time is counted in polls, so time in which this process gets no CPU does not count. */
 const POLL_INTERVAL_MS = 500;
@@ -18,7 +19,9 @@ export function onTimeout(timeout: WaitTimeout, end: () => void): () => void {
     const timer = setTimeout(end, timeout);
     return () => clearTimeout(timer);
   }
-  let [polls, idle, before] = [0, 0, timeout()];
+  let polls = 0;
+  let idle = 0;
+  let before = timeout();
   const timer = setInterval(() => {
     const now = timeout();
     polls += 1;

@@ -1,4 +1,5 @@
-// The interactive demo: a live status screen with keys that inject faults, and the web console. Without a terminal it prints events as lines.
+// The interactive demo: a live status screen with keys that inject faults, and the web console. Without a terminal it
+// prints events as lines.
 
 import { statusOfReport } from "../../client/status-of-report.ts";
 import { SystoleError } from "../../os/errors.ts";

@@ -1,7 +1,7 @@
 // The unattended demo (`npm start -- --once`): starts the cluster, fails a node, and measures the failover.
 //
-// failoverMs is measured from outside: from the signal to the first response of a process that started after it. The other three figures come from the events
-// of the surviving nodes.
+// failoverMs is measured from outside: from the signal to the first response of a process that started after it. The
+// other three figures come from the events of the surviving nodes.
 
 import { SystoleError } from "../../os/errors.ts";
 import type { ClusterEvent } from "../../services/messages.ts";

@@ -1,4 +1,5 @@
-// An HTTP client that polls the demo's web server every 2 ms, on a new connection each time, and records which node responded. It is independent of Systole.
+// An HTTP client that polls the demo's web server every 2 ms, on a new connection each time, and records which node
+// responded. It is independent of Systole.
 
 import { request } from "node:http";
 import { onTimeout, type WaitTimeout } from "./idle-timeout.ts";

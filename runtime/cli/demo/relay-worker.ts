@@ -16,7 +16,8 @@ for (const link of links) {
     to.socket.on("message", (bytes, source) => {
       const from = ends.find(({ own }) => own === source.address);
       if (from === undefined || Atomics.load(cut, from.index) === 1 || Atomics.load(cut, to.index) === 1) return;
-      // The receiver knows the sender by its relayed address. A datagram that cannot be sent is lost, as on any network.
+      // The receiver knows the sender by its relayed address. A datagram that cannot be sent is lost, as on any
+      // network.
       from.socket.send(bytes, port, to.own, () => {});
     });
     bindings.push(once(to.socket.bind({ address: to.relayed, port, exclusive: true }), "listening"));

@@ -1,5 +1,5 @@
-// The network of the interactive demo, which can be cut without root. Each node's file lists its peers at addresses of this relay.
-// The relay has its own thread: a launcher that waits for its terminal must not separate the nodes.
+// The network of the interactive demo, which can be cut without root. Each node's file lists its peers at addresses of
+// this relay. The relay has its own thread: a launcher that waits for its terminal must not separate the nodes.
 
 import { once } from "node:events";
 import type { Worker } from "node:worker_threads";

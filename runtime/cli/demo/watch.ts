@@ -13,7 +13,9 @@ const CONNECT_INTERVAL_MS = 80;
 const CONNECT_TIMEOUT_MS = 30_000;
 /** Longer than for a command: all nodes of the demonstration share one machine. */
 const STATUS_TIMEOUT_MS = 30_000;
-/** Some changes of the status are not pushed. Most of them follow a push, so the poll backs off while the node is quiet. */
+/**
+ * Some changes of the status are not pushed. Most of them follow a push, so the poll backs off while the node is quiet.
+ */
 const POLL_INTERVAL_MS = { min: 250, max: 1_000 } as const;
 
 export interface NodeReport {

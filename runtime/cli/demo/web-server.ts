@@ -1,4 +1,5 @@
-// The demo's service: an HTTP server that reports its node and start time. The `process` agent runs it as an ordinary program.
+// The demo's service: an HTTP server that reports its node and start time. The `process` agent runs it as an ordinary
+// program.
 //
 // usage: web-server ADDRESS PORT
 

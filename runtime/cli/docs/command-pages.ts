@@ -1,4 +1,5 @@
-// Generates the man pages of the commands from the same definitions as --help: systole(1), and one page for each top-level command.
+// Generates the man pages of the commands from the same definitions as --help: systole(1), and one page for each
+// top-level command.
 
 import type { Argument, Command, Option } from "commander";
 import { ALIASES } from "../aliases.ts";

@@ -1,4 +1,5 @@
-// Collects the man pages of the release: commands, the configuration file and the options. Run as a program, it writes them into a directory for packaging.
+// Collects the man pages of the release: commands, the configuration file and the options. Run as a program, it writes
+// them into a directory for packaging.
 
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
-// The stable reason codes of `systole explain --json`. Texts may be reworded; codes may not. A test compares this table with the codes that the scheduler
-// records.
+// The stable reason codes of `systole explain --json`. Texts may be reworded; codes may not. A test compares this table
+// with the codes that the scheduler records.
 
 /** Details are in the other fields of a reason. */
 export const REASON_CODES: Readonly<Record<string, string>> = {

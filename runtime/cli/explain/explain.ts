@@ -1,4 +1,5 @@
-// Implements `systole explain` and `resource why`: reads a CIB, runs the scheduler with explanations, and prints the report.
+// Implements `systole explain` and `resource why`: reads a CIB, runs the scheduler with explanations, and prints the
+// report.
 
 import { explanationLines, reportOn } from "../../client/explain.ts";
 import { queryReport } from "../../client/session.ts";

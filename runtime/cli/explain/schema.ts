@@ -1,4 +1,5 @@
-// The stable schema of `systole explain --json`. The members are documented in runtime/services/scheduler/explain, and the codes in codes.ts.
+// The stable schema of `systole explain --json`. The members are documented in runtime/services/scheduler/explain, and
+// the codes in codes.ts.
 
 import Type, { type Static } from "typebox";
 import { editSchema, patchsetSchema } from "../../protocol/peer/kernel.ts";

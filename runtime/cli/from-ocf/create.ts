@@ -1,5 +1,5 @@
-// `systole new resource-agent NAME --from ocf:PROVIDER:TYPE`: creates a project that wraps an installed OCF agent. It works at once, and its author replaces
-// one function at a time.
+// `systole new resource-agent NAME --from ocf:PROVIDER:TYPE`: creates a project that wraps an installed OCF agent. It
+// works at once, and its author replaces one function at a time.
 
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -103,7 +103,8 @@ function nodesOf(
 }
 
 /**
- * `given` is the number of nodes on the command line, for a file without a nodelist. `keeps` means that Corosync stays in use, which implies version 3.
+ * `given` is the number of nodes on the command line, for a file without a nodelist. `keeps` means that Corosync stays
+ * in use, which implies version 3.
  * @throws with the line of a value that Corosync would refuse.
  */
 export function corosyncSettings(file: CorosyncFile, given: number, keepsTransport: boolean): CorosyncSettings {

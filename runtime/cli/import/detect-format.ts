@@ -1,4 +1,5 @@
-// Detects the format of an input file from its content, and names the right command for formats that cannot be imported.
+// Detects the format of an input file from its content, and names the right command for formats that cannot be
+// imported.
 
 import { isIP } from "node:net";
 import { basename } from "node:path";

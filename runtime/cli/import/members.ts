@@ -51,7 +51,10 @@ function place({ line }: FoundNode): string {
 
 type Addresses = readonly (string | undefined)[];
 
-/** A node without a valid name is named by a matching `--address`, by the local host name, or by its host name in the file. */
+/**
+ * A node without a valid name is named by a matching `--address`, by the local host name, or by its host name in the
+ * file.
+ */
 function nameOf(node: FoundNode, addresses: Addresses, given: GivenAddresses, local: LocalHost): string | undefined {
   if (node.name !== undefined && NAME.test(node.name)) return node.name;
   const named = [...given].find(([, list]) => list.some((address) => addresses.includes(address)))?.[0];

@@ -1,4 +1,5 @@
-// The last stage of a corosync.conf or ha.cf import: identifies the local node, renders the file, and lists the next steps.
+// The last stage of a corosync.conf or ha.cf import: identifies the local node, renders the file, and lists the next
+// steps.
 
 import { dirname, join } from "node:path";
 import { formatNodeFile } from "../../node/config/node-file.ts";

@@ -1,4 +1,5 @@
-// The data of a migration from Pacemaker: the survey of the running cluster, the operator's choices, and the conversions in both directions.
+// The data of a migration from Pacemaker: the survey of the running cluster, the operator's choices, and the
+// conversions in both directions.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -35,7 +36,9 @@ const problemSchema = Type.Object({
   text: Type.String(),
 });
 
-/** It has no value of an `lrm://` secret, but the CIB may have passwords: store it for root only, and never print it. */
+/**
+ * It has no value of an `lrm://` secret, but the CIB may have passwords: store it for root only, and never print it.
+ */
 export const surveySchema = Type.Object({
   epochMs: Type.Integer(),
   /** The name of this machine in the cluster. All but the CIB was seen only there. */
@@ -69,7 +72,10 @@ export interface Choices {
 }
 
 export interface Finding {
-  /** `blocking`: the migration must not begin. `difference`: the cluster will behave differently. `note`: what is carried over, and how. */
+  /**
+   * `blocking`: the migration must not begin. `difference`: the cluster will behave differently. `note`: what is
+   * carried over, and how.
+   */
   readonly severity: "blocking" | "difference" | "note";
   readonly code: string;
   /** For people, without secrets. A blocking one says what to do. */

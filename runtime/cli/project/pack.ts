@@ -1,4 +1,5 @@
-// Packs a plugin project for distribution: its bundle, the types of its parameters and the licences of its libraries, without sources or dependencies.
+// Packs a plugin project for distribution: its bundle, the types of its parameters and the licences of its libraries,
+// without sources or dependencies.
 
 import type { KeyObject } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";

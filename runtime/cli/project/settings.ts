@@ -58,7 +58,9 @@ export const README_END = `
 - The SDK reference is \`node_modules/systole/docs/sdk.md\`, beside the rest of the manual.
 `;
 
-/** `npm publish` takes only what `prepack` writes. Only Systole reads the condition `systole`, which names the source. */
+/**
+ * `npm publish` takes only what `prepack` writes. Only Systole reads the condition `systole`, which names the source.
+ */
 function publishedMembers(name: string): object {
   return { exports: { systole: `./${name}.ts`, types: `./${PACKED_FILES.types}` }, files: [PACKED_DIRECTORY] };
 }
@@ -93,7 +95,10 @@ export function writeSettings(project: string, name: string, isSandboxed: boolea
   writeFileSync(join(project, ".gitignore"), `node_modules/\n${isSandboxed ? `/${PACKED_DIRECTORY}/\n/*.tgz\n` : ""}`);
 }
 
-/** Links this release and its tools into the project, so that it works without a registry. `npm install` replaces the links. */
+/**
+ * Links this release and its tools into the project, so that it works without a registry. `npm install` replaces the
+ * links.
+ */
 export function linkPackages(project: string): void {
   const modules = join(project, "node_modules");
   for (const directory of ["@types", ".bin"]) mkdirSync(join(modules, directory), { recursive: true });

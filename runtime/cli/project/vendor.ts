@@ -1,5 +1,5 @@
-// Vendors the running release into a project as a tarball. Systole is in no registry, so a dependency on "systole" would install whatever a stranger has
-// published under that name.
+// Vendors the running release into a project as a tarball. Systole is in no registry, so a dependency on "systole"
+// would install whatever a stranger has published under that name.
 
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
@@ -38,8 +38,8 @@ function releaseFiles(): PackageFile[] {
 }
 
 /**
- * Makes the project depend on a copy of this release, and removes the copy that it had. Returns the path of the copy within the project.
- * Throws SystoleError: `not-found` or `request-invalid` (package.json), `directory-unwritable`.
+ * Makes the project depend on a copy of this release, and removes the copy that it had. Returns the path of the copy
+ * within the project. Throws SystoleError: `not-found` or `request-invalid` (package.json), `directory-unwritable`.
  */
 export async function vendorRelease(project: string): Promise<string> {
   const manifest = readManifest(project);

@@ -1,4 +1,5 @@
-// What the checks work with: the agent, its resource and the real service, and the steps that bring them into a known state.
+// What the checks work with: the agent, its resource and the real service, and the steps that bring them into a known
+// state.
 
 import { NotChecked, Violation } from "../../../sdk/testing/conformance/finding.ts";
 import type { HostedAgent } from "./hosted-agent.ts";
@@ -6,7 +7,9 @@ import { type Resource, STARTED_PROMOTED } from "./resource.ts";
 import type { RuleName } from "./rules.ts";
 import { formatParts, type Part, Service, signalAll, without } from "./service.ts";
 
-/** For a first try, where an agent would otherwise use up its timeout. Only the agent's own timeout proves a violation. */
+/**
+ * For a first try, where an agent would otherwise use up its timeout. Only the agent's own timeout proves a violation.
+ */
 export const SHORT_TIMEOUT_MS = 2_500;
 
 export interface Check {
@@ -78,7 +81,10 @@ export class Bench {
     await this.expect("running", rule, "after a start");
   }
 
-  /** Promotes the service if it can: that role has the clients and the data, and an unpromoted instance may only be waiting. */
+  /**
+   * Promotes the service if it can: that role has the clients and the data, and an unpromoted instance may only be
+   * waiting.
+   */
   async ensureServing(): Promise<void> {
     const { resource } = this;
     const isPromoted = this.agent.cluster.roleOf(resource.id) === "promoted";

@@ -1,4 +1,5 @@
-// Changes to the replies that an agent gets, made between the plugin host and the sandbox. The programs and the service are real.
+// Changes to the replies that an agent gets, made between the plugin host and the sandbox. The programs and the service
+// are real.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { AgentError, type ByteReader, type Subprocess } from "../../../sdk/mod.ts";

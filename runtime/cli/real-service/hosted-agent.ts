@@ -1,4 +1,5 @@
-// The agent under test, in the plugin host and sandbox of a node. It notes what the agent uses, and can alter the replies that the agent gets.
+// The agent under test, in the plugin host and sandbox of a node. It notes what the agent uses, and can alter the
+// replies that the agent gets.
 
 import { join } from "node:path";
 import Type from "typebox";

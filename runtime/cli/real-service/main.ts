@@ -1,4 +1,5 @@
-// The program of `systole conform --real` in the isolation. Nothing of the author's runs before the isolation is verified.
+// The program of `systole conform --real` in the isolation. Nothing of the author's runs before the isolation is
+// verified.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -73,7 +73,9 @@ export class Resource {
     return this.#read({ ...this.#operation("monitor", limitMs), intervalMs: RECURRING_INTERVAL_MS });
   }
 
-  /** Monitors until the running instance offers itself for promotion, if it ever does. The cluster promotes no other. */
+  /**
+   * Monitors until the running instance offers itself for promotion, if it ever does. The cluster promotes no other.
+   */
   async awaitCandidacy(): Promise<boolean> {
     const { cluster, manifest } = this.#agent;
     if (!manifest.functions.includes("promotion.promote")) return false;

@@ -1,4 +1,5 @@
-// Runs the checks of an agent against its real service: starts their program in the isolation, and waits for its report.
+// Runs the checks of an agent against its real service: starts their program in the isolation, and waits for its
+// report.
 
 import { dirname } from "node:path";
 import { Value } from "typebox/value";
@@ -16,7 +17,10 @@ function program(): string[] {
   return [process.execPath, ...(file.endsWith(".ts") ? ["--import", import.meta.resolve("tsx")] : []), file];
 }
 
-/** The release with the packages beside it, Node.js, and the compiled module of a plugin with full trust. Any other plugin travels in the request. */
+/**
+ * The release with the packages beside it, Node.js, and the compiled module of a plugin with full trust. Any other
+ * plugin travels in the request.
+ */
 function ownDirectories({ module, fullTrust }: Request["source"]): string[] {
   const release = dirname(releaseFile("package.json", "../package.json"));
   const compiled = fullTrust ? [dirname(module)] : [];
@@ -30,7 +34,9 @@ function refusal(why: string): SystoleError {
   });
 }
 
-/** `directories`: those that must be visible inside, even below /tmp. Resolves when no process of the isolation is left. */
+/**
+ * `directories`: those that must be visible inside, even below /tmp. Resolves when no process of the isolation is left.
+ */
 export async function checkRealService(
   request: Omit<Request, "outside">,
   directories: readonly string[],

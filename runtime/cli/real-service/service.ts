@@ -1,5 +1,5 @@
-// The truth about the service, without asking the agent. The namespaces are private, so every process, address and mount that has appeared since the setup
-// is a part of the service, unless it belongs to the plugin host.
+// The truth about the service, without asking the agent. The namespaces are private, so every process, address and
+// mount that has appeared since the setup is a part of the service, unless it belongs to the plugin host.
 
 import { spawnSync } from "node:child_process";
 import { networkInterfaces } from "node:os";
@@ -109,7 +109,10 @@ export class Service {
     return without(added, this.#before);
   }
 
-  /** From now on, a new child of the setup's processes is a part of the service: an engine may have started it for the agent. */
+  /**
+   * From now on, a new child of the setup's processes is a part of the service: an engine may have started it for the
+   * agent.
+   */
   endSetup(): void {
     if (this.#isSetupOver) return;
     this.parts();
@@ -136,7 +139,10 @@ export class Service {
     return [...this.#processes(), ...addresses(), ...mounts()];
   }
 
-  /** Between two calls, the children of this process are daemons or helpers of the plugin host. A plugin with full trust starts programs itself. */
+  /**
+   * Between two calls, the children of this process are daemons or helpers of the plugin host. A plugin with full trust
+   * starts programs itself.
+   */
   #processes(): Part[] {
     const { daemons, source } = this.#agent;
     const live = allPids().flatMap((pid) => {

@@ -1,4 +1,5 @@
-// Runs the checks one after the other on the same service, and gives each rule its verdict. A rule is kept only if its check has run to its end.
+// Runs the checks one after the other on the same service, and gives each rule its verdict. A rule is kept only if its
+// check has run to its end.
 
 import { existsSync } from "node:fs";
 import { basename } from "node:path";
@@ -16,7 +17,10 @@ import { SIBLING_CHECKS } from "./checks/siblings.ts";
 import type { RealReport, Request } from "./messages.ts";
 import { RULES, type RuleName } from "./rules.ts";
 
-/** It judges the calls of all other checks, so it comes last. A denial is reported even if it has caused another violation. */
+/**
+ * It judges the calls of all other checks, so it comes last. A denial is reported even if it has caused another
+ * violation.
+ */
 const PERMISSIONS: RuleName = "declares-what-it-uses";
 
 /** The checks that kill come last: an agent may rightly refuse to promote a copy that has crashed. */

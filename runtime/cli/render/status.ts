@@ -1,4 +1,5 @@
-// Renders the cluster status for a terminal. `status`, `status --watch` and the demo share it; the wording comes from runtime/model/status/.
+// Renders the cluster status for a terminal. `status`, `status --watch` and the demo share it; the wording comes from
+// runtime/model/status/.
 
 import { attributeRows } from "../../model/status/attributes.ts";
 import {
@@ -40,7 +41,10 @@ type Glyphs = Readonly<Record<StatusLabel["sign"], string>>;
 const UNICODE: Glyphs = { good: "●", idle: "○", bad: "✖", busy: "◐", open: "▾" };
 const ASCII: Glyphs = { good: "*", idle: "-", bad: "X", busy: "~", open: "+" };
 
-/** Each line fits `options.width`. `isFull` adds all remote nodes, their connections, all node attributes, and the full reason for a missing quorum. */
+/**
+ * Each line fits `options.width`. `isFull` adds all remote nodes, their connections, all node attributes, and the full
+ * reason for a missing quorum.
+ */
 export function renderStatus(status: ClusterStatus, options: RenderOptions, isFull = false): string[] {
   const wrapped = ({ text, tone }: StyledText) => wrap(text, "  ", options, tone);
   const warning = (text: string) => wrap(text, "  ", options, "warn");

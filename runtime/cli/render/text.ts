@@ -1,6 +1,7 @@
 // Terminal text layout: colour, aligned columns, wrapping and truncation.
 //
-// Text from agents and peers passes through here, so control characters are removed: an escape sequence in a failure reason must not reach the terminal.
+// Text from agents and peers passes through here, so control characters are removed: an escape sequence in a failure
+// reason must not reach the terminal.
 
 import type { Tone as StatusTone } from "../../model/status/format.ts";
 

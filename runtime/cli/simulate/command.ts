@@ -124,8 +124,8 @@ const SHORT_RUN_FLAGS = ["--max-inlined-bytecode-size-cumulative=150"];
 /**
  * V8 flags for planning one CIB. The defaults are tuned for long runs, and cost a quarter more for 1,000 resources.
  *
- * - Collect type feedback from the first call and optimise sooner (the default budget is 132 KiB), so that a second plan runs optimised code. With the
- * lower budget alone, V8 optimises for the wrong types.
+ * - Collect type feedback from the first call and optimise sooner (the default budget is 132 KiB), so that a second
+ *   plan runs optimised code. With the lower budget alone, V8 optimises for the wrong types.
  * - Scavenge on one thread: a plan stays live while it is built, and two threads copy it at twice the cost.
  */
 const SINGLE_CIB_FLAGS = ["--no-lazy-feedback-allocation", "--no-parallel-scavenge"];
@@ -134,8 +134,10 @@ const SINGLE_CIB_FLAGS = ["--no-lazy-feedback-allocation", "--no-parallel-scaven
  * More of them for Node.js 20. Later releases have other compilers, and print an error for a flag that they lack.
  *
  * - The lower budget.
- * - No pretenuring: all of a plan dies with it, and each change of V8's guess discards the optimised code that allocates there.
- * - No inlined array methods: an inlined `map` returns another kind of array than the built-in one, which deoptimises all that reads it.
+ * - No pretenuring: all of a plan dies with it, and each change of V8's guess discards the optimised code that
+ *   allocates there.
+ * - No inlined array methods: an inlined `map` returns another kind of array than the built-in one, which deoptimises
+ *   all that reads it.
  * - No loop peeling: it compiles the body of each loop twice.
  */
 const NODE_20_FLAGS = [

@@ -1,7 +1,7 @@
 // `simulate --profile`: schedules each CIB repeatedly, and reports the CPU time.
 //
-// A pass covers everything from the parsed document to the graph. Only the checks of unchanged elements for comments, date rules and old syntax are
-// cached between passes, as in a node. XML parsing and output are not timed.
+// A pass covers everything from the parsed document to the graph. Only the checks of unchanged elements for comments,
+// date rules and old syntax are cached between passes, as in a node. XML parsing and output are not timed.
 
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -40,7 +40,9 @@ function profiledFiles(path: string): string[] {
     .map((name) => `${path}/${name}`);
 }
 
-/** The scheduler caches what it derives from a configuration and from a node's state, by the identity of those elements. */
+/**
+ * The scheduler caches what it derives from a configuration and from a node's state, by the identity of those elements.
+ */
 function unseen(cib: Element): Element {
   const copy = (part: Element): Element => ({ ...part, children: part.children.map((child) => ({ ...child })) });
   return { ...cib, children: cib.children.map(copy) };

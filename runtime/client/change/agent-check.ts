@@ -1,5 +1,5 @@
-// Asks the connected node whether its agents can run a configuration. Current nodes enforce the same rules on each change;
-// the client needs them for previews, warnings and older nodes.
+// Asks the connected node whether its agents can run a configuration. Current nodes enforce the same rules on each
+// change; the client needs them for previews, warnings and older nodes.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibChange } from "../../kernel/messages.ts";

@@ -1,4 +1,5 @@
-// Ties a change to its preview: to the configuration that the operator has seen, and to the harm that they have accepted.
+// Ties a change to its preview: to the configuration that the operator has seen, and to the harm that they have
+// accepted.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";

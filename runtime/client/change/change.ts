@@ -29,7 +29,10 @@ import { checkVetoes, previewVeto } from "./veto.ts";
 
 /** How often a change is recomputed because the configuration changed under it. */
 const STALE_ATTEMPTS = 20;
-/** After this many lost races, only the elements that a change writes must be unchanged, so that a writer in a tight loop cannot starve it. */
+/**
+ * After this many lost races, only the elements that a change writes must be unchanged, so that a writer in a tight
+ * loop cannot starve it.
+ */
 const SERIAL_ATTEMPTS = 3;
 const MAX_BACKOFF_MS = 500;
 

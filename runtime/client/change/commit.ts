@@ -67,7 +67,10 @@ export async function commit(
   }
 }
 
-/** The draft's edits for a later CIB; undefined if an operator has changed that, or an agent an element that the draft writes. */
+/**
+ * The draft's edits for a later CIB; undefined if an operator has changed that, or an agent an element that the draft
+ * writes.
+ */
 async function rebasedEdits(
   session: Session,
   { edits, before, after, version }: Draft,

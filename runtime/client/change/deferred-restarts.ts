@@ -1,4 +1,5 @@
-// Finds restarts that the cluster would defer because the service is unmanaged. They are refused or announced, never silent.
+// Finds restarts that the cluster would defer because the service is unmanaged. They are refused or announced, never
+// silent.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";

@@ -8,7 +8,9 @@ import type { CibPair, Interruption } from "./types.ts";
 /** Actions that end a role which is taken up again. */
 const INTERRUPTING = /^(?:Move|Restart|Recover|Demote|Re-promote)\b/;
 
-/** `actions`: those that the change adds to the plan. A service whose chain of steps is not on record gets no estimate. */
+/**
+ * `actions`: those that the change adds to the plan. A service whose chain of steps is not on record gets no estimate.
+ */
 export async function estimateDowntime(
   connection: Connection,
   change: CibPair,

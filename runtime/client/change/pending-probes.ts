@@ -1,5 +1,6 @@
-// Finds the speculative actions of a plan. The scheduler assumes that an unprobed resource is stopped, as after a cleanup, so it plans a start and
-// the restart of all dependents. The coordinator does neither if the probe finds the resource running.
+// Finds the speculative actions of a plan. The scheduler assumes that an unprobed resource is stopped, as after a
+// cleanup, so it plans a start and the restart of all dependents. The coordinator does neither if the probe finds the
+// resource running.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { baseId } from "../../model/cib/resources.ts";

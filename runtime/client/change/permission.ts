@@ -9,7 +9,10 @@ import type { Connection } from "../connection.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import type { Draft } from "./types.ts";
 
-/** Undefined if they allow it. Only the node can tell, because the rules and what they protect may be hidden from the client. */
+/**
+ * Undefined if they allow it. Only the node can tell, because the rules and what they protect may be hidden from the
+ * client.
+ */
 export async function aclRefusal(connection: Connection, { before, edits }: Draft): Promise<string | undefined> {
   if (edits.length === 0 || (connection.hello.featureLevel ?? 0) < FEATURES.acls) return undefined;
   if (!isPartialView(before) && !isEnforced(before)) return undefined;

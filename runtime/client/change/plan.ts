@@ -1,4 +1,5 @@
-// Plans a change. The scheduler runs on the changed and on the current CIB, so that what would happen anyway is not attributed to the change.
+// Plans a change. The scheduler runs on the changed and on the current CIB, so that what would happen anyway is not
+// attributed to the change.
 
 import { runTransition } from "../../formats/simulate/run-transition.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";

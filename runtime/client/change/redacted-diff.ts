@@ -32,7 +32,8 @@ export async function redactedDiff(connection: Connection, pair: CibPair): Promi
 
 /** `names`: the parameters that agents declare secret. */
 export function diffWithout(names: ReadonlySet<string>, pair: CibPair): RedactedDiff {
-  const [old, next] = [configurationOf(pair.before), configurationOf(pair.after)];
+  const old = configurationOf(pair.before);
+  const next = configurationOf(pair.after);
   const redact = (configuration: Element): Element => createCibRedactor(configuration, names).shown(configuration);
   const before = redact(old);
   const visible = diffElements(before, redact(next));

@@ -1,4 +1,5 @@
-// Guards the services that a remote node runs while the cluster cannot stop them. Without its connection, only a fence could.
+// Guards the services that a remote node runs while the cluster cannot stop them. Without its connection, only a fence
+// could.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isConnected, isSeen, remoteNodes } from "../../model/cib/remote-nodes.ts";

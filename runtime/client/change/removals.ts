@@ -1,5 +1,6 @@
-// Refuses a change that takes a running service from its resource while the cluster cannot stop it: a rename, an unclone, or any removal on an offline node.
-// The service would run twice, or be stopped later although it is still configured.
+// Refuses a change that takes a running service from its resource while the cluster cannot stop it: a rename, an
+// unclone, or any removal on an offline node. The service would run twice, or be stopped later although it is still
+// configured.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { momentAt } from "../../model/cib/moment.ts";
@@ -15,11 +16,13 @@ const RISK =
   "The cluster stops a removed service or a surplus instance once its node is online and out of maintenance. Until then, resources that you add do not start, and an uncloned service runs twice. A renamed one is interrupted then.";
 
 /**
- * Returns the warning for a removal that is harmless or forced. `force` is undefined if the operation has no such option.
+ * Returns the warning for a removal that is harmless or forced. `force` is undefined if the operation has no such
+ * option.
  * @throws SystoleError `unmanaged`
  */
 export function checkRemovals(before: Element, after: Element, force: boolean | undefined): string[] {
-  const [old, next] = [resourcePlaces(before), resourcePlaces(after)];
+  const old = resourcePlaces(before);
+  const next = resourcePlaces(after);
   if (old === next) return [];
 
   const active = activeServices(before);
@@ -53,7 +56,8 @@ export function checkRemovals(before: Element, after: Element, force: boolean | 
 /** The orphans, of this change or an earlier one, that have the agent and parameters of a resource that it adds. */
 function renamedIds(before: Element, after: Element): Set<string> {
   const moment = momentAt(Date.now(), localZone);
-  const [old, next] = [resourcePlaces(before), resourcePlaces(after)];
+  const old = resourcePlaces(before);
+  const next = resourcePlaces(after);
   const keyOf = (cib: Element, id: string): string => {
     const definition = definitionOf(cib, id, moment);
     return `${definition?.agent} ${definition?.digest}`;

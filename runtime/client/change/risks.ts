@@ -1,4 +1,5 @@
-// Finds the outcomes of a change that a list of actions hides: what will not move, stop or run, and which nodes lose their fencing.
+// Finds the outcomes of a change that a list of actions hides: what will not move, stop or run, and which nodes lose
+// their fencing.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isPartialView } from "../../model/acl/partial.ts";

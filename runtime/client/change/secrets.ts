@@ -1,4 +1,5 @@
-// Redacts the messages about a change. The node redacts only for read-only callers, and knows no secret that is not committed yet.
+// Redacts the messages about a change. The node redacts only for read-only callers, and knows no secret that is not
+// committed yet.
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { AgentAttributes } from "../../model/agent-names.ts";

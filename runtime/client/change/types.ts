@@ -57,7 +57,10 @@ export interface ApplyOptions extends PreviewOptions, WaitOptions {
   readonly acceptLoss?: boolean;
   /** Called before running services are interrupted. False cancels the change with `not-confirmed`. */
   readonly confirm?: (impact: Impact) => boolean | Promise<boolean>;
-  /** Called before quorum or fencing is ended, or a service moves to a node that is not ready, with a text for each. It cancels by throwing. */
+  /**
+   * Called before quorum or fencing is ended, or a service moves to a node that is not ready, with a text for each. It
+   * cancels by throwing.
+   */
   readonly onDanger?: (dangers: readonly string[]) => void | Promise<void>;
 }
 
@@ -121,7 +124,8 @@ export interface Applied extends CibPair, Pick<EditPlan, "summary" | "notes">, P
   readonly version: CibVersion;
   readonly warnings: readonly string[];
   /**
-   * Waits until the cluster has carried the change out, and returns a sentence that says so. Where that would be "Done.", `doneText` replaces it.
+   * Waits until the cluster has carried the change out, and returns a sentence that says so. Where that would be
+   * "Done.", `doneText` replaces it.
    * @throws SystoleError `held` if it failed; `still-starting` and the like on timeout or abort
    */
   settled(options?: WaitOptions & { readonly doneText?: string }): Promise<string>;

@@ -36,7 +36,8 @@ export async function unreadyTargets(change: CibPair): Promise<string[]> {
   const { Snapshot } = await import("../wait/snapshot.ts");
   const moment = { epochMs: Date.now(), zoneMinutes: localZone };
   const at = (cib: Element) => new Snapshot(cib, clusterStatus(cib, undefined, moment));
-  const [before, after] = [at(change.before), at(change.after)];
+  const before = at(change.before);
+  const after = at(change.after);
 
   return [...after.primitives.keys()].flatMap((id) => {
     // What only starts loses nothing.

@@ -1,4 +1,5 @@
-// Lets promoted instances veto a planned switchover, or the stop of instances that they need, before anything is changed.
+// Lets promoted instances veto a planned switchover, or the stop of instances that they need, before anything is
+// changed.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";

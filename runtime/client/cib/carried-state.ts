@@ -1,4 +1,5 @@
-// The state in a CIB's status section that no probe finds again: tickets and transient attributes. Services may depend on both.
+// The state in a CIB's status section that no probe finds again: tickets and transient attributes. Services may depend
+// on both.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { statesIn } from "../../model/records/ticket-record.ts";

@@ -49,7 +49,10 @@ function sectionOf(cib: Element, name: string): Element {
 export interface ReplaceOptions {
   /** Names the document in messages and in the history. */
   readonly source: string;
-  /** Accepts a document that is based on an older version, agents that cannot run, and the removal of a service that an offline node has left running. */
+  /**
+   * Accepts a document that is based on an older version, agents that cannot run, and the removal of a service that an
+   * offline node has left running.
+   */
   readonly force?: boolean;
 }
 
@@ -123,7 +126,10 @@ export function withConfigurationOf(running: Element, document: Element): Elemen
   return withVersion(after, { ...version, epoch: version.epoch + 1, numUpdates: 0 });
 }
 
-/** Lets the cluster start without a majority of intact stores, which can lose acknowledged changes. Returns the quorum state afterwards. */
+/**
+ * Lets the cluster start without a majority of intact stores, which can lose acknowledged changes. Returns the quorum
+ * state afterwards.
+ */
 export async function acceptLoss(session: Session): Promise<StatusReport["standing"]> {
   await session.call("start-override", { who: session.who });
   let quorumState: StatusReport["standing"];

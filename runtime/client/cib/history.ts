@@ -32,7 +32,10 @@ export async function readDocumentOfVersion(connection: Connection, base: Base):
   return document && isSameConfiguration(base, versionOf(document)) ? document : undefined;
 }
 
-/** The changes after a version, and the CIB before them. That is older than the version if agents' changes around it were folded. */
+/**
+ * The changes after a version, and the CIB before them. That is older than the version if agents' changes around it
+ * were folded.
+ */
 async function readSince(connection: Connection, base: Base) {
   // ACLs may withhold the history.
   const history = await readHistory(connection).catch((error: unknown) =>
@@ -49,8 +52,8 @@ async function readSince(connection: Connection, base: Base) {
 }
 
 /**
- * The CIB at an earlier version (see `readSince`), if no operator has changed it since: there are only changes of agents, and of the cluster's own records.
- * Undefined otherwise, and where the history does not reach back to it.
+ * The CIB at an earlier version (see `readSince`), if no operator has changed it since: there are only changes of
+ * agents, and of the cluster's own records. Undefined otherwise, and where the history does not reach back to it.
  */
 export async function readUndisturbedBase(
   connection: Connection,
@@ -65,7 +68,8 @@ export async function readUndisturbedBase(
   const changes = later.filter(({ version }) => version.epoch <= epoch);
   if (changes.at(-1)?.version.epoch !== epoch) return undefined;
   for (const { number } of changes.filter((change) => !isByAgent(change))) {
-    const [before, after] = [await readDocument(connection, number - 1), await readDocument(connection, number)];
+    const before = await readDocument(connection, number - 1);
+    const after = await readDocument(connection, number);
     if (differsOnlyInRecords(before, after)) continue;
     // A database's hook writes through sudo, and so as an operator.
     if (!differsOnlyInRecords(withoutAgentNames(before), withoutAgentNames(after))) return undefined;
@@ -81,7 +85,8 @@ export async function readChange(
   const changes = await readHistory(connection);
   const entry = changes.find((each) => each.number === number);
   if (entry === undefined) {
-    const [first, last] = [changes[0], changes[changes.length - 1]];
+    const first = changes[0];
+    const last = changes[changes.length - 1];
     const known = first === undefined ? "There is none yet" : `It has ${first.number} to ${last?.number}`;
     throw refused("not-found", `There is no change ${number} in the history. ${known}: see "systole cib history".`);
   }

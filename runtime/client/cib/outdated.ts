@@ -10,8 +10,9 @@ import type { Connection } from "../connection.ts";
 import { readUndisturbedBase } from "./history.ts";
 
 /**
- * Undefined if another operator has changed the configuration since, or an agent a setting that the document changes too. `kept` names the values of agents
- * that differ in the document, where the history cannot tell whether the operator has edited them.
+ * Undefined if another operator has changed the configuration since, or an agent a setting that the document changes
+ * too. `kept` names the values of agents that differ in the document, where the history cannot tell whether the
+ * operator has edited them.
  */
 export async function withLaterAgentWrites(
   connection: Connection,

@@ -23,7 +23,10 @@ function valueProblem(value: string): string | undefined {
   return Buffer.byteLength(value) > MAX_SECRET_BYTES ? `has more than ${MAX_SECRET_BYTES} bytes` : undefined;
 }
 
-/** Creates a secret or replaces its value. `confirmed` lists the nodes that have it on disk. The others fetch it when they return. */
+/**
+ * Creates a secret or replaces its value. `confirmed` lists the nodes that have it on disk. The others fetch it when
+ * they return.
+ */
 export async function setSecret(session: Session, name: string, value: string): Promise<ApiResult<"secret-set">> {
   checkSecretName(name);
   const problem = valueProblem(value);
@@ -39,7 +42,9 @@ export async function getSecret(session: Session, name: string): Promise<string>
   return value;
 }
 
-/** `force` deletes it although the configuration refers to it. `confirmed` lists the nodes that have erased the value. */
+/**
+ * `force` deletes it although the configuration refers to it. `confirmed` lists the nodes that have erased the value.
+ */
 export async function deleteSecret(
   session: Session,
   name: string,

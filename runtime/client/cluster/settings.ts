@@ -60,7 +60,9 @@ export interface Inheritance {
   readonly omitted: readonly string[];
 }
 
-/** Adapts the inviter's file: its paths become `paths`, its addresses and devices become this machine's or the defaults. */
+/**
+ * Adapts the inviter's file: its paths become `paths`, its addresses and devices become this machine's or the defaults.
+ */
 export function inherit(invited: ConfigFile, paths: object, settings: readonly Setting[]): Inheritance {
   const isSet = (key: string) => settings.some(({ path }) => `${key}.`.startsWith(`${path.join(".")}.`));
   const { device, ...timing } = invited.watchdog ?? {};

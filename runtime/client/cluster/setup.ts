@@ -75,7 +75,9 @@ function newConfigPath(options: MachineOptions): string {
   throw refused("file-exists", text);
 }
 
-/** Rejects another machine's address now: otherwise the node would fail to start after the cluster has registered it. */
+/**
+ * Rejects another machine's address now: otherwise the node would fail to start after the cluster has registered it.
+ */
 function checkedLinks({ links = [] }: MachineOptions): Link[] {
   const own = new BlockList();
   const all = Object.values(networkInterfaces()).flatMap((entries) => entries ?? []);
@@ -152,7 +154,10 @@ export async function initCluster(cluster: string, options: MachineOptions = {})
   return writeFiles(file, text, newKey());
 }
 
-/** Registers this machine with the cluster that issued the token, and writes its files. `notes` lists settings that were not copied. */
+/**
+ * Registers this machine with the cluster that issued the token, and writes its files. `notes` lists settings that were
+ * not copied.
+ */
 export async function joinCluster(
   tokenText: string,
   options: MachineOptions = {},

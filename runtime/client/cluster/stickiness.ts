@@ -1,4 +1,5 @@
-// Default resource stickiness. Without it, the scheduler rebalances healthy services whenever a node returns or a resource moves.
+// Default resource stickiness. Without it, the scheduler rebalances healthy services whenever a node returns or a
+// resource moves.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { configuredDefaults, defaultEdits } from "../../model/edits/meta.ts";
@@ -7,7 +8,10 @@ import type { Session } from "../session.ts";
 
 export const STICKINESS = "resource-stickiness";
 
-/** Gives a new cluster the smallest stickiness: it beats load balancing, and loses to any location preference above 1 for each resource. */
+/**
+ * Gives a new cluster the smallest stickiness: it beats load balancing, and loses to any location preference above 1
+ * for each resource.
+ */
 export async function setInitialStickiness(session: Session): Promise<void> {
   await new Change(session, { edit: (cib) => defaultEdits(cib, "resources", STICKINESS, "1") }).apply();
 }

@@ -15,7 +15,8 @@ export interface UnfencedOptions {
 export function setUnfenced(session: Session, wanted: boolean, { force = false }: UnfencedOptions = {}): Change {
   return new Change(session, {
     edit: (cib) => unfencedEdits(cib, wanted, { force }),
-    // The coordinator checks this too, but a preview does not get there, and a node of an older release would accept it.
+    // The coordinator checks this too, but a preview does not get there, and a node of an older release would accept
+    // it.
     check: async (before, after) => {
       if (wanted && (session.hello.featureLevel ?? 0) < FEATURES.unfencedMode)
         throw refused(

@@ -17,7 +17,9 @@ export function readWebTokens(connection: Connection, timeoutMs = QUERY_TIMEOUT_
   return connection.call("web-tokens", {}, { timeoutMs });
 }
 
-/** The history shows its summary to read-only users, so that has no id. @throws SystoleError `node-too-old`, `no-quorum` */
+/**
+ * The history shows its summary to read-only users, so that has no id. @throws SystoleError `node-too-old`, `no-quorum`
+ */
 export async function addWebToken(session: Session, token: TokenRecord): Promise<void> {
   refuseOlderNodes(await membersBelow(session, FEATURES.webTokens), "share tokens", "Upgrade all nodes.");
   const summary = `${token.name} has a new token for the web console, as ${token.role}.`;
@@ -30,7 +32,8 @@ export async function revokeWebTokens(
   subject: string,
 ): Promise<{ readonly revoked: readonly TokenRecord[]; readonly olderNodes: readonly string[] }> {
   const olderNodes = await membersBelow(session, FEATURES.webTokens);
-  const [revocation, key] = [{ subject, epochMs: Date.now() }, randomBytes(6).toString("hex")];
+  const revocation = { subject, epochMs: Date.now() };
+  const key = randomBytes(6).toString("hex");
   const summary = `Tokens for the web console are revoked: ${subject}.`;
   const change = new Change(session, { edit: (cib) => plan(revokeEdits(cib, revocation, key), summary) });
   const { before } = await change.apply();

@@ -1,5 +1,5 @@
-// Bundles a configuration file and its imports into one module, with a source map. Only `systole/config` and files below the file's directory
-// are allowed, so the result is the same on every machine.
+// Bundles a configuration file and its imports into one module, with a source map. Only `systole/config` and files
+// below the file's directory are allowed, so the result is the same on every machine.
 
 import { existsSync, realpathSync } from "node:fs";
 import { SourceMap } from "node:module";

@@ -1,5 +1,6 @@
-// The change of a configuration file that also installs plugins. It commits twice: all plugins together, and the configuration once every member has switched to
-// them. In one commit, a service could be restarted with new parameters on a node that still runs the old version.
+// The change of a configuration file that also installs plugins. It commits twice: all plugins together, and the
+// configuration once every member has switched to them. In one commit, a service could be restarted with new parameters
+// on a node that still runs the old version.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -121,7 +122,8 @@ function halfApplied(error: unknown, pins: readonly PendingPin[]): unknown {
 
   const { originalCode, message, category, details, data } = error;
   const names = pins.map(({ plugin }) => plugin.name).join(", ");
-  // The plugins were changed, so the cause must not deny it. Only its text says so, and it may come from a node of any release. No decision depends on this match.
+  // The plugins were changed, so the cause must not deny it. Only its text says so, and it may come from a node of any
+  // release. No decision depends on this match.
   const cause = message.replace(/^Refused, nothing was changed: | ?Nothing was changed\./g, "");
   const text = `The cluster has the pinned plugins now (${names}), but applying the rest of the file failed. ${cause} Apply the file again to finish.`;
   return new SystoleError({ relayed: originalCode }, text, { category, details, data });

@@ -1,5 +1,6 @@
-// The plugins that a configuration file pins: what has to change in the plugin lock for them, and the pins of an export. A plugin is only bundled here. Its code
-// runs in the node's sandbox, without permissions, and only if it has the pinned digest.
+// The plugins that a configuration file pins: what has to change in the plugin lock for them, and the pins of an
+// export. A plugin is only bundled here. Its code runs in the node's sandbox, without permissions, and only if it has
+// the pinned digest.
 
 import { dirname, isAbsolute, resolve } from "node:path";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -64,7 +65,10 @@ export async function resolvePins(
   return { pending, notes: [...pending.flatMap(refusalNotes), ...(others.length === 0 ? [] : [note])] };
 }
 
-/** A plan runs no tests, but can foresee this result: the pinned version has to run with the present configuration first. */
+/**
+ * A plan runs no tests, but can foresee this result: the pinned version has to run with the present configuration
+ * first.
+ */
 function refusalNotes({ plugin, review: { installed, parameters = [] } }: PendingPin): string[] {
   const changes = breakingChanges(parameters, plugin.parameters);
   if (changes.length === 0) return [];
@@ -160,7 +164,8 @@ export function exportedPins(cib: Element): Pin[] {
       if (grants === undefined) return [];
 
       const without = withheldOf(permissions, grants);
-      // `plugin add` records only the name of a file or directory, which must not be taken for a package in the registry.
+      // `plugin add` records only the name of a file or directory, which must not be taken for a package in the
+      // registry.
       const from = isPath(source) || NPM_VERSION.test(source) ? source : `./${source.replace(/ \(drop-in \w+\)$/, "")}`;
       const options = {
         without: without.length === 0 ? undefined : [...new Set(without)],

@@ -1,4 +1,5 @@
-// Evaluates a TypeScript configuration in the sandbox, without any permission, and validates it. Errors name their source position.
+// Evaluates a TypeScript configuration in the sandbox, without any permission, and validates it. Errors name their
+// source position.
 
 import { inflateSync } from "node:zlib";
 import { isRecord } from "../../kernel/objects.ts";

@@ -9,7 +9,9 @@ import type { Connection } from "../connection.ts";
 import { findPlugin } from "../plugins/catalogue.ts";
 import { agentsBelow, knownAgents } from "./known-agents.ts";
 
-/** Of the resources, templates and alerts in these trees. If a plugin cannot be queried, all of its parameters count. */
+/**
+ * Of the resources, templates and alerts in these trees. If a plugin cannot be queried, all of its parameters count.
+ */
 export async function secretNames(connection: Connection, trees: readonly Element[]): Promise<ReadonlySet<string>> {
   const users = trees.flatMap((tree) => usersBelow(tree));
   const agents = await knownAgents(

@@ -1,4 +1,5 @@
-// Builds one self-contained declaration file for `systole/config`, with the agents of this cluster, so that an editor needs no package.
+// Builds one self-contained declaration file for `systole/config`, with the agents of this cluster, so that an editor
+// needs no package.
 
 import { existsSync, readFileSync } from "node:fs";
 import { shortName } from "../../model/agent-names.ts";

@@ -1,4 +1,5 @@
-// Cluster health check: collects each member's findings, compares clocks and releases, and adds the problems in the status.
+// Cluster health check: collects each member's findings, compares clocks and releases, and adds the problems in the
+// status.
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";

@@ -1,4 +1,5 @@
-// Rates each node for `systole fencing` and the console: the readiness assessment's judgement of its fence, beside the readings behind it.
+// Rates each node for `systole fencing` and the console: the readiness assessment's judgement of its fence, beside the
+// readings behind it.
 
 import { momentAt } from "../../model/cib/moment.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";

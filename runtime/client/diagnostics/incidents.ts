@@ -1,4 +1,5 @@
-// Reads the incidents from the availability record. The event history of all members supplies their steps, and the incidents before the record began.
+// Reads the incidents from the availability record. The event history of all members supplies their steps, and the
+// incidents before the record began.
 
 import { incidentsOf as incidentsOfEvents } from "../../model/incidents/from-events/incidents.ts";
 import { findIncident, parseIncidentId } from "../../model/incidents/ids.ts";

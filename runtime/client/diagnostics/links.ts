@@ -19,7 +19,9 @@ type Answers = ApiResult<"links">;
 type Answer = Answers["nodes"][number];
 
 export interface Link {
-  /** Of a member: `up` or `lost`. Of any other node: `heard` or `silent`. `unbound`: the listener lacks its own address. */
+  /**
+   * Of a member: `up` or `lost`. Of any other node: `heard` or `silent`. `unbound`: the listener lacks its own address.
+   */
   readonly state: "up" | "lost" | "heard" | "silent" | "unbound";
   /** Absent if nothing has arrived since the listener started. */
   readonly silenceMs?: number;

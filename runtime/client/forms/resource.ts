@@ -95,7 +95,9 @@ export async function editForm(connection: Connection, id: string): Promise<Edit
   };
 }
 
-/** Names the sets that the form does not edit: those that may override these names, and those that the cluster ignores. */
+/**
+ * Names the sets that the form does not edit: those that may override these names, and those that the cluster ignores.
+ */
 export function settingNotes(
   cib: Element,
   place: ResourcePlace,

@@ -6,7 +6,9 @@ import type { Connection } from "../connection.ts";
 import { readStatus } from "../read-status.ts";
 import { queryCib } from "../session.ts";
 
-/** Returns the exact name of the node. @throws SystoleError `not-found`; `stale` for a node that is evidently not off */
+/**
+ * Returns the exact name of the node. @throws SystoleError `not-found`; `stale` for a node that is evidently not off
+ */
 export async function confirmableNode(connection: Connection, name: string): Promise<string> {
   const node = orThrow(findAnyNode((await queryCib(connection)).cib, name)).name;
   const { state, kind } = (await readStatus(connection)).nodes.find((one) => one.name === node) ?? {};

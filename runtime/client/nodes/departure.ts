@@ -44,7 +44,10 @@ export async function quorumInputOf(
   return { report: { ...report, ...given({ quorum }) }, moment: momentAt(report.epochMs, localZone), observations };
 }
 
-/** Feature level 5 reveals the quorum rules of two nodes only in the problem `two-nodes`. Lower levels, which the hello omits, never report it. */
+/**
+ * Feature level 5 reveals the quorum rules of two nodes only in the problem `two-nodes`. Lower levels, which the hello
+ * omits, never report it.
+ */
 async function rulesOfOlderNode(
   connection: Connection,
   { nodes, standing, arbiter, cib }: JoinedReport,

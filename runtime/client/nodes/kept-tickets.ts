@@ -1,4 +1,5 @@
-// Carries the tickets of the last running node of an earlier release through `stop --keep-services` (model/records/kept-tickets.ts).
+// Carries the tickets of the last running node of an earlier release through `stop --keep-services`
+// (model/records/kept-tickets.ts).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { FEATURES } from "../../kernel/release.ts";

@@ -40,7 +40,10 @@ export interface StoppingNode {
   readonly leftRunning: readonly string[];
   /** The services that stop and wait for the node (shutdown-lock). */
   readonly locked: readonly string[];
-  /** Waits until the other nodes know of the stop, so that the next stop counts this node as gone. False if that is not seen within seconds. */
+  /**
+   * Waits until the other nodes know of the stop, so that the next stop counts this node as gone. False if that is not
+   * seen within seconds.
+   */
   announced(): Promise<boolean>;
   /** Waits until the node's process has exited, and returns a sentence that says so. */
   settled(options?: WaitOptions): Promise<string>;
@@ -127,7 +130,9 @@ function isAnnounced(report: StatusReport): boolean {
   return stoppingNodes(report).some(({ id }) => id === report.node.id);
 }
 
-/** The first report with the announcement, or the last one before the timeout. Undefined if the node no longer answers. */
+/**
+ * The first report with the announcement, or the last one before the timeout. Undefined if the node no longer answers.
+ */
 async function awaitAnnouncement(session: Session): Promise<StatusReport | undefined> {
   let report: StatusReport | undefined;
   for await (const _ of watch(session, { timeoutMs: ANNOUNCE_TIMEOUT_MS })) {
@@ -138,8 +143,9 @@ async function awaitAnnouncement(session: Session): Promise<StatusReport | undef
 }
 
 /**
- * Waits until the CIB shows the announcement, because the node would otherwise stop its services: an earlier release answers before the commit.
- * Announcements are written in one order, so of two nodes that stop at once, at least one sees the other's in its check of the quorum.
+ * Waits until the CIB shows the announcement, because the node would otherwise stop its services: an earlier release
+ * answers before the commit. Announcements are written in one order, so of two nodes that stop at once, at least one
+ * sees the other's in its check of the quorum.
  */
 async function confirmAnnouncement(session: Session, checksQuorum: boolean): Promise<readonly string[] | undefined> {
   const report = await awaitAnnouncement(session);

@@ -1,5 +1,5 @@
-// Detects plugins that need this release while older nodes are members. Such a node gives the plugin a `ctx` without the newer members,
-// so a stop that uses one fails there, and the node is fenced.
+// Detects plugins that need this release while older nodes are members. Such a node gives the plugin a `ctx` without
+// the newer members, so a stop that uses one fails there, and the node is fenced.
 
 import { FEATURES } from "../../kernel/release.ts";
 import { isTree, parseModule, systoleCodeTest, type Tree } from "../../plugin-host/bundling.ts";
@@ -38,7 +38,9 @@ const OLD_MODULES: ReadonlySet<string> = new Set(
   "assert assert/strict buffer crypto events path path/posix querystring string_decoder url util".split(" "),
 );
 
-/** Newer members and options, by the permission that provides them. Level 4 lacks the members and ignores the options. */
+/**
+ * Newer members and options, by the permission that provides them. Level 4 lacks the members and ignores the options.
+ */
 const NEW_NAMES: Readonly<Record<string, readonly string[]>> = {
   run: ["spawn", "$"],
   read: ["readBytes", "list", "stat"],
@@ -92,7 +94,10 @@ export async function checkOlderNodes(
   return undefined;
 }
 
-/** Lists features in a bundle that level 4 lacks. Matches by name: it also reports `stat` of another object, and misses computed names. */
+/**
+ * Lists features in a bundle that level 4 lacks. Matches by name: it also reports `stat` of another object, and misses
+ * computed names.
+ */
 export function newerFeatures({ permissions }: Pick<Manifest, "permissions">, bytes: Uint8Array): string[] {
   const kinds = Object.keys(permissions);
   const suspect = new Set([...kinds.flatMap((kind) => NEW_NAMES[kind] ?? []), ...REPORT_MEMBERS]);
@@ -107,7 +112,10 @@ export function newerFeatures({ permissions }: Pick<Manifest, "permissions">, by
   return [...found].sort();
 }
 
-/** Lists features in a bundle that level 5 lacks. The standard APIs name every option, so only the code of the plugin and its libraries counts. */
+/**
+ * Lists features in a bundle that level 5 lacks. The standard APIs name every option, so only the code of the plugin
+ * and its libraries counts.
+ */
 export function level6Features({ permissions }: Pick<Manifest, "permissions">, bytes: Uint8Array): string[] {
   const kinds = Object.keys(permissions);
   const options = new Set(kinds.flatMap((kind) => LEVEL_6_OPTIONS[kind] ?? []));
@@ -152,7 +160,10 @@ function namesUsedBy(node: Tree): string[] {
   return node.type === "ObjectExpression" && !keysOf(node).includes("summary") ? keysOf(node).filter(isOption) : [];
 }
 
-/** The NEW_NAMES that are passed as options. A plugin's definition, which has a `summary`, has an `exclusive` of its own. */
+/**
+ * The NEW_NAMES that are passed as options. A plugin's definition, which has a `summary`, has an `exclusive` of its
+ * own.
+ */
 const OPTIONS: ReadonlySet<string> = new Set([
   "mode",
   "append",

@@ -42,8 +42,8 @@ export function withheldOf(permissions: PermissionPatterns, grants: PermissionPa
 }
 
 /**
- * The installed version, with its patterns as the new one spells them where only a placeholder was renamed. Otherwise a withheld permission would come back
- * under the new name.
+ * The installed version, with its patterns as the new one spells them where only a placeholder was renamed. Otherwise a
+ * withheld permission would come back under the new name.
  */
 export function respelled(
   installed: LockedPlugin,

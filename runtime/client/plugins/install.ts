@@ -89,7 +89,9 @@ export async function updatePlugin(
   return carryOut(session, await proposeUpdate(session, await offered(session, signed), options), options);
 }
 
-/** Sets the grants of an installed plugin, or installs a drop-in. A drop-in replaces installed code only with `update`. */
+/**
+ * Sets the grants of an installed plugin, or installs a drop-in. A drop-in replaces installed code only with `update`.
+ */
 export async function approvePlugin(
   session: Session,
   name: string,

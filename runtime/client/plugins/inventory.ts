@@ -1,4 +1,5 @@
-// Lists the plugins of a node with their users and their entries in the plugin lock, and the agents in use that are not plugins.
+// Lists the plugins of a node with their users and their entries in the plugin lock, and the agents in use that are not
+// plugins.
 
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -21,7 +22,9 @@ export interface Permission {
 }
 
 export interface InventoryPlugin extends Omit<ListedPlugin, "permissions" | "origin" | "trust"> {
-  /** `outdated`: its current version is refused, and an earlier one runs. `missing`: it is used, but this node lacks it. */
+  /**
+   * `outdated`: its current version is refused, and an earlier one runs. `missing`: it is used, but this node lacks it.
+   */
   readonly state: "usable" | "outdated" | "unusable" | "unapproved" | "missing";
   /** Both are absent for a missing plugin. */
   readonly origin?: ListedPlugin["origin"];

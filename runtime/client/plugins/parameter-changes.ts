@@ -1,4 +1,5 @@
-// Compares the parameters of two versions of a plugin, and finds the resources, devices and alerts that each difference affects.
+// Compares the parameters of two versions of a plugin, and finds the resources, devices and alerts that each difference
+// affects.
 
 import type { Renames } from "../../../sdk/parameters.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -80,7 +81,8 @@ export function revertHint(plugin: string): string {
 }
 
 export function parameterChanges(before: Parameters, after: Parameters, uses: readonly Use[]): ParameterChange[] {
-  const [earlier, renames] = [renamesIn(before), renamesIn(after)];
+  const earlier = renamesIn(before);
+  const renames = renamesIn(after);
   const isCurrent = ({ renamedTo }: ParameterDescription): boolean => renamedTo === undefined;
   const accepted = new Set(after.map(({ name }) => name));
   const users = (names: readonly string[], isSet = true): string[] => {
@@ -97,7 +99,8 @@ export function parameterChanges(before: Parameters, after: Parameters, uses: re
     }
 
     const names = [...synonymsOf(name, renames), ...synonymsOf(was.name, earlier)];
-    const [setters, others] = [users(names), users(names, false)];
+    const setters = users(names);
+    const others = users(names, false);
     const renamed = { name, change: "renamed", before: was.name, after: name, affected: users([was.name]) } as const;
     const changes = differences(was, now).map((one) => {
       const affected = one.change === "optional" ? [] : ["required", "default"].includes(one.change) ? others : setters;
@@ -122,7 +125,8 @@ function differences(
   was: ParameterDescription,
   now: ParameterDescription,
 ): Omit<ParameterChange, "name" | "affected">[] {
-  const [wasSecret, isSecret] = [was.type === "secret", now.type === "secret"];
+  const wasSecret = was.type === "secret";
+  const isSecret = now.type === "secret";
   const values = {
     type: [was.type, now.type].map((type) => (type === "secret" ? "string" : type)),
     // The default of a secret is never shown.

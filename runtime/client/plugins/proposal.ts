@@ -1,4 +1,5 @@
-// The changes of one entry of the plugin lock, each with its review, its tests and its approval. The `plugin` commands and `config apply` share them.
+// The changes of one entry of the plugin lock, each with its review, its tests and its approval. The `plugin` commands
+// and `config apply` share them.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { EditResult } from "../../model/edits/plan.ts";

@@ -1,4 +1,5 @@
-// Rewrites the names of a plugin's parameters in the configuration: to the current ones, or back to those of its previous version.
+// Rewrites the names of a plugin's parameters in the configuration: to the current ones, or back to those of its
+// previous version.
 
 import type { Renames } from "../../../sdk/parameters.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";

@@ -37,7 +37,10 @@ export function formatFailure({ text, nodes }: Trial): string {
   return `Nothing was changed: ${against.length === 0 ? text : against.map((one) => `On ${one.node}: ${one.text}`).join(" ")}`;
 }
 
-/** A new plugin may replace one of the same name in a node's configuration file. A silent node runs the same test before it switches. */
+/**
+ * A new plugin may replace one of the same name in a node's configuration file. A silent node runs the same test before
+ * it switches.
+ */
 export async function checkAddition(connection: Connection, plugin: PluginName, version: PluginVersion): Promise<void> {
   if (!knowsPurposes(connection)) return;
   const trial = await runTrial(connection, plugin, version, { shadowMs: 0, purpose: "add" });
@@ -53,7 +56,10 @@ export async function checkRollback(connection: Connection, plugin: LockedPlugin
   return trial.good ? undefined : formatFailure(trial);
 }
 
-/** Waits until each member has switched to this version. Before that, a start with a new parameter could reach the version that lacks it. */
+/**
+ * Waits until each member has switched to this version. Before that, a start with a new parameter could reach the
+ * version that lacks it.
+ */
 export async function requireActive(connection: Connection, plugin: PluginName, version: PluginVersion): Promise<void> {
   if ((connection.hello.featureLevel ?? 1) < FEATURES.pluginLifecycle || version.grants === undefined) return;
 

@@ -1,4 +1,5 @@
-// Makes this machine a remote node: writes its key and configuration, starts the daemon, and gives the key to the member that has issued the token.
+// Makes this machine a remote node: writes its key and configuration, starts the daemon, and gives the key to the
+// member that has issued the token.
 
 import { existsSync } from "node:fs";
 import { connect } from "node:net";
@@ -49,13 +50,18 @@ export interface JoinedRemoteNode {
   readonly cluster: string;
   readonly node: string;
   readonly file: string;
-  /** `written`: the daemon does not run, so the cluster has not been told, and the token is still valid. `joined`: the cluster has the key, but is not connected. */
+  /**
+   * `written`: the daemon does not run, so the cluster has not been told, and the token is still valid. `joined`: the
+   * cluster has the key, but is not connected.
+   */
   readonly state: "written" | "joined" | "online";
   /** Present if this call has started the daemon, and not as the systemd unit. */
   readonly logFile?: string;
 }
 
-/** On a machine that is this node already, it replaces the key. After a failure, it can be repeated with the same token. */
+/**
+ * On a machine that is this node already, it replaces the key. After a failure, it can be repeated with the same token.
+ */
 export async function joinAsRemote(tokenText: string, options: RemoteJoinOptions = {}): Promise<JoinedRemoteNode> {
   const token = readToken(tokenText);
   if (token === undefined)
@@ -79,7 +85,8 @@ export async function joinAsRemote(tokenText: string, options: RemoteJoinOptions
 function writeFiles({ cluster, node, port }: RemoteDescription, options: RemoteJoinOptions): RemoteConfig {
   const { settings = [] } = options;
   const directory = resolve(options.directory ?? DEFAULT_DIRECTORY);
-  const [file, memberFile] = [join(directory, "remote.json"), join(directory, "node.json")];
+  const file = join(directory, "remote.json");
+  const memberFile = join(directory, "node.json");
   if (existsSync(memberFile))
     throw refused("file-exists", `${memberFile} exists: this machine is a member of a cluster. Nothing was changed.`);
 
@@ -137,9 +144,13 @@ async function startDaemon(config: RemoteConfig, command: Command): Promise<stri
   return logFile;
 }
 
-/** The daemon reads its key for each connection, and the owner dials again once the cluster has the new one. Resolves with whether the node is online. */
+/**
+ * The daemon reads its key for each connection, and the owner dials again once the cluster has the new one. Resolves
+ * with whether the node is online.
+ */
 async function replaceKey(token: Token, { keyFile, node }: RemoteConfig): Promise<boolean> {
-  const [former, key] = [readRemoteKey(keyFile), newKey()];
+  const former = readRemoteKey(keyFile);
+  const key = newKey();
   writeRemoteKey(keyFile, key);
 
   const uncertain = `The cluster may have another key than this machine now, and could not reconnect. Run "systole remote invite ${node}" on a member, and join again.`;

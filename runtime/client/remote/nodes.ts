@@ -71,7 +71,8 @@ export interface ListedRemoteNode {
 
 export async function listRemoteNodes(connection: Connection): Promise<ListedRemoteNode[]> {
   const { cib } = await queryCib(connection);
-  const [nodes, keys] = [remoteNodes(cib), remoteKeyRecords(cib)];
+  const nodes = remoteNodes(cib);
+  const keys = remoteKeyRecords(cib);
   const states = new Map(clusterStatus(cib).nodes.map(({ name, state }) => [name, state]));
 
   return [...new Set([...nodes.keys(), ...keys.keys()])].map((name) => {
@@ -130,7 +131,9 @@ export async function addRemoteNode(
   });
 }
 
-/** Creates a token with which the machine of a remote or guest node gets its key, or replaces it while its services run. */
+/**
+ * Creates a token with which the machine of a remote or guest node gets its key, or replaces it while its services run.
+ */
 export async function inviteRemoteNode(
   session: Session,
   node: string,
@@ -145,7 +148,10 @@ export async function inviteRemoteNode(
   return { ...invitation, warnings: gap === undefined ? [] : [warning] };
 }
 
-/** Moves the node's services away and disables its connection. Then it erases the key and the token. A guest must be stopped already. */
+/**
+ * Moves the node's services away and disables its connection. Then it erases the key and the token. A guest must be
+ * stopped already.
+ */
 export async function revokeRemoteKey(
   session: Session,
   node: string,

@@ -1,4 +1,5 @@
-// Predicts what follows from a cleanup: a resource that its failures have banned from a node may start there, or move back.
+// Predicts what follows from a cleanup: a resource that its failures have banned from a node may start there, or move
+// back.
 
 import { editNodeState } from "../../formats/simulate/status-edit.ts";
 import { type Element, withChildren } from "../../kernel/cib/element.ts";

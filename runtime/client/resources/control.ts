@@ -43,7 +43,10 @@ function setTargetRole(
   });
 }
 
-/** Restarts resources where they run, with all that depends on them. If the selector names a node, only the instances there restart. */
+/**
+ * Restarts resources where they run, with all that depends on them. If the selector names a node, only the instances
+ * there restart.
+ */
 export async function restartResources(
   session: Session,
   selector: Selector,
@@ -97,7 +100,10 @@ export function setManaged(session: Session, selector: Selector, managed: boolea
   return new Change(session, { edit: (cib) => editEach(cib, selection, (now, id) => manageEdits(now, id, managed)) });
 }
 
-/** Clears failures, probes again and waits up to 10 s for the results; by default of all resources. `node` limits that to one node. Returns a summary. */
+/**
+ * Clears failures, probes again and waits up to 10 s for the results; by default of all resources. `node` limits that
+ * to one node. Returns a summary.
+ */
 export async function cleanupResources(
   session: Session,
   selector: Selector = {},
@@ -119,8 +125,8 @@ export async function cleanupResources(
 }
 
 /**
- * Makes the nodes forget that they have started a resource, without stopping it. One that is still configured is probed again. `nodeName` limits that to
- * one node. Returns a summary.
+ * Makes the nodes forget that they have started a resource, without stopping it. One that is still configured is probed
+ * again. `nodeName` limits that to one node. Returns a summary.
  */
 export async function releaseResource(session: Session, id: string, nodeName?: string): Promise<string> {
   refuseOlderNodes(
@@ -135,7 +141,10 @@ export async function releaseResource(session: Session, id: string, nodeName?: s
   return await sendRequest(session, { request: "cleanup", resource: id, release: true, ...given({ node }) });
 }
 
-/** Accepts all that the status names: also a part of a bundle, a guest's connection, and an orphan, which is no longer configured but still runs or has failed. */
+/**
+ * Accepts all that the status names: also a part of a bundle, a guest's connection, and an orphan, which is no longer
+ * configured but still runs or has failed.
+ */
 function requireKnown(cib: Element, id: string): void {
   const isOrphan = clusterStatus(cib).resources.some((resource) => resource.orphan && resource.id === id);
   const isImplicit = implicitResource(cib, id) !== undefined || remoteNodes(cib).has(id);

@@ -1,7 +1,7 @@
 // Preconditions of a debug start: one more attempt to start a resource while its agent is traced.
 //
-// Pacemaker's tool runs the agent behind the cluster's back, which can start a second copy. Here the cluster starts the resource, so
-// quorum, fencing and constraints hold, and what runs afterwards is monitored.
+// Pacemaker's tool runs the agent behind the cluster's back, which can start a second copy. Here the cluster starts the
+// resource, so quorum, fencing and constraints hold, and what runs afterwards is monitored.
 
 import { findStatus } from "../../model/edits/move.ts";
 import { findResource } from "../../model/edits/plan.ts";
@@ -27,7 +27,9 @@ export async function checkDebugStart(connection: Connection, id: string) {
   return { resource, plugin, hasFailed: await requireStopped(connection, resource) };
 }
 
-/** Returns whether it has failures. @throws SystoleError unless it is stopped everywhere, and the cluster may start it */
+/**
+ * Returns whether it has failures. @throws SystoleError unless it is stopped everywhere, and the cluster may start it
+ */
 async function requireStopped(connection: Connection, id: string): Promise<boolean> {
   const { resources, maintenance, failures, failedOperations } = await readStatus(connection);
   const status = findStatus(resources, id);

@@ -68,7 +68,9 @@ export async function deleteResources(
   });
 }
 
-/** The deletion of its connection alone would leave the key, the attributes and the constraints of a remote node behind. */
+/**
+ * The deletion of its connection alone would leave the key, the attributes and the constraints of a remote node behind.
+ */
 function refusedNode(cib: Element, id: string): Refused | undefined {
   if (remoteNodes(cib).get(id)?.kind !== "remote" || !remoteKeyRecords(cib).has(id)) return undefined;
 
@@ -80,7 +82,8 @@ function refusedNode(cib: Element, id: string): Refused | undefined {
 /** Names the resources that `stopIfActive` has disabled, because they stay so. */
 function notDeletedText(before: Snapshot, chosen: readonly string[]): string {
   const disabled = chosen.flatMap((id) => {
-    const [whole, stop] = [deletionRoot(before.cib, id), stopIfActive(before.cib, id, before)];
+    const whole = deletionRoot(before.cib, id);
+    const stop = stopIfActive(before.cib, id, before);
     if ("refused" in whole || "refused" in stop || stop.edits.length === 0) return [];
     return [whole.element.attributes["id"] ?? id];
   });

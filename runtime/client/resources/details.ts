@@ -1,4 +1,5 @@
-// Collects the effective configuration and state of a resource, as `resource show --json` prints it. Timeouts and on-fail come from the scheduler.
+// Collects the effective configuration and state of a resource, as `resource show --json` prints it. Timeouts and
+// on-fail come from the scheduler.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -26,7 +27,10 @@ export interface OperationDetails {
   readonly intervalMs: number;
   readonly role?: string;
   readonly timeoutMs: number;
-  /** operation: set explicitly; agent: advised by the agent; default: from the operation defaults; built-in: not configured. */
+  /**
+   * operation: set explicitly; agent: advised by the agent; default: from the operation defaults; built-in: not
+   * configured.
+   */
   readonly timeoutFrom: "operation" | "agent" | "default" | "built-in";
   readonly onFail: string;
   /** Its other options and parameters. */

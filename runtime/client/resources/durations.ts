@@ -32,7 +32,10 @@ export interface TimedOperation extends OperationDetails {
 
 type OperationEvent = Pick<StatusEvent, "code" | "epochMs" | "node" | "resource" | "durationMs">;
 
-/** The events have every start and stop, but no monitors. The status section has the last result of each operation on each node. */
+/**
+ * The events have every start and stop, but no monitors. The status section has the last result of each operation on
+ * each node.
+ */
 export function recordedRuns(cib: Element, events: readonly OperationEvent[], ids: ReadonlySet<string>): Run[] {
   const logged = events.flatMap(({ code, epochMs, node, resource = "", durationMs }): Run[] => {
     const operation = /^(start|stop|promote|demote)-(?:done|failed)$/.exec(code)?.[1];
@@ -57,7 +60,8 @@ function runsInStatus(cib: Element, ids: ReadonlySet<string>): Run[] {
       if (!ids.has(resource)) continue;
       for (const { attributes } of history.children) {
         const { operation = "", interval = "0", "exec-time": took, "last-rc-change": changed = "0" } = attributes;
-        const [durationMs, epochMs] = [Number(took), Number(changed) * 1_000];
+        const durationMs = Number(took);
+        const epochMs = Number(changed) * 1_000;
         // A pending operation has no duration yet.
         if (attributes["op-status"] === "-1" || !Number.isFinite(durationMs + epochMs)) continue;
         // The entry of a healthy recurring monitor can have 0 here, which is not a measurement.

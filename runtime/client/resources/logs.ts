@@ -1,4 +1,5 @@
-// Reads and follows the output of a resource. Every node is asked, wherever the resource runs now, so neither a move nor a failure needs special care.
+// Reads and follows the output of a resource. Every node is asked, wherever the resource runs now, so neither a move
+// nor a failure needs special care.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { given } from "../../kernel/objects.ts";

@@ -1,4 +1,5 @@
-// A rolling restart of a clone. Each step is one change, which the cluster completes by itself: a caller that dies between two leaves nothing stopped.
+// A rolling restart of a clone. Each step is one change, which the cluster completes by itself: a caller that dies
+// between two leaves nothing stopped.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -54,7 +55,8 @@ export interface RollingRestart {
   preview(options?: PreviewOptions): Promise<RollingPreview>;
   /**
    * Resolves when every instance is restarted and healthy. `timeoutMs` limits each wait.
-   * @throws SystoleError at the first step that fails; once one has begun, with the nodes `restarted` and `remaining` in its `data`
+   * @throws SystoleError at the first step that fails; once one has begun, with the nodes `restarted` and `remaining`
+   * in its `data`
    */
   apply(options?: ApplyOptions): Promise<RollingResult>;
 }

@@ -80,7 +80,10 @@ function degradationOn(now: Snapshot, { clone }: Subject, node: string): string 
   return activitiesOn(now, clone, node).find(({ degraded }) => degraded !== undefined)?.degraded;
 }
 
-/** Undefined when all are restarted. Degraded replicas come first, so that no healthy one stops while they are of no use. */
+/**
+ * Undefined when all are restarted. Degraded replicas come first, so that no healthy one stops while they are of no
+ * use.
+ */
 export function nextStep(now: Snapshot, subject: Subject, restarted: readonly string[]): RollingStep | undefined {
   const left = subject.nodes.filter((node) => !restarted.includes(node));
   const replicas = left.filter((node) => !isPromotedOn(now, subject, node));

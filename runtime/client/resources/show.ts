@@ -1,4 +1,5 @@
-// Describes resources and fence devices. Secrets are redacted for root too, because this output gets pasted into tickets.
+// Describes resources and fence devices. Secrets are redacted for root too, because this output gets pasted into
+// tickets.
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";

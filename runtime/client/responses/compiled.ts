@@ -1,5 +1,5 @@
-// All that a connection needs of the control API's schemas. In the built programs, the output of precompile.ts takes the place of this file, so that a
-// command loads neither the schemas nor TypeBox.
+// All that a connection needs of the control API's schemas. In the built programs, the output of precompile.ts takes
+// the place of this file, so that a command loads neither the schemas nor TypeBox.
 
 import { Compile } from "typebox/schema";
 import { RESPONSE_SCHEMAS } from "./schemas.ts";

@@ -1,4 +1,5 @@
-// Runs TypeBox's compiler at build time, and writes its output as a module with the exports of compiled.ts. See docs/internals/optimisations.md.
+// Runs TypeBox's compiler at build time, and writes its output as a module with the exports of compiled.ts. See
+// docs/internals/optimisations.md.
 
 import type { TSchema } from "typebox";
 import { Build } from "typebox/schema";

@@ -1,7 +1,7 @@
 // Validates a CIB before a simulation.
 //
-// As with crm_simulate, a structurally invalid document is refused, because it would yield a partial plan. An invalid value is reported, and its default is
-// used.
+// As with crm_simulate, a structurally invalid document is refused, because it would yield a partial plan. An invalid
+// value is reported, and its default is used.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { upgradeCib } from "../../model/upgrade.ts";

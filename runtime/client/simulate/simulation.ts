@@ -1,4 +1,5 @@
-// Simulates one CIB for `systole simulate` and crm_simulate: validates it and the options, and returns what to print and to save.
+// Simulates one CIB for `systole simulate` and crm_simulate: validates it and the options, and returns what to print
+// and to save.
 
 import {
   hasInjections,

@@ -15,7 +15,8 @@ export const WAIT_TIMEOUT_MS = 10 * 60_000;
 const THROTTLE_MS = 250;
 
 /**
- * Waits until the goal is reached and the cluster has done what follows from the change. Returns a sentence that says so.
+ * Waits until the goal is reached and the cluster has done what follows from the change. Returns a sentence that says
+ * so.
  * @throws SystoleError otherwise, with the failed operations in its details
  */
 export async function awaitGoal(

@@ -83,7 +83,9 @@ export class FailureLog {
     return added;
   }
 
-  /** The history records a failed reload as a start, or after a timeout as a probe. Only the plan distinguishes them. */
+  /**
+   * The history records a failed reload as a start, or after a timeout as a probe. Only the plan distinguishes them.
+   */
   #isReload({ resource, node, operation }: Failure): boolean {
     if (operation !== "start" && operation !== "probe") return false;
     if (this.of(resource).some((one) => one.node === node)) return false;

@@ -1,4 +1,5 @@
-// Waits for the probes that follow a cleanup. Until they have run, a running service has no history, and the next command could not tell where it runs.
+// Waits for the probes that follow a cleanup. Until they have run, a running service has no history, and the next
+// command could not tell where it runs.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { unobservedOn } from "../../services/start-records/reported.ts";
@@ -6,11 +7,17 @@ import type { Connection } from "../connection.ts";
 import { queryCib } from "../session.ts";
 import { watch } from "../watch.ts";
 
-/** Half the default timeout of a probe: one that hangs, as for the service that is being repaired, must not hold the operator up. */
+/**
+ * Half the default timeout of a probe: one that hangs, as for the service that is being repaired, must not hold the
+ * operator up.
+ */
 const TIMEOUT_MS = 10_000;
 const THROTTLE_MS = 50;
 
-/** Resolves to the probes that are still due at the timeout, as "web on n1". Those that were already due in `before` do not count. */
+/**
+ * Resolves to the probes that are still due at the timeout, as "web on n1". Those that were already due in `before` do
+ * not count.
+ */
 export async function awaitProbes(connection: Connection, before: Element, signal?: AbortSignal): Promise<string[]> {
   const earlier = new Set(dueProbes(before));
 

@@ -1,4 +1,5 @@
-// Determines the primitives that a wait is responsible for. One that was failing before, and that the change does not affect, is out of scope.
+// Determines the primitives that a wait is responsible for. One that was failing before, and that the change does not
+// affect, is out of scope.
 
 import { Related } from "../../services/controller/planning/related.ts";
 import { hasNewParameters } from "../change/deferred-restarts.ts";

@@ -28,7 +28,9 @@ import {
   schedule,
 } from "../../services/scheduler/mod.ts";
 
-/** Whether it is known to run there, and has not failed. On an unclean node the role is only the last that was known. */
+/**
+ * Whether it is known to run there, and has not failed. On an unclean node the role is only the last that was known.
+ */
 export const isRunning = ({ role, failed, unclean }: Activity): boolean => role !== "Stopped" && !failed && !unclean;
 
 export class Snapshot {

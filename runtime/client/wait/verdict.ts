@@ -28,7 +28,10 @@ import { type Scope, scopeOf } from "./scope.ts";
 import { lacksPromotionScore, shortfallsOf } from "./shortfalls.ts";
 import { Snapshot } from "./snapshot.ts";
 
-/** A result reaches the CIB in several writes, and a service may die right after its first monitor. So a state counts once it has lasted this long. */
+/**
+ * A result reaches the CIB in several writes, and a service may die right after its first monitor. So a state counts
+ * once it has lasted this long.
+ */
 export const STABLE_MS = 1_000;
 /** A service that was recovered is observed for one monitor interval more, up to this. */
 const MAX_OBSERVATION_MS = 60_000;

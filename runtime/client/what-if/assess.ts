@@ -1,7 +1,8 @@
 // The readiness assessment: the prediction for every node in a compact form, and the faults behind it.
 //
-// A fault is a defect, and changes the exit codes of `status --check` and `doctor`. A loss that the configuration does not mean to survive is none: a
-// single node, a pinned service, two nodes without a quorum rule. Neither is what the status reports anyway, such as a node that is offline.
+// A fault is a defect, and changes the exit codes of `status --check` and `doctor`. A loss that the configuration does
+// not mean to survive is none: a single node, a pinned service, two nodes without a quorum rule. Neither is what the
+// status reports anyway, such as a node that is offline.
 
 import { groupBy } from "../../kernel/objects.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";

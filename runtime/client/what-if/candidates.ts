@@ -1,7 +1,9 @@
-// Reads what the agent of a promoted instance reports about its own loss (`FailoverReport` of the SDK). The rules of its election are its own.
+// Reads what the agent of a promoted instance reports about its own loss (`FailoverReport` of the SDK). The rules of
+// its election are its own.
 //
-// A report is as old as the primary's last monitor, and a replica may have stopped or restarted since. So a node that it names must still run a replica,
-// and is relied on only while that has a positive promotion score, which every stop removes.
+// A report is as old as the primary's last monitor, and a replica may have stopped or restarted since. So a node that
+// it names must still run a replica, and is relied on only while that has a positive promotion score, which every stop
+// removes.
 
 import { type FailoverReport, parseFailoverReport } from "../../../sdk/failover-report.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -36,7 +38,10 @@ export function reportedFailover(attribute: string | undefined): FailoverReport 
   return isRecord(report) ? parseFailoverReport(report["failover"]) : undefined;
 }
 
-/** The services with one primary that scores alone do not describe: their agent reports, or keeps a shared record to decide by. */
+/**
+ * The services with one primary that scores alone do not describe: their agent reports, or keeps a shared record to
+ * decide by.
+ */
 export function replicatedServices(
   cib: Element,
   services: Iterable<Service>,
@@ -53,7 +58,8 @@ export function replicatedServices(
     const others = nodes.filter((node) => node !== primary && running.has(node.name));
     const hasScore = (node: NamedNode): boolean =>
       (parseScore(transientAttribute(cib, `${node.id}`, `master-${id}`) ?? "0") ?? 0) > 0;
-    const [replicas, ready] = [others.map(({ name }) => name), others.filter(hasScore).map(({ name }) => name)];
+    const replicas = others.map(({ name }) => name);
+    const ready = others.filter(hasScore).map(({ name }) => name);
     return [{ service, primary: primary.name, failover, replicas, ready }];
   });
 }
@@ -73,7 +79,10 @@ export function refusalOf({ failover, replicas }: Replicated): Finding | undefin
   return { code: "followers-absent", text: oneLine(`the election needs a replica on ${someNames(absent)}`) };
 }
 
-/** Sets the promotion scores that the replicas will have after the loss of the primary. Those of ready candidates stay, since they rank them. */
+/**
+ * Sets the promotion scores that the replicas will have after the loss of the primary. Those of ready candidates stay,
+ * since they rank them.
+ */
 export function scoreEdits(cib: Element, one: Replicated, nodes: readonly NamedNode[]): CibEdit[] {
   const { service, failover, ready } = one;
   if (failover === undefined) return [];

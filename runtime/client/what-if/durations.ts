@@ -56,7 +56,10 @@ export class Durations {
     else samples.push(durationMs);
   }
 
-  /** The events of a large cluster do not reach back to every start, but the CIB has the last operation of each instance. */
+  /**
+   * The events of a large cluster do not reach back to every start, but the CIB has the last operation of each
+   * instance.
+   */
   #addHistory(history: Element): void {
     for (const entry of history.children) {
       const { operation, "exec-time": time = "" } = entry.attributes;
@@ -71,7 +74,10 @@ export class Durations {
     return durationMs === undefined ? undefined : { durationMs: Math.round(durationMs), source: "recorded" };
   }
 
-  /** The timeout comes first: it may have been changed since the last failure, and a killed process is noticed sooner than a dead machine. */
+  /**
+   * The timeout comes first: it may have been changed since the last failure, and a killed process is noticed sooner
+   * than a dead machine.
+   */
   detection(): Duration {
     const durationMs = this.#report.detectionTimeoutMs;
     if (durationMs !== undefined) return { durationMs, source: "configured" };

@@ -1,4 +1,5 @@
-// Plays the failover after the loss of one node with the real scheduler: plans, executes on paper, and plans again while a service is missing or a start has failed.
+// Plays the failover after the loss of one node with the real scheduler: plans, executes on paper, and plans again
+// while a service is missing or a start has failed.
 
 import assert from "node:assert/strict";
 import { runTransition } from "../../formats/simulate/run-transition.ts";
@@ -120,7 +121,10 @@ export function* playFailover(situation: Situation, loss: Loss): Steps<Failover>
   }
 }
 
-/** A plan after a failed start may fence the node (on-fail=fence), or take the promoted role from it. Neither is verified as the failover itself is. */
+/**
+ * A plan after a failed start may fence the node (on-fail=fence), or take the promoted role from it. Neither is
+ * verified as the failover itself is.
+ */
 function aftermathOf(
   situation: Situation,
   { node, survivors }: Loss,
@@ -230,7 +234,9 @@ function execution(situation: Situation, loss: Loss, { batchLimit }: TransitionG
   };
 }
 
-/** As the fencer waits: priority-fencing-delay, and then the default for a fence race or the delay of the first device. */
+/**
+ * As the fencer waits: priority-fencing-delay, and then the default for a fence race or the delay of the first device.
+ */
 function fenceDelay(
   { report, moment }: Situation,
   { node, survivors }: Loss,

@@ -1,4 +1,5 @@
-// Predicts whether the remaining nodes can fence a lost one: by the fencer's device selection, and by what the devices read just now.
+// Predicts whether the remaining nodes can fence a lost one: by the fencer's device selection, and by what the devices
+// read just now.
 
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { isConnected } from "../../model/cib/remote-nodes.ts";

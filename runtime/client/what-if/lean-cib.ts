@@ -1,4 +1,5 @@
-// Removes the probes that found nothing from a CIB. They are most of the history of a large cluster, and half of the time of a plan.
+// Removes the probes that found nothing from a CIB. They are most of the history of a large cluster, and half of the
+// time of a plan.
 
 import { type Element, withChildren } from "../../kernel/cib/element.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
@@ -23,7 +24,10 @@ export function withoutIdleHistory(cib: Element, cluster: Cluster): Element {
   return prune(cib);
 }
 
-/** Probe results still decide the promotion scores of a clone, an interrupted migration, and whether a start that needs no fencing waits for it. */
+/**
+ * Probe results still decide the promotion scores of a clone, an interrupted migration, and whether a start that needs
+ * no fencing waits for it.
+ */
 function isIndifferent({ definitions }: Cluster, { service, primitive: { settings } }: Instance): boolean {
   const waitsAnyway = ["fencing", "unfencing"].includes(settings.requires) || !definitions.properties.fencingEnabled;
   return service.pool === undefined && waitsAnyway && !settings.allowMigrate;

@@ -1,4 +1,5 @@
-// Reads where each service runs from the scheduler's state. A service is a primitive, with all its instances if it is an anonymous clone.
+// Reads where each service runs from the scheduler's state. A service is a primitive, with all its instances if it is
+// an anonymous clone.
 
 import { baseId } from "../../model/cib/resources.ts";
 import type { Cluster, Instance } from "../../services/scheduler/mod.ts";
@@ -14,7 +15,10 @@ export interface Service {
 
 export type Services = ReadonlyMap<string, Service>;
 
-/** Fence devices are no services: they are used wherever they run. Nor are connections: only what runs on their nodes counts. */
+/**
+ * Fence devices are no services: they are used wherever they run. Nor are connections: only what runs on their nodes
+ * counts.
+ */
 export function readServices({ instances, distrusted }: Cluster): Services {
   const services = new Map<string, Service>();
   for (const instance of instances) {

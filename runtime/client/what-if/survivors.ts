@@ -81,7 +81,10 @@ export function survivorsOf(input: QuorumInput, lost: LostNode, alsoGone: readon
   };
 }
 
-/** A view shows its members as they were before it. In the first one after a start, a quorum device would otherwise not count. */
+/**
+ * A view shows its members as they were before it. In the first one after a start, a quorum device would otherwise not
+ * count.
+ */
 function asRunning(member: ViewMember, { primaryNumber }: QuorumState): ViewMember {
   return { ...member, primaryNumber, seniority: member.seniority || primaryNumber };
 }
@@ -121,7 +124,9 @@ function countVotes(
   return evaluateView(config, view, states, vote);
 }
 
-/** An older release reports neither its rule for a tie nor its quorum device, whose votes are among the expected ones. */
+/**
+ * An older release reports neither its rule for a tie nor its quorum device, whose votes are among the expected ones.
+ */
 function dependsOnUnreportedRule({ quorum, nodes, standing }: JoinedReport, verdict: QuorumVerdict): boolean {
   if (quorum !== undefined || verdict.arbiter !== "none") return false;
   const unexplained = verdict.expectedVotes - nodes.reduce((sum, { votes }) => sum + votes, 0);

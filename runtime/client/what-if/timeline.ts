@@ -1,4 +1,5 @@
-// Lays a transition graph out in time, as the coordinator would execute it: each action after its inputs, and a limited number at once.
+// Lays a transition graph out in time, as the coordinator would execute it: each action after its inputs, and a limited
+// number at once.
 
 import type { GraphAction, Synapse, TransitionGraph } from "../../services/transition.ts";
 import type { Step } from "./types.ts";

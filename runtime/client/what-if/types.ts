@@ -33,7 +33,10 @@ export interface FencingOutlook extends Finding<FencingCode> {
   readonly devices: readonly string[];
 }
 
-/** The first three are outages. `unpromoted`: replicas run, but none is promoted. `stalled`: commits wait for a replica. `reduced`: fewer instances run. */
+/**
+ * The first three are outages. `unpromoted`: replicas run, but none is promoted. `stalled`: commits wait for a replica.
+ * `reduced`: fewer instances run.
+ */
 export type EffectKind = "down" | "unpromoted" | "stalled" | "promoted" | "moved" | "restarted" | "reduced";
 
 export interface Estimate {

@@ -1,4 +1,5 @@
-// What-if analysis of a running cluster: collects its state, its recorded durations and the readings of its fence devices. Changes nothing.
+// What-if analysis of a running cluster: collects its state, its recorded durations and the readings of its fence
+// devices. Changes nothing.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
@@ -28,11 +29,17 @@ const FAILURE_TEXTS = ["is no longer a member", " is off: "];
 export interface WhatIfOptions {
   /** Only the loss of this node. Default: of each online node. */
   readonly node?: string | undefined;
-  /** False judges fence devices by their configuration alone, and renews no other check. Reading them takes up to a minute if one hangs. */
+  /**
+   * False judges fence devices by their configuration alone, and renews no other check. Reading them takes up to a
+   * minute if one hangs.
+   */
   readonly readDevices?: boolean | undefined;
 }
 
-/** @throws SystoleError `not-found` for a node that is unknown or offline, `no-coordinator` before the node has joined its cluster */
+/**
+ * @throws SystoleError `not-found` for a node that is unknown or offline, `no-coordinator` before the node has joined
+ * its cluster
+ */
 export function whatIf(connection: Connection, options: WhatIfOptions = {}): Promise<WhatIfReport> {
   return whatIfAssuming(connection, (cib) => cib, options);
 }

@@ -19,7 +19,8 @@ export function estimate(durationMs: number, isLowerBound: boolean): Estimate {
 }
 
 export function effectText({ kind, from, to, running }: ServiceChange, lost: string): string {
-  const [source, target] = [someNames(from), someNames(to)];
+  const source = someNames(from);
+  const target = someNames(to);
   const texts: Readonly<Record<EffectKind, string>> = {
     down: from.includes(lost) ? "stays down" : `stops on ${source}`,
     unpromoted: "is not promoted anywhere",
@@ -83,7 +84,8 @@ function recoverySummary(effects: readonly Effect[]): string {
 export function reportSummary(losses: readonly Pick<NodeLoss, "node" | "verdict">[]): string {
   const nodesWith = (wanted: NodeLoss["verdict"]) =>
     losses.filter(({ verdict }) => verdict === wanted).map(({ node }) => node);
-  const [fatal, doubtful] = [nodesWith("fails"), nodesWith("unknown")];
+  const fatal = nodesWith("fails");
+  const doubtful = nodesWith("unknown");
   const [first, second] = losses;
   if (second !== undefined && fatal.length === losses.length) return "The cluster cannot afford to lose any node.";
   if (fatal.length > 0) return `The cluster does not survive the loss of ${anyOf(fatal)}.`;

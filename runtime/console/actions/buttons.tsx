@@ -1,4 +1,5 @@
-// The buttons that views place. They render nothing for a reader or in a report, and are disabled while the page is stale.
+// The buttons that views place. They render nothing for a reader or in a report, and are disabled while the page is
+// stale.
 
 import type { ComponentChildren } from "preact";
 import type { LeftBehind, NodeStatus, ResourceStatus } from "../../model/status/schema.ts";

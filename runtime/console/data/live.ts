@@ -87,7 +87,10 @@ class LiveFeed {
     this.#open();
   }
 
-  /** An EventSource does not tell why it failed. This request resumes the session on another server, or leads to the login page. */
+  /**
+   * An EventSource does not tell why it failed. This request resumes the session on another server, or leads to the
+   * login page.
+   */
   async #checkSession(): Promise<void> {
     if (this.#isCheckingSession) return;
     this.#isCheckingSession = true;

@@ -1,4 +1,5 @@
-// The size of the screen, for views that order their parts by it. CSS alone would leave the order of the keyboard behind.
+// The size of the screen, for views that order their parts by it. CSS alone would leave the order of the keyboard
+// behind.
 
 import { signal } from "@preact/signals";
 

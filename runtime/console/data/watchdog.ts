@@ -1,9 +1,14 @@
-// Notices that the feed has fallen silent or behind. The browser reports neither: a frozen server and a dead network leave the stream open.
+// Notices that the feed has fallen silent or behind. The browser reports neither: a frozen server and a dead network
+// leave the stream open.
 
 export const TICK_MS = 500;
-/** The server pings every second. Silence is counted in ticks, so a page that is itself busy does not blame the server. */
+/**
+ * The server pings every second. Silence is counted in ticks, so a page that is itself busy does not blame the server.
+ */
 const SILENT_TICKS = 8;
-/** A longer gap between two ticks means that the computer has slept, and a longer delay that the network cannot keep up. */
+/**
+ * A longer gap between two ticks means that the computer has slept, and a longer delay that the network cannot keep up.
+ */
 const MAX_DELAY_MS = 10_000;
 /** Per ping: far more than two clocks drift apart in a second. */
 const DRIFT_MS = 1;

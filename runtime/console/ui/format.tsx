@@ -50,7 +50,8 @@ export function clock(date: Date): string {
 /** In the chosen time zone, with the date unless it is today. */
 export function Time({ epochMs }: { epochMs: number }) {
   const date = new Date(epochMs);
-  const [{ day, year, time }, today] = [wallClock(date), wallClock(new Date())];
+  const { day, year, time } = wallClock(date);
+  const today = wallClock(new Date());
   return (
     <time dateTime={date.toISOString()} title={`${day}, ${year}, ${time} ${offsetText(date)}`}>
       {day === today.day && year === today.year ? time : `${day}, ${time}`}

@@ -39,7 +39,10 @@ export function newestChange(element: Element): number {
   return element.children.reduce((newest, child) => Math.max(newest, newestChange(child)), own ?? 0);
 }
 
-/** Adds a result to an lrm_resource. An entry that is overwritten keeps what only an agent could renew, such as its restart digest. */
+/**
+ * Adds a result to an lrm_resource. An entry that is overwritten keeps what only an agent could renew, such as its
+ * restart digest.
+ */
 export function withResult(history: Element, ran: FakeResult, { nowEpochSeconds, md5Hex }: Recorder): Element {
   const { resource, intervalMs, result, attributes } = ran;
   const operation = isReload(ran.operation) ? recordedReload(history) : ran.operation;

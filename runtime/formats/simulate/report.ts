@@ -1,4 +1,5 @@
-// Runs one simulation: current status, injections, transition summary, execution, and revised status. The result is both data and crm_simulate's output.
+// Runs one simulation: current status, injections, transition summary, execution, and revised status. The result is
+// both data and crm_simulate's output.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -112,7 +113,8 @@ const MARGIN = 2;
 
 /** The transition summary, with crm_simulate's column widths. */
 export function plannedLines(actions: readonly PlannedAction[]): string[] {
-  let [subjectWidth, detailWidth] = [NARROWEST, NARROWEST];
+  let subjectWidth = NARROWEST;
+  let detailWidth = NARROWEST;
   for (const { subject, detail } of actions) {
     if (detail === "") continue;
     if (subject.length > subjectWidth) subjectWidth = subject.length + MARGIN;

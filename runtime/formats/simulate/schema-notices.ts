@@ -1,8 +1,9 @@
-// Reports schema violations as libxml2 does for Pacemaker. A CIB with features newer than its declared schema still works, but the reader learns why other
-// tools may reject it.
+// Reports schema violations as libxml2 does for Pacemaker. A CIB with features newer than its declared schema still
+// works, but the reader learns why other tools may reject it.
 //
-// Only the constraint features added in schemas 3.x are covered. Each schema from the declared one on is tried until one accepts the CIB, and only its first
-// violation is named. libxml2's messages about resources depend on its internals, and are not reproduced.
+// Only the constraint features added in schemas 3.x are covered. Each schema from the declared one on is tried until
+// one accepts the CIB, and only its first violation is named. libxml2's messages about resources depend on its
+// internals, and are not reproduced.
 
 import { withoutComments } from "../../kernel/cib/comment.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";

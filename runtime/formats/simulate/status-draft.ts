@@ -1,6 +1,7 @@
 // A CIB whose status a simulation is changing.
 //
-// The histories are kept in maps and written back at the end, so that recording a result does not copy a node's whole list of resources.
+// The histories are kept in maps and written back at the end, so that recording a result does not copy a node's whole
+// list of resources.
 
 import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";

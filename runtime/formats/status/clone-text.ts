@@ -89,7 +89,10 @@ function stoppedLines(view: View, clone: Resource, ordinary: readonly Resource[]
   );
 }
 
-/** In an opt-in cluster, only the nodes where it has been probed. A bundle's node counts only if it has a <node> element. */
+/**
+ * In an opt-in cluster, only the nodes where it has been probed. A bundle's node counts only if it has a <node>
+ * element.
+ */
 function candidateNodes({ cluster: { definitions, nodes, links } }: View, { instances }: Resource): Node[] {
   const probed = new Set(instances.flatMap(({ facts }) => facts.filter(({ known }) => known).map(({ node }) => node)));
   const unlisted = unlistedGuests(definitions);

@@ -31,7 +31,10 @@ export function isUncertain(cluster: Observation, node: Node): boolean {
   return fencingEnabled && hasManaged;
 }
 
-/** A guest node is fenced by a restart of its host, so the host and its resources are shown as failed, and the node not as unclean. */
+/**
+ * A guest node is fenced by a restart of its host, so the host and its resources are shown as failed, and the node not
+ * as unclean.
+ */
 export function isBrokenGuest({ distrusted }: Observation, node: Node): boolean {
   const distrust = distrusted.get(node);
   return node.kind === "guest" && distrust !== undefined && "instance" in distrust && distrust.kind !== "ticket-lost";

@@ -47,7 +47,10 @@ function alternativeRules({ definitions }: Cluster): Set<string | undefined> {
   return new Set(rules.flatMap(({ attributes }) => (sameText(attributes["boolean-op"], "or") ? attributes["id"] : [])));
 }
 
-/** The last constraint comes first. So does the last node, unless the rule is an alternative. A ban by a rule has the id of the rule. */
+/**
+ * The last constraint comes first. So does the last node, unless the rule is an alternative. A ban by a rule has the id
+ * of the rule.
+ */
 function bansOf({ cluster, resources }: View, prefix: string) {
   const ascending = alternativeRules(cluster);
   return cluster.locations.toReversed().flatMap(({ origin, subject, role, scores }) => {

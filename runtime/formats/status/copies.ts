@@ -1,4 +1,5 @@
-// The copies of a clone as Pacemaker's status lists them: their order, and the stopped orphans that the scheduler has no need for.
+// The copies of a clone as Pacemaker's status lists them: their order, and the stopped orphans that the scheduler has
+// no need for.
 
 import { baseId } from "../../model/cib/resources.ts";
 import { historiesOf } from "../../model/history/entries.ts";
@@ -38,7 +39,10 @@ function rankOf({ links }: Observation, row: Row): number {
   return Number(nodes.some((node) => links.get(node)?.host?.active.length === 0));
 }
 
-/** Old releases kept a numbered history for each copy. One that follows the active history on its node gets an orphan of its own. */
+/**
+ * Old releases kept a numbered history for each copy. One that follows the active history on its node gets an orphan of
+ * its own.
+ */
 function repeatedHistories(instances: readonly Instance[]): number {
   const active = new Set(instances.flatMap((instance) => instance.active.map(({ history }) => history)));
   const repeated = instances.flatMap(({ primitive, active: facts }) =>

@@ -21,7 +21,10 @@ interface ShownFailure {
   readonly entry: Entry;
 }
 
-/** The first failure of each operation on each online node, and reports of degradation. A probe that finds no agent has not failed. */
+/**
+ * The first failure of each operation on each online node, and reports of degradation. A probe that finds no agent has
+ * not failed.
+ */
 export function shownFailures(cluster: Observation): ShownFailure[] {
   const failed = new Set(cluster.failures.map(({ failure }) => failure.entry));
   const counts = (entry: Entry): boolean =>

@@ -41,7 +41,10 @@ export function recordedNodes({ definitions, nodes }: Observation): Node[] {
   );
 }
 
-/** The counts are the recorded ones. The planner's leave out what has expired, and charge a host with the failures of its guests. */
+/**
+ * The counts are the recorded ones. The planner's leave out what has expired, and charge a host with the failures of
+ * its guests.
+ */
 function historiesOn(cluster: Observation, node: Node): History[] {
   const counts = failCountsOn(node);
   return historiesOf(node.state).flatMap((history) => {

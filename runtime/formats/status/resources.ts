@@ -71,7 +71,9 @@ function buildTree(cluster: Observation): Tree {
   return { roots, all, parents, subjects, running };
 }
 
-/** The history that shows the resource on the node. For the target of an unfinished migration, it is that of the source. */
+/**
+ * The history that shows the resource on the node. For the target of an unfinished migration, it is that of the source.
+ */
 function evidenceOf({ resource: { instance }, fact }: Subject): Element | undefined {
   const migration = instance?.migrations.find(
     ({ kind, target }) => target === fact.node && (kind === "half-done" || kind === "unconfirmed"),

@@ -1,8 +1,9 @@
-// Reliable FIFO channel between the members of a view: exactly-once, in-order delivery while both incarnations share a chain of views.
+// Reliable FIFO channel between the members of a view: exactly-once, in-order delivery while both incarnations share a
+// chain of views.
 //
-// A stream starts when two nodes enter a common view and takes that view's number. A node that leaves the view loses its stream and the queued messages; on
-// rejoining it gets a higher number, so stale fragments are never accepted. Fragments that arrive before the view that admits their sender are buffered and
-// delivered after that view.
+// A stream starts when two nodes enter a common view and takes that view's number. A node that leaves the view loses
+// its stream and the queued messages; on rejoining it gets a higher number, so stale fragments are never accepted.
+// Fragments that arrive before the view that admits their sender are buffered and delivered after that view.
 
 import type { BugInjection } from "../injected-bug.ts";
 import type { Machine, Tick } from "../machine.ts";
@@ -52,7 +53,10 @@ interface Link {
   broadcastUntilMs: number;
 }
 
-/** A link can fail in one direction only, which would drop every retransmission too. So after a loss, all links are used for this long. */
+/**
+ * A link can fail in one direction only, which would drop every retransmission too. So after a loss, all links are used
+ * for this long.
+ */
 const BROADCAST_AFTER_LOSS_MS = 10_000;
 
 export class Channel implements Machine<ChannelInput, ChannelEffect> {
@@ -197,8 +201,9 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
   }
 
   /**
-   * Delivers, acknowledges, retransmits and sends whatever is due for one peer. After a duplicate fragment the acknowledgement goes over all links, as the
-   * last one may have been lost. That must not extend `broadcastUntilMs`: broadcasting causes duplicates, so two peers would never stop.
+   * Delivers, acknowledges, retransmits and sends whatever is due for one peer. After a duplicate fragment the
+   * acknowledgement goes over all links, as the last one may have been lost. That must not extend `broadcastUntilMs`:
+   * broadcasting causes duplicates, so two peers would never stop.
    */
   #flush(link: Link, nowMs: number, isDuplicate = false): void {
     const { peer, receiver, sender } = link;

@@ -1,7 +1,8 @@
 // Sending side of a channel stream: fragmentation, retransmission and congestion control.
 //
-// Loss is detected by three later fragments arriving, or by a timeout derived from the round-trip time. The window shrinks on loss, so an overflowing socket
-// buffer is not flooded. Bursts are bounded, so heartbeats never queue behind bulk data.
+// Loss is detected by three later fragments arriving, or by a timeout derived from the round-trip time. The window
+// shrinks on loss, so an overflowing socket buffer is not flooded. Bursts are bounded, so heartbeats never queue behind
+// bulk data.
 
 import { backoff } from "../backoff.ts";
 import type { Acknowledge, Fragment } from "../membership/datagram.ts";
@@ -21,7 +22,10 @@ export const MAX_QUEUED_BYTES = 128 * 1024 * 1024;
 export const STALL_LIMIT_MS = 5_000;
 /** A stall also needs this many retransmissions, because a pause of this node says nothing about the peer. */
 const STALL_RETRANSMITS = 5;
-/** A datagram after the stall limit may mark the end of an outage, such as a Corosync ring reforming. Acknowledgements then follow within this time. */
+/**
+ * A datagram after the stall limit may mark the end of an outage, such as a Corosync ring reforming. Acknowledgements
+ * then follow within this time.
+ */
 const STALL_GRACE_MS = 1_000;
 
 /** Retransmission timeout until a round trip has been measured. Too short a value only duplicates a datagram. */

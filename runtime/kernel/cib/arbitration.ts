@@ -1,4 +1,5 @@
-// The coordinator's use of the arbiter during one view: requests the vote, keeps the response for offers, and reports a denial.
+// The coordinator's use of the arbiter during one view: requests the vote, keeps the response for offers, and reports a
+// denial.
 
 import type { BugInjection } from "../injected-bug.ts";
 import type { NodeId, View } from "../membership/view.ts";

@@ -1,4 +1,5 @@
-// Batches log entries: while one batch is being replicated, the next accumulates. Concurrent writers share datagrams and fsyncs; a single writer never waits.
+// Batches log entries: while one batch is being replicated, the next accumulates. Concurrent writers share datagrams
+// and fsyncs; a single writer never waits.
 
 import type { View } from "../membership/view.ts";
 import type { KernelMessage } from "../messages.ts";

@@ -1,6 +1,7 @@
 // Index for constant-time lookup of a child among many siblings.
 //
-// Most changes replace or append a child, which keeps all positions. So versions of a list share one index, of which each uses a prefix.
+// Most changes replace or append a child, which keeps all positions. So versions of a list share one index, of which
+// each uses a prefix.
 
 interface Child {
   readonly name: string;
@@ -22,7 +23,10 @@ export const MANY_CHILDREN = 64;
 
 const tables = new WeakMap<readonly Child[], Table>();
 
-/** The index of the first child at or after `from` with this name and id, or -1. An undefined id matches a child without one. */
+/**
+ * The index of the first child at or after `from` with this name and id, or -1. An undefined id matches a child without
+ * one.
+ */
 export function indexOfChild(children: readonly Child[], name: string, id: Id, from = 0): number {
   let start = from;
   let end = children.length;

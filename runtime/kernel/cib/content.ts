@@ -1,7 +1,8 @@
 // Validates and sanitizes CIB content.
 //
-// Every member must be able to decode a commit, so the document holds only what survives a round trip through XML, the wire format of any release, and the
-// disk. Invalid configuration is refused. The status section is sanitized instead: a failed monitor must count whatever characters its reason contains.
+// Every member must be able to decode a commit, so the document holds only what survives a round trip through XML, the
+// wire format of any release, and the disk. Invalid configuration is refused. The status section is sanitized instead:
+// a failed monitor must count whatever characters its reason contains.
 
 import { DOCUMENT_LIMITS, MESSAGE_LIMITS } from "../limits.ts";
 import type { Element } from "./element.ts";

@@ -1,7 +1,7 @@
 // Computes the difference of two CIB versions in terms of Pacemaker's <diff format="2">.
 //
-// Shared subtrees are skipped, so the cost is proportional to the change and its siblings. Children are matched by name and id. If siblings are ambiguous, no
-// path can address them, so their parent is deleted and recreated.
+// Shared subtrees are skipped, so the cost is proportional to the change and its siblings. Children are matched by name
+// and id. If siblings are ambiguous, no path can address them, so their parent is deleted and recreated.
 
 import type { CibChange, CibPath } from "../messages.ts";
 import { indexOfChild } from "./child-index.ts";

@@ -14,7 +14,10 @@ function tableOf(hash: (text: string) => string): WeakMap<Element, string> {
   return table;
 }
 
-/** Creates the digest function from a collision-resistant hexadecimal hash. Attribute order is ignored; child order is not. */
+/**
+ * Creates the digest function from a collision-resistant hexadecimal hash. Attribute order is ignored; child order is
+ * not.
+ */
 export function createDigest(hash: (text: string) => string): (element: Element) => string {
   const known = tableOf(hash);
   const digestOf = (element: Element): string => {

@@ -1,4 +1,5 @@
-// Changes that were acknowledged and are lost all the same, because an operator has accepted that: tentative ones, and those that a recovery has left out.
+// Changes that were acknowledged and are lost all the same, because an operator has accepted that: tentative ones, and
+// those that a recovery has left out.
 
 import type { LogSnapshot, PastChange } from "../messages.ts";
 import { eraOf } from "../quorum/era.ts";
@@ -15,7 +16,10 @@ export interface Discarded {
 
 export const DISCARDED_PREFIX = "discarded-";
 
-/** What is lost if `replacement`, with the promise of the view that adopts it, replaces the log. Without a cause, a lost tail was never acknowledged. */
+/**
+ * What is lost if `replacement`, with the promise of the view that adopts it, replaces the log. Without a cause, a lost
+ * tail was never acknowledged.
+ */
 export function discardedBy(replacement: LogSnapshot, log: LogState, isUnfenced: boolean): Discarded | undefined {
   const isTentative = isUnfenced && endsTentatively(log.position);
   const missedRecovery = eraOf(replacement.position.promisedPrimary) > eraOf(log.position.adoptedPrimary);

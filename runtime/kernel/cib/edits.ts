@@ -186,7 +186,10 @@ function missingParent(cib: Element, parent: CibPath): string | undefined {
   return undefined;
 }
 
-/** Replaces the element at `path` by the result of `change`, or removes it on undefined. Missing elements are created only with `create`. */
+/**
+ * Replaces the element at `path` by the result of `change`, or removes it on undefined. Missing elements are created
+ * only with `create`.
+ */
 function changeAt(
   target: Element,
   path: CibPath,

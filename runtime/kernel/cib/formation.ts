@@ -1,9 +1,11 @@
 // View formation (state exchange and log recovery) as every member runs it. The coordinator's side is in offering.ts.
 //
-// Members exchange their states, and the coordinator catches all up to the best log and the newest status. A primary view then takes two durable rounds, as in
-// Paxos. The promise makes its number unique: two views that could both be primary share a member, which promises each number once. Only then is the log
-// adopted under that number. Later views choose the log with the highest adopted number, so an uncommitted tail on an old disk can never override what was
-// acknowledged or refused since. The arbiter's vote is obtained before the first promise, so its register is never behind a disk.
+// Members exchange their states, and the coordinator catches all up to the best log and the newest status. A primary
+// view then takes two durable rounds, as in Paxos. The promise makes its number unique: two views that could both be
+// primary share a member, which promises each number once. Only then is the log adopted under that number. Later views
+// choose the log with the highest adopted number, so an uncommitted tail on an old disk can never override what was
+// acknowledged or refused since. The arbiter's vote is obtained before the first promise, so its register is never
+// behind a disk.
 
 import { assert } from "../assert.ts";
 import { isBugInjected } from "../injected-bug.ts";

@@ -1,6 +1,8 @@
-// Configuration change history with reverse patches. It is derived deterministically from the log and included in snapshots, so all nodes have the same.
+// Configuration change history with reverse patches. It is derived deterministically from the log and included in
+// snapshots, so all nodes have the same.
 //
-// Agents may write with every monitor. So their changes do not count towards the limit, and older ones that follow each other are folded into one entry.
+// Agents may write with every monitor. So their changes do not count towards the limit, and older ones that follow each
+// other are folded into one entry.
 
 import type { CibChange, LogEntry, PastChange, Patchset } from "../messages.ts";
 import { AGENTS, isByAgent } from "./authors.ts";
@@ -53,7 +55,9 @@ export class History {
   }
 
   #evict(): void {
-    let [characters, counted, evicted] = [this.#characters, this.#counted, 0];
+    let characters = this.#characters;
+    let counted = this.#counted;
+    let evicted = 0;
     for (const change of this.#changes.slice(0, -1)) {
       if (evicted >= EVICTION_BATCH && characters <= HISTORY_CHARACTERS && counted <= HISTORY_CHANGES) break;
       characters -= change.characters;
@@ -81,7 +85,10 @@ function isFoldable(previous: PastChange | undefined, change: PastChange): boole
   return previous !== undefined && isByAgent(previous) && isByAgent(change);
 }
 
-/** Replaces each run of agents' changes by one entry with the number of its last one, except among the `kept` newest. `document` follows all changes. */
+/**
+ * Replaces each run of agents' changes by one entry with the number of its last one, except among the `kept` newest.
+ * `document` follows all changes.
+ */
 function folded(changes: readonly PastChange[], document: Element, kept: number): PastChange[] {
   const runs: PastChange[][] = [];
   changes.forEach((change, at) => {
@@ -159,7 +166,10 @@ function elementLength(element: Element): number {
   return length;
 }
 
-/** Reconstructs the durable document after change `number` by applying reverse patches. Within a folded entry, it is the one before that entry. */
+/**
+ * Reconstructs the durable document after change `number` by applying reverse patches. Within a folded entry, it is the
+ * one before that entry.
+ */
 export function documentAfter(
   document: Element,
   history: readonly PastChange[],

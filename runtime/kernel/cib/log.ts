@@ -1,6 +1,7 @@
 // The write-ahead log as the kernel sees it, with group commit.
 //
-// `document`, `position`, `entries` and `recent` advance only when the disk has confirmed. Records queued during a write go into the next one.
+// `document`, `position`, `entries` and `recent` advance only when the disk has confirmed. Records queued during a
+// write go into the next one.
 
 import { assert } from "../assert.ts";
 import type {

@@ -47,7 +47,9 @@ function mergeChildren(
   const { conflicts, mayDrop } = state;
   if (from === to || sameElements(from, to) || sameElements(now, to)) return now;
 
-  const [fromByKey, toByKey, nowByKey] = [byKey(from), byKey(to), byKey(now)];
+  const fromByKey = byKey(from);
+  const toByKey = byKey(to);
+  const nowByKey = byKey(now);
   if (fromByKey === undefined || toByKey === undefined || nowByKey === undefined) {
     // Siblings without distinct keys are merged as a unit.
     if (sameElements(now, from)) return to;
@@ -58,7 +60,8 @@ function mergeChildren(
   const kept: Element[] = [];
   for (const child of now) {
     const key = keyOf(child);
-    const [was, wanted] = [fromByKey.get(key), toByKey.get(key)];
+    const was = fromByKey.get(key);
+    const wanted = toByKey.get(key);
     const here = [...path, stepOf(child)];
     if (was === undefined) {
       if (wanted !== undefined && !sameElement(child, wanted)) conflicts.push(formatPath(here));
@@ -92,7 +95,9 @@ function reordered(
     [from, to, now].map(keysOf).reduce((all, keys) => all.filter((key) => keys.includes(key))),
   );
   const order = (children: Children): string[] => keysOf(children).filter((key) => everywhere.has(key));
-  const [was, wanted, is] = [order(from), order(to), order(now)];
+  const was = order(from);
+  const wanted = order(to);
+  const is = order(now);
   if (equalLists(was, wanted) || equalLists(is, wanted)) return kept;
   if (!equalLists(is, was)) {
     conflicts.push(`the order in ${formatPath(path)}`);

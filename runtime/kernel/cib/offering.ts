@@ -1,5 +1,5 @@
-// The coordinator's side of view formation: selects and fetches the best log and the newest status, evaluates quorum, offers the result to every member and
-// collects their acknowledgements. Members verify the offer in formation.ts.
+// The coordinator's side of view formation: selects and fetches the best log and the newest status, evaluates quorum,
+// offers the result to every member and collects their acknowledgements. Members verify the offer in formation.ts.
 
 import { assert } from "../assert.ts";
 import { type BugInjection, isBugInjected } from "../injected-bug.ts";

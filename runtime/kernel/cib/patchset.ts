@@ -1,7 +1,7 @@
 // Creates and applies patchsets in terms of Pacemaker's <diff format="2">.
 //
-// As in Pacemaker, deletions and attribute changes come first, then creations and moves ordered by their position in the resulting document. Applying is
-// atomic, because the old tree is never modified.
+// As in Pacemaker, deletions and attribute changes come first, then creations and moves ordered by their position in
+// the resulting document. Applying is atomic, because the old tree is never modified.
 
 import type { CibChange, Patchset, PathStep } from "../messages.ts";
 import { indexOfChild, spliceChildren } from "./child-index.ts";
@@ -33,7 +33,8 @@ export type PatchResult =
 export function applyPatchset(cib: Element, patchset: Patchset): PatchResult {
   const version = versionOf(cib);
   if (compareVersions(version, patchset.source) !== 0) {
-    const [have, want] = [formatVersion(version), formatVersion(patchset.source)];
+    const have = formatVersion(version);
+    const want = formatVersion(patchset.source);
     return {
       ok: false,
       code: "version",
@@ -43,7 +44,8 @@ export function applyPatchset(cib: Element, patchset: Patchset): PatchResult {
   const result = applyNode(cib, groupByPath(patchset.changes), undefined);
   if (typeof result === "string") return { ok: false, code: "path", reason: result };
   if (compareVersions(versionOf(result), patchset.target) !== 0) {
-    const [have, want] = [formatVersion(versionOf(result)), formatVersion(patchset.target)];
+    const have = formatVersion(versionOf(result));
+    const want = formatVersion(patchset.target);
     return {
       ok: false,
       code: "version",

@@ -1,7 +1,8 @@
-// Pending change requests of this node. After a view change each is resent to the new coordinator under the same id, until it is answered or times out.
+// Pending change requests of this node. After a view change each is resent to the new coordinator under the same id,
+// until it is answered or times out.
 //
-// The outcome is "refused" only if the request cannot be in any log. A request sent in a primary view may be in one, so a refusal from a later non-primary view
-// is ignored.
+// The outcome is "refused" only if the request cannot be in any log. A request sent in a primary view may be in one, so
+// a refusal from a later non-primary view is ignored.
 
 import type { ErrorCode } from "../error-codes.ts";
 import { MESSAGE_LIMITS } from "../limits.ts";
@@ -19,7 +20,10 @@ interface OpenRequest {
   sentInPrimary: boolean;
 }
 
-/** Sanitizes or refuses a request. The coordinator validates too, but an older release may not, or may fail to decode it. */
+/**
+ * Sanitizes or refuses a request. The coordinator validates too, but an older release may not, or may fail to decode
+ * it.
+ */
 export function sanitizeRequest(request: ChangeRequest): ChangeRequest | KernelEffect {
   const { id, who, why } = request;
   if (id.length === 0 || id.length > MESSAGE_LIMITS.idCharacters || validateValue("The id", id) !== undefined) {

@@ -1,4 +1,5 @@
-// Carries a change over from the configuration that it was computed from to a later one, provided that the elements it writes are as they were.
+// Carries a change over from the configuration that it was computed from to a later one, provided that the elements it
+// writes are as they were.
 //
 // Two writes of one element conflict even if they agree: both may be increments of the same counter.
 
@@ -51,7 +52,10 @@ function changesBetween(before: Element, after: Element): CibChange[] {
   return diffElements(element("cib", {}, [before]), element("cib", {}, [after]));
 }
 
-/** The elements that a change touches. The merge judges moves, and what is changed below an element that the rebased change deletes. */
+/**
+ * The elements that a change touches. The merge judges moves, and what is changed below an element that the rebased
+ * change deletes.
+ */
 function keysOfChange(change: CibChange, base: Element, withDeletedChildren: boolean): string[] {
   if (change.operation === "move") return [];
   if (change.operation === "create") return keysOf(change.element, [...change.path, stepOf(change.element)], true);
@@ -68,7 +72,10 @@ function keysOf(target: Element, path: CibPath, withChildKeys: boolean): string[
   return [...keys, ...target.children.flatMap((child) => keysOf(child, [...path, stepOf(child)], true))];
 }
 
-/** The later values of a resource go with it. One that has only moved, as into a group, must not get its earlier values back. */
+/**
+ * The later values of a resource go with it. One that has only moved, as into a group, must not get its earlier values
+ * back.
+ */
 function isDeletedResource(child: Element, wanted: Element): boolean {
   const ids = primitiveIds(child);
   if (ids.length === 0) return false;

@@ -2,7 +2,9 @@
 
 import type { CibVersion } from "../messages.ts";
 
-/** One iterator per map, positioned before its oldest key. A new iterator would first skip thousands of deleted entries. */
+/**
+ * One iterator per map, positioned before its oldest key. A new iterator would first skip thousands of deleted entries.
+ */
 const oldest = new WeakMap<Map<string, CibVersion>, Iterator<string>>();
 
 /** Evicts the oldest entry beyond `limit`. */

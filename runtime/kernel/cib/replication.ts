@@ -1,9 +1,11 @@
-// Log replication in an established view. The coordinator orders changes, and commits each once every member has persisted it.
+// Log replication in an established view. The coordinator orders changes, and commits each once every member has
+// persisted it.
 //
-// The head tree includes all appended entries, so that changes can be pipelined; only the committed tree is published. Status entries are not persisted, and
-// commit as soon as the durable entries before them do.
+// The head tree includes all appended entries, so that changes can be pipelined; only the committed tree is published.
+// Status entries are not persisted, and commit as soon as the durable entries before them do.
 //
-// A request is answered when its sequence commits. That includes no-ops and duplicates, because the state they observed may be uncommitted.
+// A request is answered when its sequence commits. That includes no-ops and duplicates, because the state they observed
+// may be uncommitted.
 
 import { assert } from "../assert.ts";
 import type { EventCode } from "../event-codes.ts";
@@ -79,7 +81,10 @@ export interface ReplicationDeps extends BugInjection {
   readonly outlet: Outlet;
   /** Outlives the view. */
   readonly recentStatus: Map<string, CibVersion>;
-  /** Time for a member to persist a change. By then a node with a slow disk has exited, and a hung one has stopped its heartbeats. */
+  /**
+   * Time for a member to persist a change. By then a node with a slow disk has exited, and a hung one has stopped its
+   * heartbeats.
+   */
   readonly stallTimeoutMs: number;
 }
 

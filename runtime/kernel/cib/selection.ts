@@ -1,4 +1,5 @@
-// Selects the log, status, version and quorum verdict of a new view from the members' states. Pure, so that every member can verify the offer.
+// Selects the log, status, version and quorum verdict of a new view from the members' states. Pure, so that every
+// member can verify the offer.
 
 import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import { compareViewIds, type NodeId, type View } from "../membership/view.ts";
@@ -30,7 +31,10 @@ function byNode(states: MemberStates): [NodeId, MemberState][] {
   return [...states].sort(([a], [b]) => a - b);
 }
 
-/** The member whose log contains every acknowledged entry. A tie goes to the lowest id with tentative changes, otherwise to the coordinator. */
+/**
+ * The member whose log contains every acknowledged entry. A tie goes to the lowest id with tentative changes, otherwise
+ * to the coordinator.
+ */
 export function holderOfBestLog(coordinator: NodeId, states: MemberStates): NodeId {
   let best = coordinator;
   for (const [id, { position }] of byNode(states)) {
@@ -66,8 +70,8 @@ function sharesLastView(coordinator: NodeId, states: MemberStates, state: Member
 }
 
 /**
- * Merges the members' own node states into the coordinator's status: whole for members from another view, only newer parts for the rest (see
- * `mergeNodeState`). No node is removed unless the status is stale.
+ * Merges the members' own node states into the coordinator's status: whole for members from another view, only newer
+ * parts for the rest (see `mergeNodeState`). No node is removed unless the status is stale.
  */
 export function mergedStatus(
   status: Element,
@@ -98,7 +102,10 @@ export function mergedStatus(
   return withChildren(status, children);
 }
 
-/** A coordinator that missed a primary view cannot know who ran in it. A node recorded as down may have returned since, so it counts as unseen. */
+/**
+ * A coordinator that missed a primary view cannot know who ran in it. A node recorded as down may have returned since,
+ * so it counts as unseen.
+ */
 function withoutStaleDowns(status: Element, coordinator: NodeId, states: MemberStates): Element[] {
   const known = states.get(coordinator)?.position.adoptedPrimary ?? 0;
   const isStale = [...states.values()].some(({ position }) => position.adoptedPrimary > known);
@@ -106,7 +113,10 @@ function withoutStaleDowns(status: Element, coordinator: NodeId, states: MemberS
   return status.children.filter((child) => !(isStale && isDown(child)));
 }
 
-/** Sanitizes the status for feature level 1 members. They commit characters that they cannot decode in a snapshot, which would block the view forever. */
+/**
+ * Sanitizes the status for feature level 1 members. They commit characters that they cannot decode in a snapshot, which
+ * would block the view forever.
+ */
 export function statusForAll(status: Element, view: View): Element {
   return view.members.some(({ featureLevel }) => featureLevel < 2) ? sanitizeElement(status) : status;
 }

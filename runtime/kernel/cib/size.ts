@@ -1,4 +1,5 @@
-// Estimates the encoded size of a CIB, so that a snapshot always fits one message. Sizes are cached per immutable element.
+// Estimates the encoded size of a CIB, so that a snapshot always fits one message. Sizes are cached per immutable
+// element.
 
 import { DOCUMENT_LIMITS, MESSAGE_LIMITS } from "../limits.ts";
 import type { CibChange } from "../messages.ts";

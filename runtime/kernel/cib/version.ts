@@ -1,10 +1,10 @@
 // CIB versions, root attributes and paths.
 //
-// As in Pacemaker, versions compare as (admin_epoch, epoch, num_updates). The administrator owns admin_epoch. A configuration change increments epoch and
-// resets num_updates; a status change increments num_updates.
+// As in Pacemaker, versions compare as (admin_epoch, epoch, num_updates). The administrator owns admin_epoch. A
+// configuration change increments epoch and resets num_updates; a status change increments num_updates.
 //
-// The durable document is the CIB without its status section, have-quorum and dc-uuid, and with num_updates 0. The published CIB is composed from it, the
-// status section and the view.
+// The durable document is the CIB without its status section, have-quorum and dc-uuid, and with num_updates 0. The
+// published CIB is composed from it, the status section and the view.
 
 import type { CibPath, CibVersion, PathStep } from "../messages.ts";
 import { childNamed, childWith, type Element, element, withAttributes } from "./element.ts";

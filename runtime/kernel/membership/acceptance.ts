@@ -1,4 +1,5 @@
-// The rule for accepting a proposed view: all its members are reachable, and it is no worse than the view that this node wants.
+// The rule for accepting a proposed view: all its members are reachable, and it is no worse than the view that this
+// node wants.
 
 import type { HeldProposal, OwnProposal } from "./agreement.ts";
 import { compareCliques } from "./clique.ts";

@@ -1,7 +1,7 @@
 // One node's state in the two-phase view agreement: its own proposal, held proposals and its promise.
 //
-// A node accepts each view number at most once, in increasing order. So view ids are unique, installed numbers only grow, and a higher view that this node
-// never accepted is one that excludes it.
+// A node accepts each view number at most once, in increasing order. So view ids are unique, installed numbers only
+// grow, and a higher view that this node never accepted is one that excludes it.
 
 import type { Accept, MemberRef } from "./datagram.ts";
 import type { NodeId, View, ViewId } from "./view.ts";

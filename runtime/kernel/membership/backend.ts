@@ -1,12 +1,14 @@
 // Failure detector for transports with their own membership (Corosync, Totem). It replaces heartbeat-detector.ts.
 //
-// A node is alive exactly if the backend's ring lists it. The usual view agreement still runs on top, because the backend knows nothing of incarnations, the
-// chain of primary views or view numbers.
+// A node is alive exactly if the backend's ring lists it. The usual view agreement still runs on top, because the
+// backend knows nothing of incarnations, the chain of primary views or view numbers.
 //
-// The ring may keep a node on which Systole has hung or died. Such a node is dropped once it has ignored a view change for the detection timeout; without a
-// view change nobody is suspected. A hung main thread is reported by its own network thread (`noticesSilence`).
+// The ring may keep a node on which Systole has hung or died. Such a node is dropped once it has ignored a view change
+// for the detection timeout; without a view change nobody is suspected. A hung main thread is reported by its own
+// network thread (`noticesSilence`).
 //
-// The cluster acts only if all members report one quorate ring and Systole's own vote count is a quorum too (quorum/votes.ts).
+// The cluster acts only if all members report one quorate ring and Systole's own vote count is a quorum too
+// (quorum/votes.ts).
 
 import type { FailureDetector, LostPeer } from "./failure-detector.ts";
 import type { Peer } from "./peers.ts";

@@ -1,11 +1,18 @@
-// Selects the members of a view as a maximum clique of the connectivity graph. Deterministic, so nodes with the same graph agree.
+// Selects the members of a view as a maximum clique of the connectivity graph. Deterministic, so nodes with the same
+// graph agree.
 
 import type { NodeId } from "./view.ts";
 
-/** Bounds the search. Only many one-way link failures need more than the first descent, and then agreement matters more than the optimum. */
+/**
+ * Bounds the search. Only many one-way link failures need more than the first descent, and then agreement matters more
+ * than the optimum.
+ */
 const MAX_SEARCH_STEPS = 4096;
 
-/** Splits the graph into cliques, best first, and returns that of `self`. `order` lists all nodes by preference. `linked` must be symmetric. */
+/**
+ * Splits the graph into cliques, best first, and returns that of `self`. `order` lists all nodes by preference.
+ * `linked` must be symmetric.
+ */
 export function chooseClique(
   order: readonly NodeId[],
   linked: (a: NodeId, b: NodeId) => boolean,

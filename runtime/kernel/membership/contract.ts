@@ -36,7 +36,10 @@ export type MembershipInput =
   /** The node list has changed. Removed nodes are ignored from now on. */
   | { readonly type: "peers"; readonly peers: readonly NodeId[] }
   | { readonly type: "chain"; readonly chain: ChainPosition }
-  /** Evicts a live node whose channel is broken, and excludes it for a while. For this node itself: forms a new view of the same members. */
+  /**
+   * Evicts a live node whose channel is broken, and excludes it for a while. For this node itself: forms a new view of
+   * the same members.
+   */
   | { readonly type: "exclude"; readonly node: NodeId }
   /** Liveness query for an incarnation, answered once or twice by `watched` (watch.ts). */
   | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation }

@@ -1,5 +1,6 @@
 // Datagrams of the membership protocol and the channel. They may be lost, duplicated and reordered.
-// They are encoded, validated and encrypted outside the kernel, which sees only authenticated datagrams from configured peers.
+// They are encoded, validated and encrypted outside the kernel, which sees only authenticated datagrams from configured
+// peers.
 
 import type { RingReport } from "./ring.ts";
 import type { ChainPosition, Departure, Incarnation, NodeId, View, ViewId } from "./view.ts";
@@ -93,7 +94,9 @@ export interface Acknowledge {
   readonly also: readonly number[];
 }
 
-/** Lease request: asks whether the sender is still in this view. Used only with watchdog self-fencing (kernel/watchdog). */
+/**
+ * Lease request: asks whether the sender is still in this view. Used only with watchdog self-fencing (kernel/watchdog).
+ */
 export interface LeaseRequest {
   readonly type: "vouch-request";
   readonly incarnation: Incarnation;

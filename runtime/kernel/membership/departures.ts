@@ -1,5 +1,5 @@
-// Tracks why nodes left. Accepts carry each member's observations to the proposer, and the view carries the union to all, so every member knows which nodes
-// left cleanly and need no fencing.
+// Tracks why nodes left. Accepts carry each member's observations to the proposer, and the view carries the union to
+// all, so every member knows which nodes left cleanly and need no fencing.
 
 import type { Departure, DepartureCause, NodeId, ViewMember } from "./view.ts";
 

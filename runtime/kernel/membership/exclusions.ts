@@ -1,7 +1,7 @@
 // Timeouts and temporary exclusion of peers that want a different view.
 //
-// Under partial connectivity, nodes may want views that others never accept. An excluded peer is left out of the reachable set, so that all nodes choose
-// without that pair.
+// Under partial connectivity, nodes may want views that others never accept. An excluded peer is left out of the
+// reachable set, so that all nodes choose without that pair.
 
 import { sameMembers } from "./agreement.ts";
 import type { MemberRef } from "./datagram.ts";
@@ -55,7 +55,10 @@ export class Exclusions {
     return this.holdLimitMs + before * this.#config.heartbeatIntervalMs;
   }
 
-  /** Excludes a peer that refuses `wanted`. A failed attempt to grow must not cost a member, so then the joining nodes are excluded instead. */
+  /**
+   * Excludes a peer that refuses `wanted`. A failed attempt to grow must not cost a member, so then the joining nodes
+   * are excluded instead.
+   */
   giveUpOn(peer: Peer, wanted: readonly MemberRef[], shrinking: boolean, nowMs: number): void {
     const { memberOf, peers } = this.#table;
     if (!memberOf.has(peer.id)) {

@@ -1,7 +1,7 @@
 // Failure detector based on heartbeat timeouts.
 //
-// Only five heartbeats fit into the timeout, and at 20 % loss five in a row are lost every few minutes. So a peer that has been silent for half the timeout is
-// probed repeatedly. A healthy network carries no probes.
+// Only five heartbeats fit into the timeout, and at 20 % loss five in a row are lost every few minutes. So a peer that
+// has been silent for half the timeout is probed repeatedly. A healthy network carries no probes.
 
 import { FEATURES } from "../release.ts";
 import type { FailureDetector, LostPeer } from "./failure-detector.ts";

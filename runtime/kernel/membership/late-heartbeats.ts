@@ -1,6 +1,8 @@
-// An early warning for every backend: a peer's heartbeats are late, so it may be about to fail. Nothing is decided by it.
+// An early warning for every backend: a peer's heartbeats are late, so it may be about to fail. Nothing is decided by
+// it.
 //
-// It needs no deadline of its own. The heartbeat detector wakes up at the same time to probe, and otherwise each heartbeat interval is a step.
+// It needs no deadline of its own. The heartbeat detector wakes up at the same time to probe, and otherwise each
+// heartbeat interval is a step.
 
 import type { MembershipConfig } from "./contract.ts";
 import type { Peer } from "./peers.ts";

@@ -1,12 +1,12 @@
 // Group membership: heartbeats, failure detection and agreed views in one state machine.
 //
-// Every heartbeat lists the peers that its sender can reach. From these sets each node computes who should form a view; the lowest id proposes it, all accept,
-// and it is installed. A member that has not yet timed out an omitted node holds its response until its own timer fires. So a failure takes the detection
-// timeout plus two round trips.
+// Every heartbeat lists the peers that its sender can reach. From these sets each node computes who should form a view;
+// the lowest id proposes it, all accept, and it is installed. A member that has not yet timed out an omitted node holds
+// its response until its own timer fires. So a failure takes the detection timeout plus two round trips.
 //
-// A node that was paused for the detection timeout has probably been evicted, unless the others were paused too. On resuming it is in doubt (resume.ts) and
-// only sends heartbeats until it sees the others' views. If they moved on, it installs a singleton view and rejoins. Peers' silence counts from the resume,
-// because their datagrams wait unread.
+// A node that was paused for the detection timeout has probably been evicted, unless the others were paused too. On
+// resuming it is in doubt (resume.ts) and only sends heartbeats until it sees the others' views. If they moved on, it
+// installs a singleton view and rejoins. Peers' silence counts from the resume, because their datagrams wait unread.
 
 import type { EventCode } from "../event-codes.ts";
 import { earliest, type Machine } from "../machine.ts";
@@ -193,7 +193,8 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     const text = `This node was silent for ${resume.silentMs} ms, so the others no longer count it as a member. It joins again.`;
     this.#note("slept", text);
     for (const peer of this.#table.peerList) markFailed(peer);
-    // Others may have installed a view that this node accepted before the pause. Only a later view shows them that it has left.
+    // Others may have installed a view that this node accepted before the pause. Only a later view shows them that it
+    // has left.
     const hasPromised = this.#agreement.promised > this.view.id.number;
     if (this.view.members.length > 1 || hasPromised) this.#negotiation.installAlone(nowMs);
     this.#nextHeartbeatMs = nowMs;
@@ -411,7 +412,10 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#nextHeartbeatMs = Math.min(this.#nextHeartbeatMs, soonMs);
   }
 
-  /** The main thread hangs. If the detector would not notice silence, announce an empty reachable set so that the others evict this node. */
+  /**
+   * The main thread hangs. If the detector would not notice silence, announce an empty reachable set so that the others
+   * evict this node.
+   */
   #announceHang(nowMs: number): void {
     if (this.#detector.noticesSilence || nowMs < this.#nextHeartbeatMs) return;
     this.#sendHeartbeats(nowMs, []);

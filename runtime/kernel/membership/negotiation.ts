@@ -1,4 +1,5 @@
-// View agreement protocol: the lowest prospective member proposes; the others accept, refuse or hold the proposal. Lost datagrams are resent.
+// View agreement protocol: the lowest prospective member proposes; the others accept, refuse or hold the proposal. Lost
+// datagrams are resent.
 
 import type { EventCode } from "../event-codes.ts";
 import { type BugInjection, isBugInjected } from "../injected-bug.ts";

@@ -1,7 +1,8 @@
 // The peer table: the installed view, the peers, and the reachable set that this node announces in its heartbeats.
 //
-// The reachable set also omits live peers with which no view may be formed right now: a restarted member (the view drops its earlier incarnation first), a
-// member that moved to a view without this node, and a node that still shows a view which this node has left.
+// The reachable set also omits live peers with which no view may be formed right now: a restarted member (the view
+// drops its earlier incarnation first), a member that moved to a view without this node, and a node that still shows a
+// view which this node has left.
 
 import { combineVotes, sameVotes } from "../quorum/backend-votes.ts";
 import type { Agreement } from "./agreement.ts";
@@ -110,7 +111,10 @@ export class PeerTable implements Connectivity {
     );
   }
 
-  /** True if the backends' reports contradict the view. Only members that show this view count. Losing quorum takes one report; gaining it takes all. */
+  /**
+   * True if the backends' reports contradict the view. Only members that show this view count. Losing quorum takes one
+   * report; gaining it takes all.
+   */
   isQuorumOutdated(): boolean {
     const { id, members, backendQuorate, backendVotes } = this.view;
     if (backendQuorate === undefined) return false;

@@ -1,7 +1,8 @@
-// Decides after a pause whether this node's view is still valid. The others have evicted it, unless they were all paused too.
+// Decides after a pause whether this node's view is still valid. The others have evicted it, unless they were all
+// paused too.
 //
-// Heartbeats queued during the pause still show the old view, so only later ones confirm it; a contradiction counts at once. If a stale confirmation slips
-// through, the next heartbeat corrects it.
+// Heartbeats queued during the pause still show the old view, so only later ones confirm it; a contradiction counts at
+// once. If a stale confirmation slips through, the next heartbeat corrects it.
 
 import type { PeerTable } from "./peer-table.ts";
 import type { Peer } from "./peers.ts";

@@ -1,4 +1,5 @@
-// Chooses the next view to aim for. Failed members are removed before new nodes are admitted, so a join never delays a failover.
+// Chooses the next view to aim for. Failed members are removed before new nodes are admitted, so a join never delays a
+// failover.
 
 import { chooseClique } from "./clique.ts";
 import type { MemberRef } from "./datagram.ts";
@@ -19,7 +20,10 @@ export interface Connectivity {
 
 export type ShrinkPlan =
   | { readonly kind: "none" }
-  /** Another member lost these nodes, and nothing has arrived from them since: either the node or only a link has failed. */
+  /**
+   * Another member lost these nodes, and nothing has arrived from them since: either the node or only a link has
+   * failed.
+   */
   | { readonly kind: "wait"; readonly unsettled: readonly NodeId[] }
   | { readonly kind: "target"; readonly members: readonly MemberRef[] };
 
@@ -50,7 +54,10 @@ function target(members: readonly MemberRef[]): ShrinkPlan {
   return { kind: "target", members: members.map(({ id, incarnation }) => ({ id, incarnation })) };
 }
 
-/** Pairs [a, b] where a reports that it cannot reach b. Only members that show the current view count; older reports may predate it. */
+/**
+ * Pairs [a, b] where a reports that it cannot reach b. Only members that show the current view count; older reports may
+ * predate it.
+ */
 function brokenPairs(graph: Connectivity, stay: readonly ViewMember[]): (readonly [NodeId, NodeId])[] {
   const pairs: (readonly [NodeId, NodeId])[] = [];
   for (const a of stay) {
@@ -78,7 +85,10 @@ export function seniorityRank(view: View): (id: NodeId) => number {
   return (id) => places.get(id) ?? Number.MAX_SAFE_INTEGER;
 }
 
-/** A larger view that includes new nodes, if there is one. It may drop current members. Every node only moves to larger views, so this terminates. */
+/**
+ * A larger view that includes new nodes, if there is one. It may drop current members. Every node only moves to larger
+ * views, so this terminates.
+ */
 export function planGrowth(graph: Connectivity): readonly MemberRef[] | undefined {
   const { self, view, memberOf } = graph;
   if (!graph.reachable.some(({ id }) => !memberOf.has(id))) return undefined;
@@ -151,7 +161,10 @@ function showsView(peer: Peer | undefined, view: View): boolean {
   return peer?.shown?.number === view.id.number && peer.shown.proposer === view.id.proposer;
 }
 
-/** Preference order: larger existing views first, for stability, then lower ids. Nodes whose proposer is unreachable from here come last. */
+/**
+ * Preference order: larger existing views first, for stability, then lower ids. Nodes whose proposer is unreachable
+ * from here come last.
+ */
 function byGroup(graph: Connectivity, nodes: readonly MemberRef[]): NodeId[] {
   const sizes = new Map<string, number>();
   const firsts = new Map<string, NodeId>();

@@ -3,16 +3,25 @@
 /** The configured node id, 1 to 2^31-1. Never changes. */
 export type NodeId = number;
 
-/** Identifies one run of a node's process, and grows with every start. It reveals a restart within the detection timeout. */
+/**
+ * Identifies one run of a node's process, and grows with every start. It reveals a restart within the detection
+ * timeout.
+ */
 export type Incarnation = number;
 
-/** Grows along each node's sequence of views; the proposer breaks ties between partitions. Unique for an incarnation, but restarted nodes may reuse an id. */
+/**
+ * Grows along each node's sequence of views; the proposer breaks ties between partitions. Unique for an incarnation,
+ * but restarted nodes may reuse an id.
+ */
 export interface ViewId {
   readonly number: number;
   readonly proposer: NodeId;
 }
 
-/** A node's position in the chain of primary views: the last one it belonged to, and the one at which this incarnation joined (`seniority`). 0: none. */
+/**
+ * A node's position in the chain of primary views: the last one it belonged to, and the one at which this incarnation
+ * joined (`seniority`). 0: none.
+ */
 export interface ChainPosition {
   readonly primaryNumber: number;
   readonly seniority: number;
@@ -25,7 +34,10 @@ export interface ViewMember extends ChainPosition {
   readonly featureLevel: number;
 }
 
-/** A clean leave, a timeout on all links, a later incarnation, or partial connectivity (including a move to another view). */
+/**
+ * A clean leave, a timeout on all links, a later incarnation, or partial connectivity (including a move to another
+ * view).
+ */
 export type DepartureCause = "left" | "silent" | "restarted" | "unreachable";
 
 export interface Departure {
@@ -51,7 +63,10 @@ export interface View {
   readonly members: readonly ViewMember[];
   /** The latest departure of each non-member known to any member, sorted by id. Only "left" is clean. */
   readonly departures: readonly Departure[];
-  /** With a membership backend: all members were in one quorate ring. The cluster acts only if this and its own count both give quorum. */
+  /**
+   * With a membership backend: all members were in one quorate ring. The cluster acts only if this and its own count
+   * both give quorum.
+   */
   readonly backendQuorate?: boolean;
   readonly backendVotes?: BackendVotes;
 }
@@ -62,8 +77,8 @@ export function compareViewIds(a: ViewId, b: ViewId): number {
 }
 
 /**
- * The coordinator (Pacemaker's DC) is derived without an election: the longest-serving member in the chain of primary views, then the lowest id.
- * Members that missed the newest primary view count as new.
+ * The coordinator (Pacemaker's DC) is derived without an election: the longest-serving member in the chain of primary
+ * views, then the lowest id. Members that missed the newest primary view count as new.
  */
 export function coordinatorOf(view: View): NodeId {
   const newest = Math.max(...view.members.map((member) => member.primaryNumber));

@@ -1,13 +1,17 @@
 // Liveness queries that cross-check a fence device's claim that a node is off.
 //
-// The caller is notified once that the incarnation is silent: at once if it has been for the detection timeout, or if a later one exists. A node that was just
-// powered off may still have datagrams in flight, so it is reported alive only if it is reachable for twice the detection timeout, or again after silence.
-// After a pause of this node the observation restarts, because queued datagrams are stale.
+// The caller is notified once that the incarnation is silent: at once if it has been for the detection timeout, or if a
+// later one exists. A node that was just powered off may still have datagrams in flight, so it is reported alive only
+// if it is reachable for twice the detection timeout, or again after silence. After a pause of this node the
+// observation restarts, because queued datagrams are stale.
 
 import type { Peer } from "./peers.ts";
 import type { Incarnation, NodeId } from "./view.ts";
 
-/** Heartbeat intervals for which a silent incarnation must be reachable again to count as alive: one straggler proves nothing. */
+/**
+ * Heartbeat intervals for which a silent incarnation must be reachable again to count as alive: one straggler proves
+ * nothing.
+ */
 const ALIVE_INTERVALS = 2;
 
 /** The result of a query. `heard` means alive, and is final. */

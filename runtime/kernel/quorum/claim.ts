@@ -1,7 +1,8 @@
-// Claims the arbiter's vote by compare-and-swap on its register. Runs on the coordinator of a view with exactly half of the votes.
+// Claims the arbiter's vote by compare-and-swap on its register. Runs on the coordinator of a view with exactly half of
+// the votes.
 //
-// A call without a response may have succeeded. So only "replaced", or reading back this claim, grants the vote; anything else leads to a new read. An arbiter
-// failure can only make this partition wait.
+// A call without a response may have succeeded. So only "replaced", or reading back this claim, grants the vote;
+// anything else leads to a new read. An arbiter failure can only make this partition wait.
 
 import { isBugInjected } from "../injected-bug.ts";
 import type { NodeId } from "../membership/view.ts";

@@ -1,10 +1,13 @@
-// The effective quorum settings of a view: the configuration combined with what the backend's cluster engine reports (Corosync: votequorum).
+// The effective quorum settings of a view: the configuration combined with what the backend's cluster engine reports
+// (Corosync: votequorum).
 //
-// Everything that depends on who may continue reads them here: the vote count, the watchdog's lease, the fence delay of two nodes. If one of them
-// read the configuration alone, it would disagree with the others on whether the other side of a partition can have quorum.
+// Everything that depends on who may continue reads them here: the vote count, the watchdog's lease, the fence delay of
+// two nodes. If one of them read the configuration alone, it would disagree with the others on whether the other side
+// of a partition can have quorum.
 //
-// The engine can raise the expected votes, add a quorum device, and set two_node. Its other options (auto_tie_breaker, last_man_standing, lowered
-// expected votes) give no quorum here, because our own count has to agree, so they need no setting.
+// The engine can raise the expected votes, add a quorum device, and set two_node. Its other options (auto_tie_breaker,
+// last_man_standing, lowered expected votes) give no quorum here, because our own count has to agree, so they need no
+// setting.
 
 import { isBugInjected } from "../injected-bug.ts";
 import type { BackendVotes, NodeId, View } from "../membership/view.ts";
@@ -68,9 +71,10 @@ export function holdsQuorumAlone(quorum: EffectiveQuorum, ids: readonly NodeId[]
 }
 
 /**
- * At the start of a whole cluster the quorum device gives no votes: the partition that it prefers may lack what another one has acknowledged. The
- * device may have let any nodes continue that are a majority together with it, so the nodes that start must be enough to include one of those. An
- * arbiter knows nothing of partitions that the device has let continue, so with an arbiter the device never gives votes.
+ * At the start of a whole cluster the quorum device gives no votes: the partition that it prefers may lack what another
+ * one has acknowledged. The device may have let any nodes continue that are a majority together with it, so the nodes
+ * that start must be enough to include one of those. An arbiter knows nothing of partitions that the device has let
+ * continue, so with an arbiter the device never gives votes.
  */
 function countWithEngine(
   { arbiter }: QuorumConfig,

@@ -1,7 +1,7 @@
 // Eras: ranges of primary numbers. A view that owes its quorum to `cib recover --accept-loss` begins a new one.
 //
-// The lost nodes may have gone on under numbers that this view cannot know. Skipping those lets its log win against theirs, so that nothing acknowledged after
-// the recovery is lost. To an earlier release it is just a high number.
+// The lost nodes may have gone on under numbers that this view cannot know. Skipping those lets its log win against
+// theirs, so that nothing acknowledged after the recovery is lost. To an earlier release it is just a high number.
 
 const NUMBERS_PER_ERA = 100_000;
 

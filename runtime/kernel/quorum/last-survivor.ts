@@ -1,7 +1,8 @@
 // Lets the last survivor of a two-node cluster resume alone after a restart, in spite of wait_for_all.
 //
-// A store whose last promised view has no other member has every acknowledged change, because the peer cannot go on without a later view of both. The peer
-// is fenced again all the same: it may have booted and be cut off. The argument is in docs/internals/quorum.md.
+// A store whose last promised view has no other member has every acknowledged change, because the peer cannot go on
+// without a later view of both. The peer is fenced again all the same: it may have booted and be cut off. The argument
+// is in docs/internals/quorum.md.
 
 import { isBugInjected } from "../injected-bug.ts";
 import type { NodeId, View } from "../membership/view.ts";

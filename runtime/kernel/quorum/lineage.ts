@@ -1,11 +1,11 @@
 // Format of the arbiter's register, and the rule for granting its vote.
 //
-// The register records the last half of the cluster that got the vote: its primary number and members. Majorities never write it, because a majority overlaps
-// every half. Two halves may be disjoint, and then only the register knows that the other one went on. A half gets the vote if it knows everything that the
-// registered half can have acknowledged:
+// The register records the last half of the cluster that got the vote: its primary number and members. Majorities never
+// write it, because a majority overlaps every half. Two halves may be disjoint, and then only the register knows that
+// the other one went on. A half gets the vote if it knows everything that the registered half can have acknowledged:
 // - one of its members has adopted that primary view or a later one, or
-// - one of its members belongs to the registered half and has not adopted that view, which thus can never be established; then the
-//   register's previous state (`base`) counts.
+// - one of its members belongs to the registered half and has not adopted that view, which thus can never be
+//   established; then the register's previous state (`base`) counts.
 // The full argument is in docs/internals/quorum.md.
 
 import { type BugInjection, isBugInjected } from "../injected-bug.ts";

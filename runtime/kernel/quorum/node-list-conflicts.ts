@@ -1,8 +1,8 @@
 // Detects conflicting node lists in the members' configuration files.
 //
-// Nodes address each other by id, but fence devices use names: a file with two names swapped would get a healthy node fenced. So members exchange their lists
-// during formation, and one that maps an id or a name differently leaves. An extra or missing node is no conflict, because files are updated one at a time.
-// Every member reaches the same result.
+// Nodes address each other by id, but fence devices use names: a file with two names swapped would get a healthy node
+// fenced. So members exchange their lists during formation, and one that maps an id or a name differently leaves. An
+// extra or missing node is no conflict, because files are updated one at a time. Every member reaches the same result.
 
 import type { NodeId } from "../membership/view.ts";
 import type { QuorumNode } from "./types.ts";

@@ -30,9 +30,11 @@ export function otherPartitionOf(
     return { votes, all: Math.max(1, all - (quorum.expectedVotes - all)), half: "any" };
   }
 
-  // The other half cannot get the arbiter's vote without a member of this one; with two_node, the other node is already off.
+  // The other half cannot get the arbiter's vote without a member of this one; with two_node, the other node is already
+  // off.
   if (isEitherHalf) return { votes, all, half: isHalf ? "none" : "any" };
-  // Each cluster engine (Corosync) reads its own configuration file, so the other node may have two_node although this view does not.
+  // Each cluster engine (Corosync) reads its own configuration file, so the other node may have two_node although this
+  // view does not.
   const mayBeTwoNode = all === 2 && quorumState?.view.backendQuorate !== undefined;
   return { votes, all, half: tieBreaker ?? (mayBeTwoNode ? "any" : "none") };
 }

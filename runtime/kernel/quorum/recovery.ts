@@ -1,6 +1,8 @@
-// Disaster recovery: lets a minority continue after the operator has confirmed every absent voter off and accepted data loss.
+// Disaster recovery: lets a minority continue after the operator has confirmed every absent voter off and accepted data
+// loss.
 //
-// Both steps are needed, in any order. Without the first there could be a split brain; without the second, acknowledged changes could vanish unnoticed.
+// Both steps are needed, in any order. Without the first there could be a split brain; without the second, acknowledged
+// changes could vanish unnoticed.
 
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
 import { type EffectiveQuorum, hasRunningMember } from "./effective.ts";
@@ -48,7 +50,10 @@ export function isRecovered(recovery: Recovery | undefined): boolean {
   return recovery?.lossAccepted === true && recovery.unconfirmed.length === 0;
 }
 
-/** True if this view contains every member of a recovered view, in the same incarnation and with an intact store. New members do not end the recovery. */
+/**
+ * True if this view contains every member of a recovered view, in the same incarnation and with an intact store. New
+ * members do not end the recovery.
+ */
 export function continuesRecoveredView(config: EffectiveQuorum, view: View, states: readonly VoterState[]): boolean {
   // With an arbiter, its vote decides for a half.
   if (config.arbiter !== undefined || view.members.some(({ featureLevel }) => featureLevel < LEVEL)) return false;
@@ -89,7 +94,10 @@ export function formatRecoverySteps(recovery: Recovery | undefined): string {
 /** Why a view is not primary. */
 export type QuorumReason = Pick<QuorumVerdict, "reason" | "advisesRecovery">;
 
-/** For refusals: a cluster that may only be starting needs no recovery, and only the status knows how long the wait has lasted. */
+/**
+ * For refusals: a cluster that may only be starting needs no recovery, and only the status knows how long the wait has
+ * lasted.
+ */
 export function withoutRecoveryAtStart({ reason, advisesRecovery }: QuorumReason, view: View): string {
   if (!advisesRecovery || hasRunningMember(view)) return reason;
   return 'The cluster has not started yet. "systole status" says what it is waiting for.';

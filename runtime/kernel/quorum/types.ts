@@ -30,9 +30,13 @@ export interface QuorumConfig extends BugInjection {
   readonly expectedVotes?: number;
   /** While there are two votes: one vote is a quorum, and the survivor waits for the fence. */
   readonly twoNode: boolean;
-  /** While the voters grow from two or shrink to two: the nodes that may count by `twoNode`, and so cannot be outvoted. */
+  /**
+   * While the voters grow from two or shrink to two: the nodes that may count by `twoNode`, and so cannot be outvoted.
+   */
   readonly pair?: readonly NodeId[];
-  /** After a cluster start, there is no quorum until all nodes have been present together once. Needed with `twoNode`. */
+  /**
+   * After a cluster start, there is no quorum until all nodes have been present together once. Needed with `twoNode`.
+   */
   readonly waitForAll: boolean;
   /** The operator has set `waitForAll` explicitly, so even the last survivor of two nodes waits (last-survivor.ts). */
   readonly alwaysWaitsForAll?: boolean;

@@ -1,4 +1,5 @@
-// The unfenced mode: a view that is not primary runs services all the same. It promises and adopts nothing, so the log is as safe as in any other mode.
+// The unfenced mode: a view that is not primary runs services all the same. It promises and adopts nothing, so the log
+// is as safe as in any other mode.
 
 import type { View } from "../membership/view.ts";
 import type { QuorumState } from "../messages.ts";

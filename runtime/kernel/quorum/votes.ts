@@ -1,11 +1,13 @@
-// Quorum evaluation and split-brain prevention. A pure function of the configuration, the view and the members' states, so all members agree.
+// Quorum evaluation and split-brain prevention. A pure function of the configuration, the view and the members' states,
+// so all members agree.
 //
-// Quorate: no other view can hold as many votes. Primary: quorate, and every absent member of the previous primary view left cleanly, was fenced, or is
-// outvoted by a strict majority of all configured votes. So any two primary views share a member or are separated by a fence, and no acknowledged change is
-// lost.
+// Quorate: no other view can hold as many votes. Primary: quorate, and every absent member of the previous primary view
+// left cleanly, was fenced, or is outvoted by a strict majority of all configured votes. So any two primary views share
+// a member or are separated by a fence, and no acknowledged change is lost.
 //
-// A membership backend counts votes too, and both must agree. With an arbiter, exactly half of the votes are a quorum only with its vote (lineage.ts). A fence
-// is then not enough for one of two nodes, because the fenced node may have committed changes with the arbiter.
+// A membership backend counts votes too, and both must agree. With an arbiter, exactly half of the votes are a quorum
+// only with its vote (lineage.ts). A fence is then not enough for one of two nodes, because the fenced node may have
+// committed changes with the arbiter.
 
 import { isBugInjected } from "../injected-bug.ts";
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
@@ -23,7 +25,10 @@ import {
 } from "./recovery.ts";
 import type { AbsenceCause, ArbiterVote, MissingMember, QuorumConfig, QuorumVerdict, VoterState } from "./types.ts";
 
-/** Call once all states have arrived: a member without a state has no vote. `vote` is the arbiter's response, if it was asked. */
+/**
+ * Call once all states have arrived: a member without a state has no vote. `vote` is the arbiter's response, if it was
+ * asked.
+ */
 export function evaluateQuorum(
   given: QuorumConfig,
   view: View,
@@ -75,7 +80,9 @@ export function evaluateQuorum(
   };
 }
 
-/** New nodes waiting for the others need no disaster recovery, so it is mentioned only once the operator has begun it. */
+/**
+ * New nodes waiting for the others need no disaster recovery, so it is mentioned only once the operator has begun it.
+ */
 function firstStartReason(config: EffectiveQuorum, view: View, states: readonly VoterState[]): string | undefined {
   const absent = config.nodes.filter(({ id, votes }) => votes > 0 && !view.members.some((member) => member.id === id));
   if (absent.length === 0 || !states.every(({ empty, fenced }) => empty === true && fenced.length === 0))
@@ -166,7 +173,8 @@ function startObstacle(
   const present = new Set(view.members.map((member) => member.id));
   // Only committed votes are equal on all members: their node lists may differ in a node that is being added.
   const voters = config.nodes.filter((node) => node.votes > 0 && !present.has(node.id) && !isExcused(config, node.id));
-  // A removal may be uncommitted, so only a majority may rely on it: a minority could lack what the removed node has acknowledged since.
+  // A removal may be uncommitted, so only a majority may rely on it: a minority could lack what the removed node has
+  // acknowledged since.
   const absent = count.votes * 2 > config.nodeVotes ? voters.filter(({ isRemoved }) => isRemoved !== true) : voters;
   if (config.waitForAll && absent.length > 0 && !isBugInjected(config, "wait-for-all-ignored")) {
     return (
@@ -237,8 +245,8 @@ function arbiterObstacle(
 }
 
 /**
- * The absent members of the newest promised primary view, which counts whether or not it was established. A node that is present in a later incarnation is
- * not missing: probes find what the earlier one left.
+ * The absent members of the newest promised primary view, which counts whether or not it was established. A node that
+ * is present in a later incarnation is not missing: probes find what the earlier one left.
  */
 function findMissing(
   config: EffectiveQuorum,
@@ -263,7 +271,10 @@ function findMissing(
   return missing;
 }
 
-/** The peer of a last survivor. Its incarnation is unknown unless it has come and left, so any fence since this node's start counts. */
+/**
+ * The peer of a last survivor. Its incarnation is unknown unless it has come and left, so any fence since this node's
+ * start counts.
+ */
 function unseenPeer(config: EffectiveQuorum, view: View, states: readonly VoterState[], id: NodeId): MissingMember {
   const leave = view.departures.find((departure) => departure.id === id && departure.cause === "left");
   const incarnation = leave?.incarnation ?? 0;

@@ -1,9 +1,11 @@
 // Watchdog lease: feeds the hardware watchdog only while no other partition can have given this node up.
 //
-// With watchdog self-fencing, the others count a lost node as off after a fixed time. So each node keeps requesting a lease from the members of its view; a
-// grant counts from the time of the request. Once the members whose grants have expired could form a quorum, the watchdog is fed only if nothing runs here.
+// With watchdog self-fencing, the others count a lost node as off after a fixed time. So each node keeps requesting a
+// lease from the members of its view; a grant counts from the time of the request. Once the members whose grants have
+// expired could form a quorum, the watchdog is fed only if nothing runs here.
 //
-// With a shared disk (SBD), others request a reset through this node's slot. Then a clear slot within the lease is enough.
+// With a shared disk (SBD), others request a reset through this node's slot. Then a clear slot within the lease is
+// enough.
 
 import { assert } from "../assert.ts";
 import { type BugInjection, isBugInjected } from "../injected-bug.ts";

@@ -83,8 +83,8 @@ export function deviceTimeoutMs(totalMs: number): number {
 }
 
 /**
- * How long a node may run resources after a grant. The device timeout is subtracted twice, because a feeding can be delayed by that long after the
- * decision.
+ * How long a node may run resources after a grant. The device timeout is subtracted twice, because a feeding can be
+ * delayed by that long after the decision.
  */
 export function leaseMs(totalMs: number, timeoutMs: number): number {
   return totalMs * (1 - 2 * CLOCK_DRIFT) - 2 * timeoutMs - DEVICE_SLACK_MS;
@@ -97,7 +97,10 @@ export function isLeaseLongEnough(totalMs: number, timeoutMs: number, detectionT
   return leaseMs(totalMs, timeoutMs) >= DETECTIONS_IN_LEASE * detectionTimeoutMs;
 }
 
-/** The first time from `totalMs` on that leaves a long enough lease. The device takes no shorter timeout than `timeoutMs`. */
+/**
+ * The first time from `totalMs` on that leaves a long enough lease. The device takes no shorter timeout than
+ * `timeoutMs`.
+ */
 export function leastTotalMs(totalMs: number, detectionTimeoutMs: number, timeoutMs = 0): number {
   let leastMs = totalMs;
   while (!isLeaseLongEnough(leastMs, Math.max(timeoutMs, deviceTimeoutMs(leastMs)), detectionTimeoutMs))

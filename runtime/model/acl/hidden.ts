@@ -1,4 +1,5 @@
-// Carries a change from a user's view over to the whole CIB, so that what the user could not see is neither deleted nor overwritten.
+// Carries a change from a user's view over to the whole CIB, so that what the user could not see is neither deleted nor
+// overwritten.
 
 import { childrenNamed, type Element, sameAttributes, sameElement } from "../../kernel/cib/element.ts";
 import type { Rights } from "./rights.ts";
@@ -19,7 +20,8 @@ export function withHiddenParts(rights: Rights, wanted: Element): Element | unde
   const hiddenKeys = new Set(siblingKeys([...hiddenAfter.values()].flat()));
   const children = [...(hiddenAfter.get(undefined) ?? [])];
   for (const [at, key] of siblingKeys(wanted.children).entries()) {
-    const [present, child] = [shown.get(key), wanted.children[at]];
+    const present = shown.get(key);
+    const child = wanted.children[at];
     if (child === undefined || (present === undefined && hiddenKeys.has(key))) return undefined;
     const whole = present === undefined ? child : withHiddenParts(present, child);
     if (whole === undefined) return undefined;
@@ -32,7 +34,8 @@ export function withHiddenParts(rights: Rights, wanted: Element): Element | unde
 
 /** With two pairs of one name, the hidden one could stay in effect, or be overridden. */
 function repeatsHiddenOption(whole: Element, view: Element, wanted: Element): boolean {
-  const [stored, shown] = [new Set(optionKeys(whole)), new Set(optionKeys(view))];
+  const stored = new Set(optionKeys(whole));
+  const shown = new Set(optionKeys(view));
   return optionKeys(wanted).some((key) => stored.has(key) && !shown.has(key));
 }
 

@@ -28,14 +28,16 @@ export function impliedByTag(cib: Element, tag: string): string[] {
 
 /** The first resource that the view shows without all of its history. */
 export function withHiddenHistory(whole: Element, view: Element): string | undefined {
-  const [primitives, remotes] = [primitivesIn(view), remoteNodes(view)];
+  const primitives = primitivesIn(view);
+  const remotes = remoteNodes(view);
   const idOf = ({ attributes }: Element): string => attributes["id"] ?? "";
 
   for (const state of childrenNamed(childNamed(whole, "status"), "node_state")) {
     const shownState = childNamed(childNamed(view, "status"), "node_state", idOf(state));
     const shown = new Map(historiesOf(shownState).map((history) => [idOf(history), history]));
     for (const history of historiesOf(state)) {
-      const [id, visible] = [baseId(idOf(history)), shown.get(idOf(history))];
+      const id = baseId(idOf(history));
+      const visible = shown.get(idOf(history));
       const isComplete = visible !== undefined && sameElement(visible, history);
       if (!isComplete && (primitives.has(id) || remotes.has(id))) return id;
     }

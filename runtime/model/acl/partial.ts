@@ -1,4 +1,5 @@
-// Marks a CIB of which ACLs hide a part. A plan for it would be a guess, because what is hidden can move and stop what is shown.
+// Marks a CIB of which ACLs hide a part. A plan for it would be a guess, because what is hidden can move and stop what
+// is shown.
 
 import { childNamed, type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 

@@ -1,4 +1,5 @@
-// What a user's rules mean for one CIB: for edits, and for the requests and views that Pacemaker's ACLs do not describe.
+// What a user's rules mean for one CIB: for edits, and for the requests and views that Pacemaker's ACLs do not
+// describe.
 
 import { applyEdits, isStatusEdit } from "../../kernel/cib/edits.ts";
 import { childNamed, type Element, element, sameElement } from "../../kernel/cib/element.ts";
@@ -76,7 +77,10 @@ export class Privileges {
     return [this.#rights, ...needed].every(({ access }) => access !== "deny");
   }
 
-  /** The status changes at any time, and no request can be tied to its version. So the rules must allow all of it, whatever it holds. */
+  /**
+   * The status changes at any time, and no request can be tied to its version. So the rules must allow all of it,
+   * whatever it holds.
+   */
   get writesStatus(): boolean {
     const isOutside = ({ paths }: Rule): boolean =>
       paths?.every(
@@ -132,11 +136,12 @@ export class Privileges {
   }
 
   /**
-   * The edits were made for the user's view. Returns those that have the same effect on the whole CIB, if the rules allow it.
-   * `redacted`: the <configuration> from which the view was made, if the user does not read secrets.
+   * The edits were made for the user's view. Returns those that have the same effect on the whole CIB, if the rules
+   * allow it. `redacted`: the <configuration> from which the view was made, if the user does not read secrets.
    */
   judge(edits: readonly CibEdit[], redacted?: Element): Judgement {
-    const [ofStatus, others] = [edits.filter(isStatusEdit), edits.filter((edit) => !isStatusEdit(edit))];
+    const ofStatus = edits.filter(isStatusEdit);
+    const others = edits.filter((edit) => !isStatusEdit(edit));
     if (ofStatus.length > 0 && !this.writesStatus && !this.#areOwnRestarts(ofStatus))
       return { denied: "change the status section" };
 

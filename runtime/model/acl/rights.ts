@@ -1,6 +1,7 @@
 // Applies a user's rules to one CIB: the access to each element, and the part that the user may read.
 //
-// A permission covers a subtree, and the deepest match wins. On one element, deny beats write, and write beats read. What nothing matches is denied.
+// A permission covers a subtree, and the deepest match wins. On one element, deny beats write, and write beats read.
+// What nothing matches is denied.
 
 import { type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { selectBySteps } from "../xpath/select.ts";

@@ -67,7 +67,8 @@ export function rulesOf(cib: Element, { name, groups, hasUnknownGroups }: AclUse
 const parsed = new WeakMap<Element, { readonly configuration: Element | undefined; readonly rules: readonly Rule[] }>();
 
 function rulesIn(cib: Element, permission: Element): readonly Rule[] {
-  const [configuration, known] = [childNamed(cib, "configuration"), parsed.get(permission)];
+  const configuration = childNamed(cib, "configuration");
+  const known = parsed.get(permission);
   if (known !== undefined && known.configuration === configuration) return known.rules;
 
   const rules = viewRules(cib, permission) ?? [ruleOf(permission)];

@@ -4,16 +4,21 @@ import { type Element, sameAttributes, sameElement } from "../../kernel/cib/elem
 import { BLOT } from "../secrets.ts";
 import { siblingKeys } from "./writes.ts";
 
-/** `wanted` is a changed copy of `shown`, which is `real` redacted. Undefined if it changes or adds an element with a placeholder. */
+/**
+ * `wanted` is a changed copy of `shown`, which is `real` redacted. Undefined if it changes or adds an element with a
+ * placeholder.
+ */
 export function withSecrets(real: Element, shown: Element, wanted: Element): Element | undefined {
   if (sameElement(shown, wanted)) return real;
   const isUnchanged = sameAttributes(shown, wanted);
   if (!isUnchanged && hasPlaceholder({ ...wanted, children: [] })) return undefined;
 
-  const [reals, showns] = [childrenByKey(real), childrenByKey(shown)];
+  const reals = childrenByKey(real);
+  const showns = childrenByKey(shown);
   const children: Element[] = [];
   for (const [key, child] of childrenByKey(wanted)) {
-    const [before, redacted] = [reals.get(key), showns.get(key)];
+    const before = reals.get(key);
+    const redacted = showns.get(key);
     const restored = before && redacted ? withSecrets(before, redacted, child) : child;
     if (restored === undefined || (redacted === undefined && hasPlaceholder(child))) return undefined;
     children.push(restored);

@@ -93,7 +93,8 @@ export function revokeEdits(cib: Element, user: string, tag?: string): EditResul
     return { refused: `${user} has no ${what}. "${commandLine("acl", "list")}" shows the roles.`, code: "not-found" };
 
   const removals = targets.flatMap((target): CibPath[] => {
-    const [path, ids] = [[...ACLS, stepOf(target)], roleIdsOf(target)];
+    const path = [...ACLS, stepOf(target)];
+    const ids = roleIdsOf(target);
     return ids.every(isRevoked) ? [path] : ids.filter(isRevoked).map((id) => [...path, { name: "role", id }]);
   });
   const used = new Set(subjectsOf(cib).flatMap((subject) => (targets.includes(subject) ? [] : roleIdsOf(subject))));

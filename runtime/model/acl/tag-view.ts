@@ -6,7 +6,8 @@ import { CUT_OFF, KEPT_SERVICES, WATCHDOG_PROMISE } from "../records/node-record
 
 /**
  * With the tag, the id of the permission to read `/cib` that is limited to `tagView`.
- * Ordinary permissions could show a node without its history only by a denial, which would override the user's other roles.
+ * Ordinary permissions could show a node without its history only by a denial, which would override the user's other
+ * roles.
  */
 export const VIEW_PREFIX = "systole-view-";
 
@@ -51,13 +52,17 @@ export function tagWrites(tag: string): { readonly operate: string; readonly mov
   };
 }
 
-/** The resources with their history, and what a status needs of the cluster around them. `implied`: the ids of their implicit resources. */
+/**
+ * The resources with their history, and what a status needs of the cluster around them. `implied`: the ids of their
+ * implicit resources.
+ */
 export function tagView(tag: string, implied: readonly string[]): Readonly<Record<Extent, readonly string[]>> {
   const { resources, isOwn, locations } = pathsOf(tag);
   const isShown = (id: string): string => `${isOwn(id)} or ${id}=${DEVICES}/@id`;
   const isInstance = (id: string): string => `${isShown(id)} or ${isShown(`substring-before(${id},':')`)}`;
   const isNodeState = hasAnyName(NODE_ATTRIBUTES);
-  const [properties, nodes] = [`${CONFIGURATION}/crm_config/*`, `${CONFIGURATION}/nodes/node`];
+  const properties = `${CONFIGURATION}/crm_config/*`;
+  const nodes = `${CONFIGURATION}/nodes/node`;
   const attributes = `${NODE_STATE}/transient_attributes/*/nvpair`;
 
   return {

@@ -39,12 +39,14 @@ function deniedBetween(before: Rights, after: Rights, path: CibPath): Denial | u
   const isWritable = before.access === "write" && after.access === "write";
   if (!isWritable && !sameAttributes(before.element, after.element)) return { action: "modify", path };
 
-  const [old, fresh] = [byKey(before), byKey(after)];
+  const old = byKey(before);
+  const fresh = byKey(after);
   for (const [key, child] of old)
     if (!fresh.has(key) && !child.isAllWritable) return { action: "delete", path: [...path, stepOf(child.element)] };
 
   for (const [key, child] of fresh) {
-    const [earlier, childPath] = [old.get(key), [...path, stepOf(child.element)]];
+    const earlier = old.get(key);
+    const childPath = [...path, stepOf(child.element)];
     const denial = earlier === undefined ? deniedCreation(child, childPath) : deniedBetween(earlier, child, childPath);
     if (denial !== undefined) return denial;
   }
@@ -65,7 +67,9 @@ function deniedCreation(created: Rights, path: CibPath): Denial | undefined {
   return undefined;
 }
 
-/** It only encloses other new elements, so it needs no permission of its own. Within <acls>, an id alone grants rights. */
+/**
+ * It only encloses other new elements, so it needs no permission of its own. Within <acls>, an id alone grants rights.
+ */
 function isScaffolding({ attributes, children }: Element, path: CibPath): boolean {
   const hasOnlyId = Object.keys(attributes).every((name) => name === "id");
   return hasOnlyId && children.length > 0 && !path.some(({ name }) => name === "acls");

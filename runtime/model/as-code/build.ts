@@ -1,4 +1,5 @@
-// Builds CIB elements from a configuration file. It shares its builders with `resource create` and `constraint add`, so both give the same result.
+// Builds CIB elements from a configuration file. It shares its builders with `resource create` and `constraint add`, so
+// both give the same result.
 
 import {
   childNamed,

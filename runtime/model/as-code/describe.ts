@@ -1,5 +1,5 @@
-// Exports a configuration as a `ClusterDocument`. Each high-level form is built again and compared with the original element; if they differ, the raw element
-// is exported, so nothing is lost.
+// Exports a configuration as a `ClusterDocument`. Each high-level form is built again and compared with the original
+// element; if they differ, the raw element is exported, so nothing is lost.
 
 import { commentText } from "../../kernel/cib/comment.ts";
 import {
@@ -358,7 +358,8 @@ function nodeValues(node: Element, name: string): Values {
 
 function nodeOptions(nodes: Element): NonNullable<ClusterDocument["nodes"]> {
   const entries = childrenNamed(nodes, "node").flatMap((node) => {
-    const [attributes, utilization] = [nodeValues(node, "instance_attributes"), nodeValues(node, "utilization")];
+    const attributes = nodeValues(node, "instance_attributes");
+    const utilization = nodeValues(node, "utilization");
     const given = { ...(hasMembers(attributes) && { attributes }), ...(hasMembers(utilization) && { utilization }) };
     return hasMembers(given) ? [[node.attributes["uname"] ?? "", given] as const] : [];
   });

@@ -1,5 +1,5 @@
-// Schema and validation of an evaluated configuration file (see runtime/config/mod.ts). The file may never have been type-checked, so errors are reported here,
-// with their source position.
+// Schema and validation of an evaluated configuration file (see runtime/config/mod.ts). The file may never have been
+// type-checked, so errors are reported here, with their source position.
 
 import Type, { type Static } from "typebox";
 import { Compile } from "typebox/schema";

@@ -78,7 +78,10 @@ function ruleKey({ name, attributes: { id, ...attributes }, children }: Element)
   return [name, Object.entries(attributes).sort(), terms.map(ruleKey)];
 }
 
-/** The key that distinguishes an element from its siblings without an id. The score of a set is no part of it: changing it only reorders the sets. */
+/**
+ * The key that distinguishes an element from its siblings without an id. The score of a set is no part of it: changing
+ * it only reorders the sets.
+ */
 function scopeOf(element: Element): unknown {
   const { name, interval, role, value } = element.attributes;
   if (OPTION_SETS.has(element.name)) return [element.name, childrenNamed(element, "rule").map(ruleKey)];
@@ -146,10 +149,8 @@ export function withKeptSecrets(
         one.element.name === name &&
         one.element.attributes["value"] === attributes["value"],
     );
-  const [claims, origins] = [
-    byKey(kept),
-    byKey(secretSitesIn(running, renamesOf).filter((site) => !isSpelledOut(site))),
-  ];
+  const claims = byKey(kept);
+  const origins = byKey(secretSitesIn(running, renamesOf).filter((site) => !isSpelledOut(site)));
 
   const values = new Map<Element, string>();
   const lost: LostSecret[] = [];

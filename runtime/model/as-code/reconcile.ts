@@ -1,5 +1,5 @@
-// Reconciles a configuration from a file with the running one, changing as little as possible. Generated ids, insignificant order and comments are kept, as are
-// nodes and runtime state (state.ts).
+// Reconciles a configuration from a file with the running one, changing as little as possible. Generated ids,
+// insignificant order and comments are kept, as are nodes and runtime state (state.ts).
 
 import { commentText } from "../../kernel/cib/comment.ts";
 import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
@@ -51,11 +51,15 @@ function normalizeRule({ attributes, children }: Element, isNested: boolean): st
   return JSON.stringify([other, children.length > 1 ? operator : "", effect]);
 }
 
-/** An operation keeps its id, unless its timeout changes and the id would then misreport it as advised or not (advised-timeouts.ts). */
+/**
+ * An operation keeps its id, unless its timeout changes and the id would then misreport it as advised or not
+ * (advised-timeouts.ts).
+ */
 function operationAttributes(wanted: Element, running: Element): Readonly<Record<string, string>> {
   const { id, timeout } = running.attributes;
   const advice = adviceOf(wanted);
-  // Earlier releases wrote the advice in spite of a default, and left it out of the export. Their files must not shorten a stop.
+  // Earlier releases wrote the advice in spite of a default, and left it out of the export. Their files must not
+  // shorten a stop.
   const isEarlier = advice !== undefined && timeout === advice && adviceOf(running) === undefined;
   const next = withAttributes(wanted, { id: id ?? wanted.attributes["id"], ...(isEarlier && { timeout }) });
   return next.attributes["timeout"] === timeout || adviceOf(next) === advice ? next.attributes : wanted.attributes;

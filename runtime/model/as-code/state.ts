@@ -1,5 +1,5 @@
-// Separates runtime state from intent in a configuration. State is written by agents, by the cluster, or temporarily by commands. An export omits it, and
-// applying a file preserves it.
+// Separates runtime state from intent in a configuration. State is written by agents, by the cluster, or temporarily by
+// commands. An export omits it, and applying a file preserves it.
 
 import { commentText } from "../../kernel/cib/comment.ts";
 import { childNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
@@ -20,7 +20,10 @@ const CLUSTER_STATE =
   /^(systole-.+|dc-version|cluster-infrastructure|have-watchdog|last-lrm-refresh|maintenance-mode)$/;
 const SECTIONS_WITH_STATE = ["crm_config", "nodes", "resources"];
 
-/** True for constraints from `resource move` (Systole's or Pacemaker's), and for those that record placement for `cluster start`. */
+/**
+ * True for constraints from `resource move` (Systole's or Pacemaker's), and for those that record placement for
+ * `cluster start`.
+ */
 export function isMove({ name, attributes: { id = "" } }: Element): boolean {
   return name === "rsc_location" && (/^cli-(prefer|ban)-/.test(id) || id.startsWith(`${HOLD}-`));
 }
@@ -61,7 +64,9 @@ type PairTest = (pair: Element, place: PlacedSet) => boolean;
 
 const nameOf = (pair: Element): string => pair.attributes["name"] ?? "";
 
-/** Recognises agent-written values, also in a file. A name that an agent wrote for one node is agent-owned on all nodes. */
+/**
+ * Recognises agent-written values, also in a file. A name that an agent wrote for one node is agent-owned on all nodes.
+ */
 function agentValuesOf(running: Element): PairTest {
   const keyOf = (pair: Element, { section, owner, set }: PlacedSet): string =>
     JSON.stringify([section, section === "resources" ? owner.attributes["id"] : "", set.name, nameOf(pair)]);
@@ -85,7 +90,10 @@ const isClusterState: PairTest = (pair, place) => {
   return name === "standby" || name === "maintenance" || safetyKindOf("node", name) !== undefined;
 };
 
-/** The pairs that pass a test, and the plain sets that are empty without them. Referenced elements must stay in a file, except below <nodes>. */
+/**
+ * The pairs that pass a test, and the plain sets that are empty without them. Referenced elements must stay in a file,
+ * except below <nodes>.
+ */
 function select(configuration: Element, referenced: ReadonlySet<string>, test: PairTest): Set<Element> {
   const found = new Set<Element>();
   for (const place of writableSets(configuration)) {
@@ -127,7 +135,9 @@ function withPropertyNames(configuration: Element, rename: (name: string) => str
   return mapChildren(configuration, (section) => (section.name === "crm_config" ? renamed(section) : section));
 }
 
-/** The part of a running <configuration> to export. Properties saved by `cluster stop` get their original names back. */
+/**
+ * The part of a running <configuration> to export. Properties saved by `cluster stop` get their original names back.
+ */
 export function intentOf(running: Element): Element {
   const intent = without(running, stateOf(running));
   const held = heldNames(running);

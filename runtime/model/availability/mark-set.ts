@@ -1,4 +1,5 @@
-// One node's copy of the availability record: a bounded set of marks. Its content depends only on the marks that were added, not on their order.
+// One node's copy of the availability record: a bounded set of marks. Its content depends only on the marks that were
+// added, not on their order.
 
 import { instanceKey, type Mark } from "./marks.ts";
 
@@ -9,7 +10,10 @@ const DAY_MS = 86_400_000;
 /** The order of marks with the same time. */
 const KINDS: readonly Mark["kind"][] = ["started", "lost", "fence", "down", "disabled", "joined", "up"];
 
-/** A checksum of the marks of each day, by the number of the day. Two copies exchange only the days in which they differ. */
+/**
+ * A checksum of the marks of each day, by the number of the day. Two copies exchange only the days in which they
+ * differ.
+ */
 export type Digest = Readonly<Record<string, number>>;
 
 interface Entry {
@@ -21,7 +25,10 @@ interface Entry {
 export interface Retained {
   /** Oldest first. */
   readonly marks: readonly Mark[];
-  /** The record is complete from this time on. Older marks only say what the state was then. Undefined for an empty record. */
+  /**
+   * The record is complete from this time on. Older marks only say what the state was then. Undefined for an empty
+   * record.
+   */
   readonly sinceEpochMs: number | undefined;
 }
 

@@ -1,5 +1,5 @@
-// Marks: the entries of the availability record. Each states one observation and never changes, so two copies of the record merge by union.
-// See docs/internals/replicated-state.md.
+// Marks: the entries of the availability record. Each states one observation and never changes, so two copies of the
+// record merge by union. See docs/internals/replicated-state.md.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -17,7 +17,10 @@ const moment = { epochMs: time, earliestEpochMs: time };
 /** `isPromotable`: the service is up only while an instance is promoted. */
 const instance = { resource: name, node: name, isPromotable: flag };
 
-/** The first two are planned. `rule`: the scheduler stopped it, and no operator had asked. `restarted`: it was gone when its node came back. */
+/**
+ * The first two are planned. `rule`: the scheduler stopped it, and no operator had asked. `restarted`: it was gone when
+ * its node came back.
+ */
 export const DOWN_CAUSES = ["requested", "disabled", "failed", "blocked", "rule", "no-quorum", "restarted"] as const;
 
 export const markSchema = Type.Union([
@@ -38,12 +41,18 @@ export const markSchema = Type.Union([
     isDevice: flag,
     /** The guest node that the failed resource ran. Its services have ended too. */
     guest: Type.Optional(name),
-    /** The virtual IPs on that node through which clients reached this instance of a clone. They serve nobody without it. */
+    /**
+     * The virtual IPs on that node through which clients reached this instance of a clone. They serve nobody without
+     * it.
+     */
     addresses: Type.Optional(Type.Immutable(Type.Array(name, { maxItems: MAX_ADDRESSES }))),
   }),
   /** A service that was down is no longer wanted. */
   Type.Object({ kind: Type.Literal("disabled"), ...moment, resource: name }),
-  /** `by` has lost `node`, which it last heard at the earliest time. `overdueEpochMs`: by then a monitor there has been missed. */
+  /**
+   * `by` has lost `node`, which it last heard at the earliest time. `overdueEpochMs`: by then a monitor there has been
+   * missed.
+   */
   Type.Object({
     kind: Type.Literal("lost"),
     ...moment,
@@ -64,7 +73,9 @@ export const markSchema = Type.Union([
     isFailed: flag,
     text,
   }),
-  /** A node has started. It last ran at the earliest time. `isReboot`: so has its machine, which has ended all services. */
+  /**
+   * A node has started. It last ran at the earliest time. `isReboot`: so has its machine, which has ended all services.
+   */
   Type.Object({ kind: Type.Literal("started"), ...moment, node: name, boot: name, isReboot: flag }),
 ]);
 

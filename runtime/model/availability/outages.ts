@@ -8,7 +8,10 @@ import type { Outage, ServiceRecord } from "./record.ts";
 export interface Ending {
   readonly lastGoodEpochMs: number;
   readonly downEpochMs: number;
-  /** Undefined if it was planned. Called only if the service goes down, so that a stop without an outage opens no incident. */
+  /**
+   * Undefined if it was planned. Called only if the service goes down, so that a stop without an outage opens no
+   * incident.
+   */
   readonly incident: () => string | undefined;
   /** The instance is only presumed down, because its node was lost. */
   readonly isPresumed?: boolean;

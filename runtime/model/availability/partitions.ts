@@ -1,4 +1,5 @@
-// Both sides of a partition record the other as lost. This decides which side counts: the one that kept quorum, or that won the fence race.
+// Both sides of a partition record the other as lost. This decides which side counts: the one that kept quorum, or that
+// won the fence race.
 
 import { groupBy } from "../../kernel/objects.ts";
 import type { Mark, MarkOf } from "./marks.ts";
@@ -30,7 +31,9 @@ function isSameLoss({ by, earliestEpochMs }: Lost, other: Mark): other is Lost {
   return other.kind === "lost" && other.by === by && other.earliestEpochMs === earliestEpochMs;
 }
 
-/** The mark which shows that the node that was said to be lost went on with quorum, and had lost the witness instead. */
+/**
+ * The mark which shows that the node that was said to be lost went on with quorum, and had lost the witness instead.
+ */
 function overruling(loss: Lost, aboutNode: readonly Mark[], aboutWitness: readonly Mark[]): Lost | undefined {
   const byNode = aboutWitness.filter((mark) => "by" in mark && mark.by === loss.node);
   // A frozen witness notices the loss only when it resumes, so the other mark may be much earlier.

@@ -7,7 +7,10 @@ const epochMs = Type.Number();
 const optionalName = Type.Optional(Type.String());
 
 const faultSchema = Type.Object({
-  /** `node-fenced`: for another reason than its loss. `blocked`: a service ran, but did not serve. `rule`: a constraint stopped it. */
+  /**
+   * `node-fenced`: for another reason than its loss. `blocked`: a service ran, but did not serve. `rule`: a constraint
+   * stopped it.
+   */
   kind: Type.Enum([
     "node-lost",
     "node-fenced",
@@ -32,7 +35,9 @@ const outageSchema = Type.Object({
   /** The service went down between these two times. */
   lastGoodEpochMs: epochMs,
   downEpochMs: epochMs,
-  /** It came back between these two times, or the outage changed between planned and unplanned. Absent while it lasts. */
+  /**
+   * It came back between these two times, or the outage changed between planned and unplanned. Absent while it lasts.
+   */
   lastDownEpochMs: Type.Optional(epochMs),
   endEpochMs: Type.Optional(epochMs),
   /** `found`: it served without a start. `continued`: the next outage follows at once. */

@@ -1,5 +1,5 @@
-// Reads the marks in the order of their times, and sorts them into outages and incidents. A fault opens an incident of its own unless it is a consequence
-// of an earlier one.
+// Reads the marks in the order of their times, and sorts them into outages and incidents. A fault opens an incident of
+// its own unless it is a consequence of an earlier one.
 
 import { incidentId } from "../incidents/ids.ts";
 import type { Retained } from "./mark-set.ts";
@@ -8,7 +8,10 @@ import { type Ending, Outages } from "./outages.ts";
 import { withoutOverruledLosses } from "./partitions.ts";
 import type { AvailabilityRecord, GrowingIncident, RecordedFault } from "./record.ts";
 
-/** Nodes that fall silent within this time have one fault in common, and a resource that fails again so soon has not recovered. */
+/**
+ * Nodes that fall silent within this time have one fault in common, and a resource that fails again so soon has not
+ * recovered.
+ */
 const SAME_FAULT_MS = 2_000;
 /** The longest pause between two steps of one reaction. */
 const NEXT_STEP_MS = 5_000;

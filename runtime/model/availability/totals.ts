@@ -56,7 +56,8 @@ function serviceAvailability({ id, role, outages: all }: ServiceRecord, period: 
     return { minMs: sum("minMs"), maxMs: sum("maxMs"), outages: parts.length };
   };
 
-  const [planned, unplanned] = [total(true), total(false)];
+  const planned = total(true);
+  const unplanned = total(false);
   const last = outages.at(-1);
   const isDown = last !== undefined && (last.endEpochMs ?? Number.POSITIVE_INFINITY) > period.untilEpochMs;
   const state = !isDown ? "up" : last.incident === undefined ? "planned" : "unplanned";

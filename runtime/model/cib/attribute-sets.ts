@@ -1,5 +1,5 @@
-// Attribute sets (instance_attributes, meta_attributes, cluster_property_set, utilization): precedence, rules and id-ref.
-// Source of the order: Pacemaker Explained, "score" of meta_attributes and instance_attributes.
+// Attribute sets (instance_attributes, meta_attributes, cluster_property_set, utilization): precedence, rules and
+// id-ref. Source of the order: Pacemaker Explained, "score" of meta_attributes and instance_attributes.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { type RuleInput, ruleHolds } from "../values/rule.ts";
@@ -66,7 +66,10 @@ function setsByPrecedence(owner: Element, kind: string, resolve: Resolver): read
   return sets.sort((one, other) => rankOf(other) - rankOf(one) || scoreOf(other) - scoreOf(one));
 }
 
-/** Adds the pairs of an owner's sets to `values`, keeping existing names. `sources` receives the nvpair behind each added value. */
+/**
+ * Adds the pairs of an owner's sets to `values`, keeping existing names. `sources` receives the nvpair behind each
+ * added value.
+ */
 export function readSets(
   owner: Element | undefined,
   kind: string,
@@ -116,7 +119,10 @@ export function hasRules(owner: Element, kind: string, resolve: Resolver): boole
   return false;
 }
 
-/** The first such pair in a set without a rule, for state that all nodes and releases must read alike at any time (votes). Options need `readSets`. */
+/**
+ * The first such pair in a set without a rule, for state that all nodes and releases must read alike at any time
+ * (votes). Options need `readSets`.
+ */
 export function literalValue(owner: Element | undefined, kind: string, name: string): string | undefined {
   for (const set of owner?.children ?? []) {
     if (set.name !== kind || set.children.some((child) => child.name === "rule")) continue;

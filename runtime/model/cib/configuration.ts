@@ -1,7 +1,9 @@
-// The configuration as the scheduler reads it at one moment: upgraded to the newest schema, with its references and date rules.
+// The configuration as the scheduler reads it at one moment: upgraded to the newest schema, with its references and
+// date rules.
 //
-// `configurationAt` returns the same object until the configuration changes or a date rule of an attribute set changes its result. So
-// whatever is derived from attribute sets is cached by this object (`cachedPerConfiguration`), never by an element.
+// `configurationAt` returns the same object until the configuration changes or a date rule of an attribute set changes
+// its result. So whatever is derived from attribute sets is cached by this object (`cachedPerConfiguration`), never by
+// an element.
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
@@ -59,7 +61,10 @@ function datesOf(configuration: Element, resolve: Resolver): Element[] {
 
 const variable = new WeakMap<Element, readonly Element[]>();
 
-/** The rules and references within an element: without any, its meaning depends neither on the time nor on other elements. */
+/**
+ * The rules and references within an element: without any, its meaning depends neither on the time nor on other
+ * elements.
+ */
 export function variableParts(owner: Element): readonly Element[] {
   const known = variable.get(owner);
   if (known !== undefined) return known;

@@ -1,4 +1,5 @@
-// Reads the containers, addresses, ports and storage of a <bundle>, under the names that a configuration file gives them.
+// Reads the containers, addresses, ports and storage of a <bundle>, under the names that a configuration file gives
+// them.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -62,7 +63,8 @@ function numberOf(text: string | undefined): number | undefined {
 }
 
 function portOf({ attributes }: Element): PortMapping {
-  const [port, inside] = [numberOf(attributes["port"]), numberOf(attributes["internal-port"])];
+  const port = numberOf(attributes["port"]);
+  const inside = numberOf(attributes["internal-port"]);
   if (port === undefined) return { range: attributes["range"] ?? "" };
   return inside === undefined ? port : { port, inside };
 }

@@ -1,4 +1,5 @@
-// The resources that a bundle implies: an address, a container and a connection for each replica. The status names them, but the configuration does not.
+// The resources that a bundle implies: an address, a container and a connection for each replica. The status names
+// them, but the configuration does not.
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { Configuration } from "./configuration.ts";
@@ -60,7 +61,10 @@ export function recordedIds(resource: Element): string[] {
   return [...new Set(implicit), ...primitiveIds(resource)];
 }
 
-/** A bundle's addresses and containers, for readers other than the scheduler. Of its parameters, a container has only those that concern its image. */
+/**
+ * A bundle's addresses and containers, for readers other than the scheduler. Of its parameters, a container has only
+ * those that concern its image.
+ */
 export function impliedPrimitives(configuration: Configuration, bundle: ConfiguredResource): ConfiguredResource[] {
   const engine = engineOf(bundle.config);
   const image = engine?.attributes["image"];

@@ -49,7 +49,10 @@ export function ruleAttributes(cib: Element, moment: Moment, name: string): Read
   return values;
 }
 
-/** The parameters of a resource on each configured node, by name; undefined when they have no rules, and so are the same on all. */
+/**
+ * The parameters of a resource on each configured node, by name; undefined when they have no rules, and so are the same
+ * on all.
+ */
 export function parametersByNode(
   cib: Element,
   moment: Moment,

@@ -1,4 +1,5 @@
-// Reads parameters as they are written, whatever rule or score decides which value counts. Renaming concerns all of them.
+// Reads parameters as they are written, whatever rule or score decides which value counts. Renaming concerns all of
+// them.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";

@@ -50,7 +50,10 @@ export interface Properties {
   readonly haveWatchdog: boolean;
   /** After this time a lost node counts as reset by its watchdog; 0 when it is not set or negative. */
   readonly watchdogTimeoutMs: number;
-  /** The watchdogs are a fence method without a device. Without `watchdogTimeoutMs`, each node derives the time from its watchdog. */
+  /**
+   * The watchdogs are a fence method without a device. Without `watchdogTimeoutMs`, each node derives the time from its
+   * watchdog.
+   */
   readonly watchdogsFence: boolean;
   readonly fenceReaction: "stop" | "panic";
   /** 0: never. */

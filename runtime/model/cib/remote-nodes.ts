@@ -1,4 +1,5 @@
-// The nodes that are no members: remote nodes, guest nodes and the replicas of bundles. Resources define them, so they need no entry in <nodes>.
+// The nodes that are no members: remote nodes, guest nodes and the replicas of bundles. Resources define them, so they
+// need no entry in <nodes>.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { flatMap } from "../../kernel/objects.ts";
@@ -49,12 +50,17 @@ export function isConnected(cib: Element, name: string): boolean {
   return isTrue(childNamed(childNamed(cib, "status"), "node_state", name)?.attributes["in_ccm"]);
 }
 
-/** The node has been connected, fenced or known to be empty since the status was last lost. Otherwise, anything may run there. */
+/**
+ * The node has been connected, fenced or known to be empty since the status was last lost. Otherwise, anything may run
+ * there.
+ */
 export function isSeen(cib: Element, name: string): boolean {
   return childNamed(childNamed(cib, "status"), "node_state", name)?.attributes["node_fenced"] !== undefined;
 }
 
-/** The entries of <nodes> that are members. A remote or guest node has an entry too, once it has a permanent attribute. */
+/**
+ * The entries of <nodes> that are members. A remote or guest node has an entry too, once it has a permanent attribute.
+ */
 export function memberEntries(cib: Element): Element[] {
   return configuredNodes(cib).filter(isMemberEntry);
 }

@@ -30,7 +30,10 @@ export function replicaCount(engine: Element): number {
   return countOf(engine.attributes["replicas"]) || Math.max(1, promotedReplicas(engine));
 }
 
-/** The range begins again after a replica that it has no address for. That is useless, but part of the containers' digests. */
+/**
+ * The range begins again after a replica that it has no address for. That is useless, but part of the containers'
+ * digests.
+ */
 export function replicaHosts(bundle: Element, engine: Element, count = replicaCount(engine)): ReplicaHost[] {
   const id = bundle.attributes["id"] ?? "";
   const firstIp = childNamed(bundle, "network")?.attributes["ip-range-start"];

@@ -30,7 +30,9 @@ export function primitiveIds(resource: Element): string[] {
   return primitivesIn(resource).map(({ attributes }) => attributes["id"] ?? "");
 }
 
-/** The template's content first, then the primitive's own; operations of the primitive replace those of the template. */
+/**
+ * The template's content first, then the primitive's own; operations of the primitive replace those of the template.
+ */
 export function withTemplate(primitive: Element, template: Element): Element {
   const ownOperations = childNamed(primitive, "operations");
   const templateOperations = childNamed(template, "operations");
@@ -72,7 +74,10 @@ function hasReferences(part: Element): boolean {
   return false;
 }
 
-/** Drops the sets with an id-ref outside the resource and its template, as Pacemaker 3 does: a takeover must not change running parameters. */
+/**
+ * Drops the sets with an id-ref outside the resource and its template, as Pacemaker 3 does: a takeover must not change
+ * running parameters.
+ */
 function withoutForeignSets(resource: Element, onIgnored: (reference: string) => void): Element {
   const filtered = (owner: Element): Element => {
     const kept = owner.children.filter((part) => {
@@ -97,7 +102,10 @@ export interface Lineage {
   readonly meta: ReadonlyMap<string, string>;
 }
 
-/** Adds to `meta` a resource's own attributes, its ancestors', the defaults, then its parent's effective ones. `input` names its agent. */
+/**
+ * Adds to `meta` a resource's own attributes, its ancestors', the defaults, then its parent's effective ones. `input`
+ * names its agent.
+ */
 function readMeta(
   { config, parent }: Omit<Lineage, "meta">,
   defaults: Element | undefined,
@@ -119,7 +127,10 @@ function readMeta(
   parent?.meta.forEach(inherit);
 }
 
-/** The parameters of a resource, and those of its ancestors where it has none. `input` has the attributes of the node that runs it. */
+/**
+ * The parameters of a resource, and those of its ancestors where it has none. `input` has the attributes of the node
+ * that runs it.
+ */
 export function readParameters(resource: Lineage, input: RuleInput): Map<string, string> {
   const values = new Map<string, string>();
   for (let part: Lineage | undefined = resource; part !== undefined; part = part.parent) {

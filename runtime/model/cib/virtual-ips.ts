@@ -74,7 +74,10 @@ function canonicalAddress(address: string): string {
   return [...head, ...zeros, ...tail].map((group) => group.toLowerCase().replace(/^0+(?=.)/, "")).join(":");
 }
 
-/** Warnings about addresses that an `ip-address` shares with another enabled resource. Equal addresses on different interfaces may be in different networks. */
+/**
+ * Warnings about addresses that an `ip-address` shares with another enabled resource. Equal addresses on different
+ * interfaces may be in different networks.
+ */
 export const sharedAddresses = cachedPerConfiguration((configuration): readonly string[] => {
   const uses = virtualIpsOf(configuration)
     .filter((resource) => !isDisabled(resource) && !hasParameterRules(resource, configuration.input.resolve))

@@ -1,7 +1,8 @@
 // Agent-advised timeouts, which yield to the operator's default timeout.
 //
-// In a CIB, the timeout of an <op> overrides op_defaults, for every release and for Pacemaker. So an advised timeout is written only while no default applies.
-// The operation's id records the advice (`web-stop-advised-90s`), so commands that change the defaults can recognise and restore it.
+// In a CIB, the timeout of an <op> overrides op_defaults, for every release and for Pacemaker. So an advised timeout is
+// written only while no default applies. The operation's id records the advice (`web-stop-advised-90s`), so commands
+// that change the defaults can recognise and restore it.
 
 import { childNamed, childrenNamed, type Element, withAttributes } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
@@ -33,7 +34,10 @@ export function adviceOf({ attributes: { id = "", timeout } }: Element): string 
 /** The default timeout for an operation of an agent (`class`, `provider`, `type`). */
 export type DefaultTimeout = (agent: Attributes, operation: Element) => string | undefined;
 
-/** Reads op_defaults. A default that depends on the date does not count: at other times the operation would be left with 20 seconds. */
+/**
+ * Reads op_defaults. A default that depends on the date does not count: at other times the operation would be left with
+ * 20 seconds.
+ */
 export function defaultTimeouts(configuration: Element | undefined): DefaultTimeout {
   const section = childNamed(configuration, "op_defaults");
   if (configuration === undefined || section === undefined) return () => undefined;
@@ -71,7 +75,8 @@ export function shortDefaultCautions(
 ): string[] {
   const short = primitives.flatMap((primitive) =>
     childrenNamed(childNamed(primitive, "operations"), "op").flatMap((operation) => {
-      const [advice, timeout] = [adviceOf(operation), defaults(primitive.attributes, operation)];
+      const advice = adviceOf(operation);
+      const timeout = defaults(primitive.attributes, operation);
       if (timeout === undefined || parseIntervalMs(timeout) >= parseIntervalMs(advice)) return [];
       return [`${operation.attributes["name"]} of "${primitive.attributes["id"]}" (${advice})`];
     }),

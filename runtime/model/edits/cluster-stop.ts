@@ -1,7 +1,9 @@
-// `cluster stop` and `cluster start`: stop all resources in order, keep them stopped across node restarts, and restore their placement.
+// `cluster stop` and `cluster start`: stop all resources in order, keep them stopped across node restarts, and restore
+// their placement.
 //
-// The hold is a separate cluster property set, so the operator's properties survive unchanged. Placement is saved as location constraints, because the status
-// section does not survive a full restart. The coordinator removes them once everything runs again.
+// The hold is a separate cluster property set, so the operator's properties survive unchanged. Placement is saved as
+// location constraints, because the status section does not survive a full restart. The coordinator removes them once
+// everything runs again.
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
@@ -57,7 +59,9 @@ export function holdEdits(cib: Element, startsAgain: boolean): EditResult {
   return plan([...kept, put, ...clearPlacementEdits(cib), ...remembered], "All services stop, in their order.");
 }
 
-/** Tells the current incarnation of every member to exit. The request is in the configuration, which no member can miss. */
+/**
+ * Tells the current incarnation of every member to exit. The request is in the configuration, which no member can miss.
+ */
 export function exitNodesEdits(cib: Element): EditResult {
   const note = (name: string, value: string): CibEdit => {
     const pair = { name: "nvpair", id: `${HOLD}-${name}` };
@@ -91,7 +95,10 @@ export function releaseEdits(cib: Element, without: readonly string[] = []): Edi
   return plan([release, ...named, ...away], "All services start where they were.");
 }
 
-/** Marks a node as down if it is unseen since the cluster stop: it left nothing running, and it and its fence device may have no power. */
+/**
+ * Marks a node as down if it is unseen since the cluster stop: it left nothing running, and it and its fence device may
+ * have no power.
+ */
 function awayEdits(cib: Element, id: string): CibEdit[] {
   const incarnation = cleanlyStoppedIncarnation(cib, id);
   const uname = configuredNode(cib, id)?.attributes["uname"];

@@ -72,7 +72,10 @@ export function onlineEdits(cib: Element, node: string): EditResult {
   return nodeFlag(cib, node, "standby", false, ["in standby", "online: it may run resources"]);
 }
 
-/** Explains why a node stays in maintenance despite the configuration: `stop --keep-services` sets a transient attribute. */
+/**
+ * Explains why a node stays in maintenance despite the configuration: `stop --keep-services` sets a transient
+ * attribute.
+ */
 function transientMaintenance(cib: Element, { id, name }: AnyNode): string | undefined {
   const state = childNamed(childNamed(cib, "status"), "node_state", id);
   const sets = childrenNamed(childNamed(state, "transient_attributes"), "instance_attributes");

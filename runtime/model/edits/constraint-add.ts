@@ -1,5 +1,5 @@
-// `constraint add`: parses text such as `web with db` into a constraint. It replaces an existing constraint on the same resources and nodes, so that the two
-// cannot contradict each other.
+// `constraint add`: parses text such as `web with db` into a constraint. It replaces an existing constraint on the same
+// resources and nodes, so that the two cannot contradict each other.
 
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import { CONSTRAINTS, constraintsOf, mapChildren, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
@@ -123,7 +123,10 @@ function enclosingClone(cib: Element, id: string): string | undefined {
   return parents?.find(({ name }) => name === "clone" || name === "master")?.attributes["id"];
 }
 
-/** The id that a constraint must use for a resource or tag. A constraint on a clone's member is ignored while that member has no history. */
+/**
+ * The id that a constraint must use for a resource or tag. A constraint on a clone's member is ignored while that
+ * member has no history.
+ */
 function constrainedId(cib: Element, id: string): string | Refused {
   const place = findResource(cib, id);
   if ("refused" in place) return tagsOf(cib).has(id) ? id : place;

@@ -1,4 +1,5 @@
-// Checks of a new constraint against the rest of the configuration. Only `constraint add` makes them, so that existing files stay valid.
+// Checks of a new constraint against the rest of the configuration. Only `constraint add` makes them, so that existing
+// files stay valid.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../cib/configuration.ts";

@@ -27,7 +27,10 @@ function edgeOf({ attributes }: Element): Edge {
 
 const isDown = (place: number): boolean => place < ACTIONS.indexOf("start");
 
-/** Orderings of the same two resources replace each other only within a phase: a stop ordering coexists with a start ordering. */
+/**
+ * Orderings of the same two resources replace each other only within a phase: a stop ordering coexists with a start
+ * ordering.
+ */
 export function phaseOf(order: Element): string {
   return edgeOf(order).map(isDown).join();
 }

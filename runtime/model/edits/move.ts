@@ -1,4 +1,5 @@
-// `resource move` and `resource clear`: location constraints with cli-prefer- and cli-ban- ids, compatible with Pacemaker's crm_resource.
+// `resource move` and `resource clear`: location constraints with cli-prefer- and cli-ban- ids, compatible with
+// Pacemaker's crm_resource.
 
 import { childNamed, childrenNamed, type Element, element, sameElement } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
@@ -47,7 +48,8 @@ export function addedPromotion(before: Element, after: Element): { resource: str
   for (const location of childrenNamed(configSection(after, "constraints"), "rsc_location")) {
     const { id = "", rsc: resource } = location.attributes;
     const { role = "", score = "" } = (childNamed(location, "rule") ?? location).attributes;
-    const [node, earlier] = [nodeOf(location), childNamed(old, "rsc_location", id)];
+    const node = nodeOf(location);
+    const earlier = childNamed(old, "rsc_location", id);
     if (resource === undefined || node === undefined || !/^(promoted|master)$/i.test(role) || score.startsWith("-"))
       continue;
     if (earlier === undefined || !sameElement(earlier, location)) return { resource, node };

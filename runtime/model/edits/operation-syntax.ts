@@ -53,7 +53,8 @@ export function readOperations(texts: readonly string[]): OperationSpec[] | Refu
       specs.push({ name: token, options: {} });
     } else if (spec === undefined) return usage(`Name the operation before "${token}", as in "start timeout=60s".`);
     else {
-      const [name, written] = [token.slice(0, at), token.slice(at + 1)];
+      const name = token.slice(0, at);
+      const written = token.slice(at + 1);
       if (Object.hasOwn(spec.options, name)) return usage(`${name} is given twice for ${spec.name}.`);
       const value = readOption(name, written);
       if (typeof value !== "string") return value;

@@ -1,4 +1,5 @@
-// Adds, changes and removes the operations of a primitive. All changes are validated together; one error rejects them all.
+// Adds, changes and removes the operations of a primitive. All changes are validated together; one error rejects them
+// all.
 
 import {
   childNamed,

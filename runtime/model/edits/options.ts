@@ -65,7 +65,9 @@ function plainValues(optionTarget: OptionTarget): Map<string, string> {
   return valuesOf(element("sets", {}, plainSets(optionTarget)), optionTarget.set, input);
 }
 
-/** Updates the pair in place, else adds it to the first set, else to a new one. No edits if it already has that value. */
+/**
+ * Updates the pair in place, else adds it to the first set, else to a new one. No edits if it already has that value.
+ */
 export function setOption(cib: Element, optionTarget: OptionTarget, name: string, value: string): CibEdit[] {
   const found = findPairs(optionTarget, name);
   if (found.length > 0) {
@@ -81,7 +83,10 @@ export function setOption(cib: Element, optionTarget: OptionTarget, name: string
   return [{ edit: "put", parent: optionTarget.path, element: element(optionTarget.set, { id: setId }, [pair]) }];
 }
 
-/** Warns of each set that defines one of these names under a rule or by reference: commands do not edit such sets, and they may take precedence. */
+/**
+ * Warns of each set that defines one of these names under a rule or by reference: commands do not edit such sets, and
+ * they may take precedence.
+ */
 export function competingSets(cib: Element, optionTarget: OptionTarget, names: readonly string[]): string[] {
   const resolve = makeResolver(cib);
   return childrenNamed(optionTarget.owner, optionTarget.set).flatMap((written) => {

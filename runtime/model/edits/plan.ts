@@ -1,4 +1,5 @@
-// Shared types and lookups for edits. An edit function returns CIB changes with a summary, or a refusal with a reason and a remedy.
+// Shared types and lookups for edits. An edit function returns CIB changes with a summary, or a refusal with a reason
+// and a remedy.
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { ErrorCode } from "../../kernel/error-codes.ts";

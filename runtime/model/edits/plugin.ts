@@ -49,7 +49,10 @@ function put(cib: Element, entry: LockedPlugin, summary: string, notes: readonly
   );
 }
 
-/** Adds the record of an agent's parameters to a change of its entry. A rollback keeps the record: it says how the two versions relate. */
+/**
+ * Adds the record of an agent's parameters to a change of its entry. A rollback keeps the record: it says how the two
+ * versions relate.
+ */
 export function withParameterRecord(
   cib: Element,
   change: EditResult,
@@ -60,7 +63,8 @@ export function withParameterRecord(
   const edited = applyEdits(cib, change.edits);
   if (!edited.ok) return { refused: edited.reason, code: edited.code };
 
-  const [target, property] = [optionTarget(edited.cib), `${PARAMETERS_PREFIX}${plugin.name}`];
+  const target = optionTarget(edited.cib);
+  const property = `${PARAMETERS_PREFIX}${plugin.name}`;
   const value = nextRecordValue(cib, plugin, added);
   const edits = value === undefined ? deleteOption(target, property) : setOption(edited.cib, target, property, value);
   return { ...change, edits: [...change.edits, ...edits] };

@@ -1,4 +1,5 @@
-// `resource delete`: removes a resource with the constraints, levels and tags that refer to it, and reports its dependents.
+// `resource delete`: removes a resource with the constraints, levels and tags that refer to it, and reports its
+// dependents.
 
 import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
@@ -98,7 +99,9 @@ function fromConstraints(cib: Element, ids: ReadonlySet<string>): Removal {
   return { edits, gone, losses };
 }
 
-/** Removes the resources from a constraint's sets, and drops emptied sets. Returns the same object if nothing changes. */
+/**
+ * Removes the resources from a constraint's sets, and drops emptied sets. Returns the same object if nothing changes.
+ */
 function withoutRefs(constraint: Element, ids: ReadonlySet<string>): Element {
   const children = constraint.children.flatMap((set) => {
     if (set.name !== "resource_set") return [set];

@@ -1,5 +1,6 @@
-// `resource restart`: invalidates the digest of the recorded start. The scheduler then restarts the resource and its dependents in place, in one transition, so
-// the client need not stay to start it again. A timestamp in the configuration records author and reason in the history.
+// `resource restart`: invalidates the digest of the recorded start. The scheduler then restarts the resource and its
+// dependents in place, in one transition, so the client need not stay to start it again. A timestamp in the
+// configuration records author and reason in the history.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";

@@ -78,7 +78,10 @@ export function outermostResources(cib: Element, ids: readonly string[]): readon
   );
 }
 
-/** Applies an edit to each selected resource as one atomic change. A resource refused because of dependents is retried after them. */
+/**
+ * Applies an edit to each selected resource as one atomic change. A resource refused because of dependents is retried
+ * after them.
+ */
 export function editEach(
   cib: Element,
   selection: Selection,

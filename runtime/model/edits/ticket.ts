@@ -1,5 +1,5 @@
-// Edits for the `ticket` commands. A ticket authorises one site of several to run a resource. It is kept in the status section; the
-// cluster protects it there (records/ticket-record.ts).
+// Edits for the `ticket` commands. A ticket authorises one site of several to run a resource. It is kept in the status
+// section; the cluster protects it there (records/ticket-record.ts).
 // Source of the format: <ticket_state> as Pacemaker's crm_ticket writes it.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";

@@ -1,5 +1,5 @@
-// Reverts one configuration change while keeping later ones, by a three-way merge. The change leads from `before` to `after`, later changes from `after` to
-// `now`. On any conflict the whole undo is refused, with the conflicting paths.
+// Reverts one configuration change while keeping later ones, by a three-way merge. The change leads from `before` to
+// `after`, later changes from `after` to `now`. On any conflict the whole undo is refused, with the conflicting paths.
 
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { type Element, withChildren } from "../../kernel/cib/element.ts";

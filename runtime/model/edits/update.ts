@@ -132,7 +132,8 @@ function operationEdits(cib: Element, id: string, { monitor, operations = {}, ad
   );
   if ("refused" in changed) return changed;
 
-  const [before, after] = [section.children, changed.operations];
+  const before = section.children;
+  const after = changed.operations;
   if (sameElements(before, after)) return plan([], "");
 
   const texts = (these: readonly Element[], others: readonly Element[]): string =>
@@ -140,7 +141,8 @@ function operationEdits(cib: Element, id: string, { monitor, operations = {}, ad
       .filter((one) => !others.some((other) => sameElement(one, other)))
       .map(operationText)
       .join("; ");
-  const [created, gone] = [texts(after, before), texts(before, after)];
+  const created = texts(after, before);
+  const gone = texts(before, after);
   const summary = [
     ...(created !== "" ? [`"${own}" now has: ${created}.`] : []),
     ...(gone !== "" ? [created === "" ? `Removed from "${own}": ${gone}.` : `Before: ${gone}.`] : []),

@@ -1,5 +1,6 @@
-// A reload that failed while the service kept running. The history records it as successful, so that the scheduler neither recovers the service nor reloads it
-// again. The error is the entry's exit reason, and part of the instance's report until a later reload or start succeeds.
+// A reload that failed while the service kept running. The history records it as successful, so that the scheduler
+// neither recovers the service nor reloads it again. The error is the entry's exit reason, and part of the instance's
+// report until a later reload or start succeeds.
 
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { oneLine } from "../one-line.ts";
@@ -7,7 +8,10 @@ import type { Report } from "../records/resource-report.ts";
 
 const MAX_REASON_CHARACTERS = 400;
 
-/** Never reword it: the reports in the CIB, also those of earlier releases, record the fact only as this text. The model cannot import `client/older-texts.ts`. */
+/**
+ * Never reword it: the reports in the CIB, also those of earlier releases, record the fact only as this text. The model
+ * cannot import `client/older-texts.ts`.
+ */
 const FAILED = "Reload failed, and the service keeps running";
 
 const RECORDED_AS = ["start", "promote"];

@@ -6,8 +6,9 @@ import { entriesOf, isLastOperation } from "./entries.ts";
 import { plainResult } from "./verdict.ts";
 
 /**
- * A start, since the new parameters apply from then on. But that ends the promoted role in the history: the cluster would promote the primary again, announce
- * that to its replicas, and restart what follows it. OCF agents expect this from Pacemaker; plugins are spared it.
+ * A start, since the new parameters apply from then on. But that ends the promoted role in the history: the cluster
+ * would promote the primary again, announce that to its replicas, and restart what follows it. OCF agents expect this
+ * from Pacemaker; plugins are spared it.
  */
 export function recordedReload(history: Element | undefined): "start" | "promote" {
   if (history?.attributes["provider"] !== "systole") return "start";

@@ -21,7 +21,8 @@ export function formatElapsed(milliseconds: number): string {
 
 /** "300 ms to 10.2 s". A narrow range is one figure. */
 export function formatRange({ minMs, maxMs }: DurationRange): string {
-  const [least, most] = [formatElapsed(minMs), formatElapsed(maxMs)];
+  const least = formatElapsed(minMs);
+  const most = formatElapsed(maxMs);
   return least === most || maxMs - minMs < NARROW_MS ? most : `${least} to ${most}`;
 }
 

@@ -1,4 +1,5 @@
-// Presents the incidents of the availability record. The current status decides nothing but whether the cluster is still reacting.
+// Presents the incidents of the availability record. The current status decides nothing but whether the cluster is
+// still reacting.
 
 import { given, groupBy } from "../../kernel/objects.ts";
 import type { AvailabilityRecord, Outage, RecordedIncident, ServiceRecord } from "../availability/record.ts";

@@ -35,7 +35,10 @@ export function titleOf(faults: readonly Fault[]): string {
   return [...titles.slice(0, FAULTS_IN_TITLE), ...(more > 0 ? [`and ${more} more`] : [])].join("; ");
 }
 
-/** Without them, a short start would be "the longest step" of an outage that was spent waiting for a retry or an operator. */
+/**
+ * Without them, a short start would be "the longest step" of an outage that was spent waiting for a retry or an
+ * operator.
+ */
 export function withWaits(steps: readonly Step[], outages: readonly Period[], nowEpochMs?: number): Step[] {
   const waits = without(outages, steps)
     .filter(({ durationMs }) => durationMs >= MIN_WAIT_MS)

@@ -1,4 +1,5 @@
-// The steps of a recorded incident, from the events and the fencing history. They only illustrate it: no figure depends on them.
+// The steps of a recorded incident, from the events and the fencing history. They only illustrate it: no figure depends
+// on them.
 
 import { groupBy } from "../../kernel/objects.ts";
 import type { RecordedFault } from "../availability/record.ts";

@@ -80,7 +80,10 @@ export interface Period {
 export interface AffectedResource {
   readonly id: string;
   readonly role: "started" | "promoted";
-  /** `recovered`: its start or promotion is recorded. `disabled`: stopped or deleted by an operator. `unknown`: it runs, but no start is recorded. */
+  /**
+   * `recovered`: its start or promotion is recorded. `disabled`: stopped or deleted by an operator. `unknown`: it runs,
+   * but no start is recorded.
+   */
   readonly outcome: "recovered" | "down" | "disabled" | "unknown";
   readonly fromNode?: string;
   readonly toNode?: string;

@@ -33,7 +33,9 @@ const RUNTIME_DIRECTORIES = ["/run", "/var/run", "/tmp"];
 /** An agent's result, with the paths that it concerns. */
 export interface PreflightFinding {
   readonly result: PreflightResult;
-  /** Of the missing file, or of the parameters if the result is "ready": as written, and with symbolic links resolved. */
+  /**
+   * Of the missing file, or of the parameters if the result is "ready": as written, and with symbolic links resolved.
+   */
   readonly paths: readonly string[];
 }
 
@@ -76,8 +78,9 @@ export function qualified({ result, paths }: PreflightFinding, absent: Iterable<
 }
 
 /**
- * Whether a start would fail without further harm. A plugin's does if this node lacks something: only invalid parameters are fatal, and its monitor decides
- * the stop. A script may give any exit code for both, and the cause `local` includes addresses that no node may take, and servers that a stop would find.
+ * Whether a start would fail without further harm. A plugin's does if this node lacks something: only invalid
+ * parameters are fatal, and its monitor decides the stop. A script may give any exit code for both, and the cause
+ * `local` includes addresses that no node may take, and servers that a stop would find.
  */
 export function isContained(resource: Definition["resource"], { result }: PreflightFinding): boolean {
   const cause = result !== "ready" && "notReady" in result ? result.cause : undefined;

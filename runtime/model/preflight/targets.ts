@@ -39,10 +39,14 @@ export function isPromotable(resource: ConfiguredResource): boolean {
   return clone !== undefined && (clone.config.name === "master" || isTrue(clone.meta.get("promotable")));
 }
 
-/** The ids that a location constraint bans from the node, and those that one allows there. Constraints on the promoted role count as neither. */
+/**
+ * The ids that a location constraint bans from the node, and those that one allows there. Constraints on the promoted
+ * role count as neither.
+ */
 function locationsOn(cib: Element, attributes: ReadonlyMap<string, string>, moment: Moment) {
   const { input } = configurationAt(cib, moment);
-  const [banned, allowed] = [new Set<string>(), new Set<string>()];
+  const banned = new Set<string>();
+  const allowed = new Set<string>();
   /** For each id with an exclusive constraint: whether one of them names the node. */
   const exclusive = new Map<string, boolean>();
 
@@ -63,7 +67,10 @@ function locationsOn(cib: Element, attributes: ReadonlyMap<string, string>, mome
   return { banned, allowed, exclusive };
 }
 
-/** The enabled primitives that the location constraints allow on the node, by id. Not fence devices or connections, and nothing that runs in a container. */
+/**
+ * The enabled primitives that the location constraints allow on the node, by id. Not fence devices or connections, and
+ * nothing that runs in a container.
+ */
 export function targetsOn(cib: Element, node: string, moment: Moment): Map<string, Target> {
   const configuration = configurationAt(cib, moment);
   const { maintenance, symmetric } = propertiesIn(configuration);
@@ -110,7 +117,9 @@ export function presencesIn(nodeState: Element | undefined): Map<string, Presenc
   return presences;
 }
 
-/** The meta attributes of a start, as far as they are known without a plan. OCF agents validate those of their clone. */
+/**
+ * The meta attributes of a start, as far as they are known without a plan. OCF agents validate those of their clone.
+ */
 export function startMeta(cib: Element, resource: ConfiguredResource, node: string): Record<string, string> {
   const written = [...resource.meta].filter(([name]) => !Object.hasOwn(resource.config.attributes, name));
   const meta = Object.fromEntries(written.map(([name, value]) => [name.replaceAll("-", "_"), value]));

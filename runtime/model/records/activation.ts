@@ -1,7 +1,8 @@
 // Dormant settings: those that an earlier release stored and ignored, and that an upgrade must not put into effect.
 //
-// In a cluster, such a setting counts only together with its activation record, which earlier releases never write. A change that brings the setting in adds
-// the record, so only what an earlier release left behind lacks it. A file that belongs to no cluster, such as Pacemaker's, needs no record.
+// In a cluster, such a setting counts only together with its activation record, which earlier releases never write. A
+// change that brings the setting in adds the record, so only what an earlier release left behind lacks it. A file that
+// belongs to no cluster, such as Pacemaker's, needs no record.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
@@ -139,7 +140,8 @@ export function dormantSetting(cib: Element, name: string, value: string): LateS
 
 /** The settings that get their record by a change. */
 export function activatedSettings(previous: Element, next: Element): LateSetting[] {
-  const [before, after] = [readCib(previous), readCib(next)];
+  const before = readCib(previous);
+  const after = readCib(next);
   return after.settings.filter(({ name }) => hasRecord(after.records, name) && !hasRecord(before.records, name));
 }
 
@@ -155,7 +157,10 @@ export function foundingActivations(cib: Element): CibEdit[] {
   return settings.filter(({ name }) => !hasRecord(records, name)).map(({ name }) => activationEdit(name));
 }
 
-/** Completes a change: a record for each setting that it does not merely carry over, and none for a setting that is gone. */
+/**
+ * Completes a change: a record for each setting that it does not merely carry over, and none for a setting that is
+ * gone.
+ */
 export function withActivations(previous: Element, next: Element): Element {
   if (childNamed(previous, "configuration") === childNamed(next, "configuration")) return next;
 

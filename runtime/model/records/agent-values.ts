@@ -1,5 +1,5 @@
-// Keeps the values that agents have written (agent-written.ts) when a section is replaced. They describe the present state of a service,
-// such as "this replica is current", and an older one could get the wrong replica promoted.
+// Keeps the values that agents have written (agent-written.ts) when a section is replaced. They describe the present
+// state of a service, such as "this replica is current", and an older one could get the wrong replica promoted.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
@@ -24,7 +24,8 @@ interface Values {
 }
 
 function valuesOf(cib: Element): Values {
-  const [pairs, owners] = [new Map<string, Value>(), new Map<string, CibPath>()];
+  const pairs = new Map<string, Value>();
+  const owners = new Map<string, CibPath>();
   const visit = (owner: Element, path: CibPath): void => {
     const ownerKey = `${owner.name} ${owner.attributes["id"] ?? ""}`;
     owners.set(ownerKey, path);
@@ -51,13 +52,19 @@ function isOfAgent(value: Value | undefined): boolean {
   return value !== undefined && (isAgentWritten(value.pair) || isAgentName(value.pair.attributes["name"] ?? ""));
 }
 
-/** `wanted` with the agents' values of `running`. If the CIB is known from which `wanted` was made, what the operator changed since counts. */
+/**
+ * `wanted` with the agents' values of `running`. If the CIB is known from which `wanted` was made, what the operator
+ * changed since counts.
+ */
 export function keepAgentValues(wanted: Element, running: Element, base: Element | undefined): KeptState {
-  const [ours, theirs, original] = [valuesOf(running), valuesOf(wanted), base && valuesOf(base)];
+  const ours = valuesOf(running);
+  const theirs = valuesOf(wanted);
+  const original = base && valuesOf(base);
   const kept: string[] = [];
   let cib = wanted;
   for (const key of new Set([...ours.pairs.keys(), ...(original?.pairs.keys() ?? [])])) {
-    const [present, given] = [ours.pairs.get(key), theirs.pairs.get(key)];
+    const present = ours.pairs.get(key);
+    const given = theirs.pairs.get(key);
     const known = present ?? given;
     if (known === undefined || !isOfAgent(known)) continue;
     if (original !== undefined && textOf(original.pairs.get(key)) !== textOf(given)) continue;

@@ -1,7 +1,8 @@
-// Marks the permanent values that agents, rather than operators, have written. An agent's value describes the service's current state ("this replica is
-// current"), so a configuration file must not bring an older one back.
+// Marks the permanent values that agents, rather than operators, have written. An agent's value describes the service's
+// current state ("this replica is current"), so a configuration file must not bring an older one back.
 //
-// The writer is recorded in the id of the nvpair. That needs no new attribute, and every release and Pacemaker keep an id when they change the value.
+// The writer is recorded in the id of the nvpair. That needs no new attribute, and every release and Pacemaker keep an
+// id when they change the value.
 
 import { childNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { elementAt } from "../../kernel/cib/version.ts";
@@ -11,9 +12,9 @@ import { freshId } from "../edits/plan.ts";
 const MARK = "systole-agent-";
 
 /**
- * Values that widely used OCF agents write (pgsql, mysql, mariadb, redis, db2, rabbitmq-cluster, azure-events, SAPHana). A value that was written under
- * Pacemaker or an earlier release has no mark, and neither has one that the agent has deleted, or that a hook of
- * SAP HANA has written through sudo.
+ * Values that widely used OCF agents write (pgsql, mysql, mariadb, redis, db2, rabbitmq-cluster, azure-events,
+ * SAPHana). A value that was written under Pacemaker or an earlier release has no mark, and neither has one that the
+ * agent has deleted, or that a hook of SAP HANA has written through sudo.
  */
 const WELL_KNOWN =
   /^(.+-data-status|.+_REPL_INFO|db2hadr_.+_fal|rmq-node-attr-last-known-.+|azure-events(-az)?_.+|lpa_.+_lpt|hana_.+_site_.+|hana_.+_glob_(srHook|mts))$/;

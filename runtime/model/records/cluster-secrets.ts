@@ -1,6 +1,8 @@
-// The cluster's secrets as the CIB knows them: the references `secret:cluster:NAME`, and for each secret a record that names its current revision.
+// The cluster's secrets as the CIB knows them: the references `secret:cluster:NAME`, and for each secret a record that
+// names its current revision.
 //
-// A revision is random, so it says nothing about the value. The records are safety state (safety-state.ts). See docs/internals/replicated-state.md.
+// A revision is random, so it says nothing about the value. The records are safety state (safety-state.ts). See
+// docs/internals/replicated-state.md.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
@@ -13,7 +15,10 @@ import { CLUSTER_SECRET, safetyRecords } from "./safety-state.ts";
 export const SECRET_REQUEST = "secret:";
 
 export const SECRET_NAME_PATTERN = "^[A-Za-z0-9_][A-Za-z0-9_.-]{0,199}$";
-/** Also admits the keys of remote nodes. Their leading dot keeps them apart from every name that a client or a reference may use. */
+/**
+ * Also admits the keys of remote nodes. Their leading dot keeps them apart from every name that a client or a reference
+ * may use.
+ */
 export const STORED_NAME_PATTERN = "^(\\.remote\\.)?[A-Za-z0-9_][A-Za-z0-9_.-]{0,199}$";
 const REMOTE_KEY_PREFIX = ".remote.";
 export const MAX_SECRET_BYTES = 65_536;

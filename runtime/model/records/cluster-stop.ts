@@ -1,5 +1,5 @@
-// Reads the record that `systole cluster stop` keeps in the configuration until everything runs again: a property set that keeps all resources stopped and
-// notes the previous state. See edits/cluster-stop.ts for the edits.
+// Reads the record that `systole cluster stop` keeps in the configuration until everything runs again: a property set
+// that keeps all resources stopped and notes the previous state. See edits/cluster-stop.ts for the edits.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { literalValue } from "../cib/attribute-sets.ts";
@@ -58,9 +58,13 @@ export function emptyRemoteNodes(cib: Element): readonly string[] {
   return splitList(noteOf(cib, "emptyRemotes"));
 }
 
-/** The remote nodes that were stopped with the cluster, and whose daemon has not answered since. Until then, they have the attribute `shutdown`. */
+/**
+ * The remote nodes that were stopped with the cluster, and whose daemon has not answered since. Until then, they have
+ * the attribute `shutdown`.
+ */
 export function missingRemoteNodes(cib: Element): readonly string[] {
-  const [empty, configured] = [new Set(emptyRemoteNodes(cib)), remoteNodes(cib)];
+  const empty = new Set(emptyRemoteNodes(cib));
+  const configured = remoteNodes(cib);
   return splitList(noteOf(cib, "remotes")).filter((name) => {
     if (!empty.has(name) || !configured.has(name)) return false;
 

@@ -1,7 +1,8 @@
 // The constraints by which DRBD's fence-peer handler keeps a node with outdated data from being promoted.
 //
-// Like safety state, they describe the present, so a file, a backup or an undo neither drops one nor brings one back. Unlike it, they are ordinary changes
-// for the coordinator: two primaries race for the same constraint, and the loser's change must be stale. An operator may also delete one.
+// Like safety state, they describe the present, so a file, a backup or an undo neither drops one nor brings one back.
+// Unlike it, they are ordinary changes for the coordinator: two primaries race for the same constraint, and the loser's
+// change must be stale. An operator may also delete one.
 
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element, element, sameElement, withAttributes } from "../../kernel/cib/element.ts";
@@ -76,7 +77,10 @@ function withConstraintsSection(cib: Element): Element {
   );
 }
 
-/** Whether a change is one that the handler makes. DRBD freezes all writes until it is done, so nothing may delay or refuse it. */
+/**
+ * Whether a change is one that the handler makes. DRBD freezes all writes until it is done, so nothing may delay or
+ * refuse it.
+ */
 export function changesOnlyDrbdFences(before: Element, after: Element): boolean {
   const [was, is] = [before, after].map((cib) => constraintsOf(cib).filter(isDrbdFence));
   if (diffElements(element("constraints", {}, was), element("constraints", {}, is)).length === 0) return false;

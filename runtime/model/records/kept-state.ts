@@ -1,4 +1,5 @@
-// The state of a node that stopped and left its services running, stored as a node record. Written and used by services/controller/maintenance/returning.ts.
+// The state of a node that stopped and left its services running, stored as a node record. Written and used by
+// services/controller/maintenance/returning.ts.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";

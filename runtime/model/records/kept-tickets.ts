@@ -1,6 +1,7 @@
 // The tickets of a node of an earlier release, which has them only in memory, on their way through an upgrade.
 //
-// That release records its transient attributes in its kept state (kept-state.ts). So `stop --keep-services` copies the tickets into one.
+// That release records its transient attributes in its kept state (kept-state.ts). So `stop --keep-services` copies the
+// tickets into one.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";

@@ -1,6 +1,8 @@
-// Records that the cluster keeps about a node as permanent node attributes, because they must survive a restart of all nodes.
+// Records that the cluster keeps about a node as permanent node attributes, because they must survive a restart of all
+// nodes.
 //
-// A record that is too long for one value continues in further nvpairs of the same name, so that whatever guards or redacts it by name covers all parts.
+// A record that is too long for one value continues in further nvpairs of the same name, so that whatever guards or
+// redacts it by name covers all parts.
 
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";

@@ -1,8 +1,8 @@
-// The plugin lock: the digest and permissions of each plugin in the cluster. It is stored in the CIB, so a change is durable on every member of a primary view,
-// has an author and a reason, and can be undone.
+// The plugin lock: the digest and permissions of each plugin in the cluster. It is stored in the CIB, so a change is
+// durable on every member of a primary view, has an author and a reason, and can be undone.
 //
-// Format: one nvpair per plugin, named systole-plugin-KIND-NAME, in a dedicated cluster_property_set, with the entry as JSON. Pacemaker's tools preserve
-// unknown properties.
+// Format: one nvpair per plugin, named systole-plugin-KIND-NAME, in a dedicated cluster_property_set, with the entry as
+// JSON. Pacemaker's tools preserve unknown properties.
 
 import Type, { type Static } from "typebox";
 import { Compile } from "typebox/schema";
@@ -161,7 +161,8 @@ export interface PermissionChange {
 export function permissionChanges(before: PermissionPatterns, after: PermissionPatterns): readonly PermissionChange[] {
   const kinds = [...new Set([...Object.keys(before), ...Object.keys(after)])].sort();
   return kinds.flatMap((kind) => {
-    const [old, fresh] = [new Set(patternsOf(before, kind)), new Set(patternsOf(after, kind))];
+    const old = new Set(patternsOf(before, kind));
+    const fresh = new Set(patternsOf(after, kind));
     return [...new Set([...old, ...fresh])].sort().map(
       (pattern) =>
         ({

@@ -1,6 +1,7 @@
 // The results of a node's preflight checks ("could this resource start here?"), as one transient node attribute.
 //
-// A result is filed under a fingerprint of the resource's id, agent and parameters. So it ends with the definition that was checked, without any write.
+// A result is filed under a fingerprint of the resource's id, agent and parameters. So it ends with the definition that
+// was checked, without any write.
 //
 // The attribute causes no transition or alert. An earlier release would cause both, so it is absent while one is a
 // member. After a change of a secret alone, the old result stands until the next check ends.
@@ -56,7 +57,10 @@ const NO_RESULTS: Preflight = {
 const NOT_CHECKED: Preflight = { state: "unknown", reason: "The node has not checked its current definition." };
 
 const MAX_REASON_CHARACTERS = 400;
-/** For all reasons together. With the fingerprints of as many resources as a CIB may have, the value stays within the limit of an attribute. */
+/**
+ * For all reasons together. With the fingerprints of as many resources as a CIB may have, the value stays within the
+ * limit of an attribute.
+ */
 const REASONS_CHARACTERS = 48 * 1024;
 /** What a reason takes besides its text. */
 const GROUP_CHARACTERS = JSON.stringify({ state: "not-ready", reason: "", isContained: true, resources: "" }).length;
@@ -84,7 +88,8 @@ function fingerprintOf({ resource, parameters }: Definition, secretNames: Readon
   const text = JSON.stringify([resource.id, agentOf(resource), values]);
 
   // Two polynomial hashes, modulo primes so small that every product is exact.
-  let [low, high] = [0, 0];
+  let low = 0;
+  let high = 0;
   for (let at = 0; at < text.length; at += 1) {
     low = (low * 65_599 + text.charCodeAt(at)) % 9_999_991;
     high = (high * 92_821 + text.charCodeAt(at)) % 9_999_973;
@@ -92,7 +97,10 @@ function fingerprintOf({ resource, parameters }: Definition, secretNames: Readon
   return (high * 10_000_000 + low).toString(36);
 }
 
-/** The value of the attribute. Equal results give an equal text. `secretNames`: the parameters that agents declare secret. */
+/**
+ * The value of the attribute. Equal results give an equal text. `secretNames`: the parameters that agents declare
+ * secret.
+ */
 export function preflightText(
   results: readonly (readonly [Definition, Preflight])[],
   secretNames: ReadonlySet<string>,
@@ -148,8 +156,9 @@ function resultsOf(cib: Element, node: string): NodeResults | undefined {
 }
 
 /**
- * Whether a primitive (or a clone instance of one) could start on the node of that name. It is ready where it runs. It is unknown where the node has not
- * checked its current definition: for a moment after a change, and on a node from which it is banned. Fence devices have no preflight.
+ * Whether a primitive (or a clone instance of one) could start on the node of that name. It is ready where it runs. It
+ * is unknown where the node has not checked its current definition: for a moment after a change, and on a node from
+ * which it is banned. Fence devices have no preflight.
  */
 export function preflightOf(cib: Element, resource: string, node: string, moment: Moment): Preflight {
   const results = resultsOf(cib, node);

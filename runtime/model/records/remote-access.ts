@@ -1,4 +1,5 @@
-// What the configuration records about the admission of remote nodes: who has a key (cluster-secrets.ts), and who is invited.
+// What the configuration records about the admission of remote nodes: who has a key (cluster-secrets.ts), and who is
+// invited.
 //
 // A key is revoked only while its node is down. So a node without a key runs nothing that this cluster has started.
 

@@ -1,8 +1,9 @@
-// The former names of a plugin's parameters, and the record that tells the scheduler how an agent's parameters have changed between its versions. The history has
-// only digests of the names and values with which a service was started, and the restart parameters of the version that started it.
+// The former names of a plugin's parameters, and the record that tells the scheduler how an agent's parameters have
+// changed between its versions. The history has only digests of the names and values with which a service was started,
+// and the restart parameters of the version that started it.
 //
-// Format: a property systole-parameters-NAME beside the agent's entry in the plugin lock, with a JSON object. It is no member of that entry, which older nodes
-// could then not read.
+// Format: a property systole-parameters-NAME beside the agent's entry in the plugin lock, with a JSON object. It is no
+// member of that entry, which older nodes could then not read.
 
 import type { Renames } from "../../../sdk/parameters.ts";
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
@@ -15,7 +16,9 @@ export const PARAMETERS_PREFIX = "systole-parameters-";
 /** Bounds the digests for one entry of the history. A spelling that is not tried only costs a restart. */
 const MAX_SPELLINGS = 64;
 
-/** A former name is described as a parameter of its own, so that whatever goes by names, such as redaction, covers it. */
+/**
+ * A former name is described as a parameter of its own, so that whatever goes by names, such as redaction, covers it.
+ */
 interface Described {
   readonly name: string;
   readonly required?: boolean;
@@ -95,8 +98,8 @@ export interface AgentVersion {
 }
 
 /**
- * A history outlives the versions that knew its names. So recorded names stay with their parameter, until a version drops it or gives them to different
- * parameters.
+ * A history outlives the versions that knew its names. So recorded names stay with their parameter, until a version
+ * drops it or gives them to different parameters.
  */
 function withRecordedNames(parameters: readonly Described[], recorded: Renames): Renames {
   const currentNames = new Map(parameters.map(({ name, renamedTo }) => [name, renamedTo ?? name]));

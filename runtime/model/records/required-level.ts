@@ -1,7 +1,9 @@
-// The feature level that a configuration demands of every member. An older one would misplace the services of remote nodes, and enforce no ACL.
+// The feature level that a configuration demands of every member. An older one would misplace the services of remote
+// nodes, and enforce no ACL.
 //
-// Two rules keep it out: members drop its datagrams (node/network/worker.ts), and it cannot open a store that has this configuration (node/store/format.ts).
-// Every quorum includes a node that has stored the configuration, so no quorum includes an older member.
+// Two rules keep it out: members drop its datagrams (node/network/worker.ts), and it cannot open a store that has this
+// configuration (node/store/format.ts). Every quorum includes a node that has stored the configuration, so no quorum
+// includes an older member.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { FEATURES } from "../../kernel/release.ts";
@@ -10,7 +12,10 @@ import { configSection } from "../cib/sections.ts";
 import { ACTIVATION_PREFIX } from "./activation.ts";
 import { remoteKeyRecords } from "./cluster-secrets.ts";
 
-/** 0 if any release will do. Only records count that earlier releases never write, so that nothing that they have stored can split a rolling upgrade. */
+/**
+ * 0 if any release will do. Only records count that earlier releases never write, so that nothing that they have stored
+ * can split a rolling upgrade.
+ */
 export function requiredLevel(cib: Element): number {
   const hasAcls = literalValue(
     configSection(cib, "crm_config"),

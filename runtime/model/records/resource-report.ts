@@ -1,4 +1,5 @@
-// The latest report of a monitor (`ResourceReport` of the SDK), as a transient node attribute: every node can read it, also one of an earlier release.
+// The latest report of a monitor (`ResourceReport` of the SDK), as a transient node attribute: every node can read it,
+// also one of an earlier release.
 
 import type { FailoverReport } from "../../../sdk/failover-report.ts";
 import { given, isRecord } from "../../kernel/objects.ts";
@@ -51,7 +52,10 @@ export function readReport(text: string | undefined): Omit<Report, "failover"> {
   });
 }
 
-/** Attributes in which monitors, preflights and replicated agents keep their state. They change all the time, so they cause no attribute alerts. */
+/**
+ * Attributes in which monitors, preflights and replicated agents keep their state. They change all the time, so they
+ * cause no attribute alerts.
+ */
 export function isBookkeeping(attribute: string): boolean {
   return (
     attribute.startsWith(REPORT_PREFIX) || attribute === PREFLIGHT_ATTRIBUTE || attribute.startsWith("replication-")

@@ -1,6 +1,7 @@
 // The roster: the cluster's nodes and the state of its key, as two cluster properties in the replicated log.
 //
-// The cluster acts on the roster, not on a node's configuration file, which may be out of date. services/roster/ keeps the two in sync.
+// The cluster acts on the roster, not on a node's configuration file, which may be out of date. services/roster/ keeps
+// the two in sync.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -33,7 +34,9 @@ const rosterSchema = Type.Object({
   lastId: nodeId,
   /** The most recently removed nodes, oldest first. An id stays with its name. */
   removed: Type.Array(nodeEntrySchema),
-  /** Nodes that have not been members since they were added. They run nothing, so they count as down without a fence. */
+  /**
+   * Nodes that have not been members since they were added. They run nothing, so they count as down without a fence.
+   */
   unstarted: Type.Array(nodeId),
   /** Entries that `node` has yet to write to its configuration file. */
   outdated: Type.Array(Type.Object({ node: nodeId, entries: Type.Array(nodeId) })),
@@ -50,8 +53,8 @@ const rosterSchema = Type.Object({
 const keyChangeSchema = Type.Object({
   fingerprint: fingerprintSchema,
   /**
-   * `learn`: each node stores the new key and accepts it. `use`: all have it, and each sends with it. `forget`: all send with it, and each
-   * deletes the old one. It ends as `done`, or, from `learn` only, as `dropped`.
+   * `learn`: each node stores the new key and accepts it. `use`: all have it, and each sends with it. `forget`: all
+   * send with it, and each deletes the old one. It ends as `done`, or, from `learn` only, as `dropped`.
    */
   phase: Type.Enum(["learn", "use", "forget", "done", "dropped"]),
   /** The cluster generated this key, so it may delete it. A key that an operator copied to the nodes is kept. */
@@ -156,7 +159,10 @@ function recordEdit(property: string, record: Roster | KeyState): CibEdit {
   return { edit: "set", path, attributes: { name: property, value: JSON.stringify(record) } };
 }
 
-/** The same element gives the same object, so callers may compare records by identity. An unreadable record counts as absent. */
+/**
+ * The same element gives the same object, so callers may compare records by identity. An unreadable record counts as
+ * absent.
+ */
 function recordReader<Value>(
   property: string,
   validator: { Check(value: unknown): value is Value },

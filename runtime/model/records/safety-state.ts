@@ -1,5 +1,6 @@
-// The list of safety-critical state in the configuration. It describes the cluster as it is now, so `cib apply`, `config apply`, `undo` and `restore` must not
-// bring back an older value. services/guard.ts enforces this for every change.
+// The list of safety-critical state in the configuration. It describes the cluster as it is now, so `cib apply`,
+// `config apply`, `undo` and `restore` must not bring back an older value. services/guard.ts enforces this for every
+// change.
 
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
@@ -21,7 +22,10 @@ export interface SafetyKind {
   readonly of: "cluster" | "node";
   /** The name of the nvpair. One that ends with "-" is a prefix. */
   readonly name: string;
-  /** Set if only the cluster may write it: the advice for the operator. Otherwise an edit that addresses the nvpair itself may change it. */
+  /**
+   * Set if only the cluster may write it: the advice for the operator. Otherwise an edit that addresses the nvpair
+   * itself may change it.
+   */
   readonly instead?: string;
   /** A cluster that has no state of its own takes it from a backup: an old value does no harm there. */
   readonly fromBackup?: true;
@@ -41,7 +45,10 @@ export const WEB_PREFIX = "systole-web-";
 export const WEB_TOKEN: SafetyKind = { of: "cluster", name: `${WEB_PREFIX}token-` };
 export const WEB_REVOCATION: SafetyKind = { of: "cluster", name: `${WEB_PREFIX}revoked-`, fromBackup: true };
 
-/** The current revision of a secret (cluster-secrets.ts). A backup has no values, so a restored record only tells which are missing. */
+/**
+ * The current revision of a secret (cluster-secrets.ts). A backup has no values, so a restored record only tells which
+ * are missing.
+ */
 export const CLUSTER_SECRET: SafetyKind = {
   of: "cluster",
   name: "systole-secret-",
@@ -52,7 +59,9 @@ export const CLUSTER_SECRET: SafetyKind = {
 /** The valid invitation of a remote node (remote-access.ts). An old copy may have been revoked since. */
 export const REMOTE_INVITATION: SafetyKind = { of: "cluster", name: "systole-invited-" };
 
-/** A file that lacks it must not make a setting dormant again, and a file that has it must not wake one (activation.ts). */
+/**
+ * A file that lacks it must not make a setting dormant again, and a file that has it must not wake one (activation.ts).
+ */
 export const ACTIVATION: SafetyKind = { of: "cluster", name: ACTIVATION_PREFIX, fromBackup: true };
 
 export const SAFETY_STATE: readonly SafetyKind[] = [
@@ -141,7 +150,8 @@ function contentOf(records: readonly SafetyRecord[], key: string): string {
 
 /** The differing records of two CIBs, from each side. */
 export function safetyChanges(running: Element, wanted: Element): { from: SafetyRecord[]; to: SafetyRecord[] } {
-  const [before, after] = [safetyRecords(running), safetyRecords(wanted)];
+  const before = safetyRecords(running);
+  const after = safetyRecords(wanted);
   const differs = (record: SafetyRecord) => contentOf(before, record.key) !== contentOf(after, record.key);
   return { from: before.filter(differs), to: after.filter(differs) };
 }

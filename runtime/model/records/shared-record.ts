@@ -1,5 +1,5 @@
-// The text that all instances of a resource share (`SharedRecord` of the SDK), as a cluster property. It is safety state (safety-state.ts), and it
-// stays when the resource is deleted: the data that it describes stays, too.
+// The text that all instances of a resource share (`SharedRecord` of the SDK), as a cluster property. It is safety
+// state (safety-state.ts), and it stays when the resource is deleted: the data that it describes stays, too.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";

@@ -1,6 +1,7 @@
 // Shutdown locks: a service that the clean stop of its node has stopped waits for that node.
 //
-// As in Pacemaker, the lock is an attribute of the service's <lrm_resource> on that node, with the time of the shutdown.
+// As in Pacemaker, the lock is an attribute of the service's <lrm_resource> on that node, with the time of the
+// shutdown.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { type Configuration, cachedPerConfiguration } from "../cib/configuration.ts";

@@ -1,6 +1,8 @@
-// The record of a ticket: its <ticket_state>, and the history that orders it against the copies of other nodes. See docs/internals/replicated-state.md.
+// The record of a ticket: its <ticket_state>, and the history that orders it against the copies of other nodes. See
+// docs/internals/replicated-state.md.
 //
-// The histories of all tickets are one attribute of <status>, so that <ticket_state> keeps Pacemaker's format, and earlier releases pass them along.
+// The histories of all tickets are one attribute of <status>, so that <ticket_state> keeps Pacemaker's format, and
+// earlier releases pass them along.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -23,7 +25,10 @@ export const ticketRecordSchema = Type.Object({
   id: Type.String(),
   /** The attributes of <ticket_state>. Absent after a cleanup or a reboot. */
   state: Type.Optional(Type.Record(Type.String(), Type.String())),
-  /** What the last change has allowed. An expiry does not change it. `forgotten`: it was granted until this machine rebooted. */
+  /**
+   * What the last change has allowed. An expiry does not change it. `forgotten`: it was granted until this machine
+   * rebooted.
+   */
   permit: Type.Enum(["forgotten", "revoked", "standby", "granted"]),
   /** A version vector: the last revocation or standby that each coordinator has committed, by node id. */
   withdrawals: Type.Record(Type.String(), Type.Tuple([Type.Integer(), Type.Integer()])),
@@ -75,7 +80,8 @@ export function ticketRecords(status: Element, epochMs: number): TicketRecord[] 
   const recorded = new Map(recordsIn(status).map((record) => [record.id, record]));
 
   return [...new Set([...recorded.keys(), ...states.keys()])].sort(compareText).map((id) => {
-    const [record, state] = [recorded.get(id), states.get(id)];
+    const record = recorded.get(id);
+    const state = states.get(id);
     if (record !== undefined && isSameState(shownState(record), state)) return record;
 
     // An operator's grant leaves the `expires` of an earlier one in place.
@@ -151,7 +157,10 @@ export function leaseEnd(state: TicketState | undefined): number | undefined {
 /** booth rounds `expires` to seconds. */
 const ROUNDING_MS = 2000;
 
-/** booth grants a manual ticket, which never expires, in the term 0 and with an `expires` that has passed. `leaseMs`: what remained at the grant. */
+/**
+ * booth grants a manual ticket, which never expires, in the term 0 and with an `expires` that has passed. `leaseMs`:
+ * what remained at the grant.
+ */
 export function isManualGrant(state: TicketState | undefined, leaseMs: number): boolean {
   return state?.["term"] === "0" && leaseMs < ROUNDING_MS;
 }

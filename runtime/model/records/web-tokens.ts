@@ -1,6 +1,8 @@
-// The console's tokens and revocations, as one cluster property each. They are safety state (safety-state.ts), so no older configuration brings a token back.
+// The console's tokens and revocations, as one cluster property each. They are safety state (safety-state.ts), so no
+// older configuration brings a token back.
 //
-// A token of the cluster is revoked by deleting its record. A revocation is for tokens in the directory of some node, which no other node can delete.
+// A token of the cluster is revoked by deleting its record. A revocation is for tokens in the directory of some node,
+// which no other node can delete.
 //
 // Those tokens are not copied into the CIB, because that would widen their access. One shared list would be overwritten
 // by concurrent edits.

@@ -33,7 +33,10 @@ export interface ReplicaSlot {
   readonly node: string;
 }
 
-/** The online nodes without a report from a promotable resource that reports elsewhere. Only the scheduler knows whether a replica belongs there. */
+/**
+ * The online nodes without a report from a promotable resource that reports elsewhere. Only the scheduler knows whether
+ * a replica belongs there.
+ */
 export function silentSlots({ resources, nodes }: ClusterStatus): ReplicaSlot[] {
   const online = nodes.filter(({ state }) => state === "online");
   return promotablePrimitives(resources).flatMap(({ id, activities }) => {

@@ -1,5 +1,5 @@
-// Caches the configured resources and their parsed histories for the status. Clients poll, and few of thousands of resources change in between, so the cache is
-// keyed by element.
+// Caches the configured resources and their parsed histories for the status. Clients poll, and few of thousands of
+// resources change in between, so the cache is keyed by element.
 
 import { childNamed, childrenNamed, type Element, sameElements } from "../../kernel/cib/element.ts";
 import { valuesOf } from "../cib/attribute-sets.ts";
@@ -78,7 +78,9 @@ function primitiveOf(resource: ConfiguredResource, configuration: Configuration)
   };
 }
 
-/** `inherited`: the defaults and templates; undefined when they have rules or references, so that nothing can be reused. */
+/**
+ * `inherited`: the defaults and templates; undefined when they have rules or references, so that nothing can be reused.
+ */
 function cachedResource(
   element: Element,
   inherited: readonly Element[] | undefined,

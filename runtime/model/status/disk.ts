@@ -1,4 +1,5 @@
-// Low space on the state disk. Each node publishes it as a transient attribute, so it is visible from every node of every release.
+// Low space on the state disk. Each node publishes it as a transient attribute, so it is visible from every node of
+// every release.
 
 /** An upper bound on the free space, in MiB. Unset while there is enough space. */
 export const DISK_LOW_ATTRIBUTE = "#state-disk-low";

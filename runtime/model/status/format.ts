@@ -1,4 +1,5 @@
-// Formats the parts of a cluster status as text, for both the terminal and a web page. Layout and colours are left to them.
+// Formats the parts of a cluster status as text, for both the terminal and a web page. Layout and colours are left to
+// them.
 
 import { commandLine } from "../command-line.ts";
 import { formatRoughDuration } from "../values/duration.ts";

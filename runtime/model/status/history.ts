@@ -86,7 +86,10 @@ function running(context: HistoryContext): Activity["role"] {
   return context.promotable ? "Unpromoted" : "Started";
 }
 
-/** The replay gives the highest role that the resource may have, which recovery must assume. A status shows the role that it was last seen in. */
+/**
+ * The replay gives the highest role that the resource may have, which recovery must assume. A status shows the role
+ * that it was last seen in.
+ */
 function evidentRole({ role, failed }: Replay, entries: readonly Entry[], context: HistoryContext): Activity["role"] {
   const last = entries.findLast(({ operation }) => operation !== "notify");
   if (failed !== undefined && failed.entry.callId === last?.callId) {

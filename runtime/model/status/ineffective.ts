@@ -1,5 +1,5 @@
-// Reports ineffective configuration: monitors that never run, and unparsable patterns and host maps. A change that introduces one is refused, but a CIB
-// imported from Pacemaker may contain it.
+// Reports ineffective configuration: monitors that never run, and unparsable patterns and host maps. A change that
+// introduces one is refused, but a CIB imported from Pacemaker may contain it.
 
 import { childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { filterChildren } from "../cib/sections.ts";

@@ -1,4 +1,5 @@
-// Lists temporary overrides that an operator may have forgotten (moves, standby, maintenance), with the command that ends each.
+// Lists temporary overrides that an operator may have forgotten (moves, standby, maintenance), with the command that
+// ends each.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";

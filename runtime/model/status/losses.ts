@@ -1,4 +1,5 @@
-// Tracks when this node lost each peer. The CIB records that too late: it is not written until fencing has restored quorum.
+// Tracks when this node lost each peer. The CIB records that too late: it is not written until fencing has restored
+// quorum.
 
 import type { ClusterNode } from "../../../sdk/context.ts";
 

@@ -15,7 +15,9 @@ export const RELEASE = "systole-version";
 
 /** The <node_state> attribute with the incarnation that it describes. */
 export const INCARNATION = "systole-incarnation";
-/** The cluster has stopped a remote node's connection while unmanaged services ran, and has not tried to connect since. */
+/**
+ * The cluster has stopped a remote node's connection while unmanaged services ran, and has not tried to connect since.
+ */
 export const LEFT_RUNNING = "systole-left-running";
 
 /** False for a CIB of Pacemaker, which keeps the plans of Pacemaker. */

@@ -1,4 +1,5 @@
-// Marks the instances that have an operation in progress. The CIB gets an operation only with its result, so a slow start would look like a stopped resource.
+// Marks the instances that have an operation in progress. The CIB gets an operation only with its result, so a slow
+// start would look like a stopped resource.
 
 import { baseId } from "../cib/resources.ts";
 import { PENDING } from "./history.ts";

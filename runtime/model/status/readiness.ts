@@ -1,4 +1,5 @@
-// The readiness assessment in the status: its placeholder, and its lines. The judgement itself is runtime/client/what-if/assess.ts.
+// The readiness assessment in the status: its placeholder, and its lines. The judgement itself is
+// runtime/client/what-if/assess.ts.
 
 import { formatRoughDuration } from "../values/duration.ts";
 import type { StyledText } from "./format.ts";
@@ -18,7 +19,10 @@ export const NOT_ASSESSED: Readiness = {
   faults: [],
 };
 
-/** The verdict: with the age of its checks if it is good, or else why for the losses that have it. Equal reasons share a line. */
+/**
+ * The verdict: with the age of its checks if it is good, or else why for the losses that have it. Equal reasons share a
+ * line.
+ */
 export function readinessLines({ verdict, text, losses, ageMs }: Readiness): StyledText[] {
   if (verdict === "survives") {
     const age = ageMs === undefined ? "" : ` Checked ${formatRoughDuration(Math.ceil(ageMs / 1_000))} ago.`;

@@ -1,4 +1,5 @@
-// The state of remote, guest and bundle nodes. It follows from that of their connection and their host, as in the scheduler.
+// The state of remote, guest and bundle nodes. It follows from that of their connection and their host, as in the
+// scheduler.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given, groupBy } from "../../kernel/objects.ts";
@@ -53,7 +54,8 @@ export function withRemoteStates(
   if (remotes.length === 0) return { nodes, histories };
 
   const judged = new Map(nodes.map((node) => [node.name, node]));
-  const [byResource, byNode] = [groupBy(histories, ({ base }) => base), groupBy(histories, ({ node }) => node)];
+  const byResource = groupBy(histories, ({ base }) => base);
+  const byNode = groupBy(histories, ({ node }) => node);
   const rank = ({ name }: NodeFacts): number => HOSTS_FIRST.indexOf(context.remotes.get(name)?.kind ?? "remote");
   for (const node of remotes.sort((one, other) => rank(one) - rank(other)))
     judged.set(node.name, judge(node, { ...context, byResource, byNode, judged }));

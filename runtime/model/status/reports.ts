@@ -5,7 +5,10 @@ import type { ResourceOnNode } from "./history.ts";
 import type { NodeFacts } from "./nodes.ts";
 import type { Activity, ResourceStatus } from "./schema.ts";
 
-/** Whether the instance is known to run. The report of any other is stale: the attribute and the history are not written together. */
+/**
+ * Whether the instance is known to run. The report of any other is stale: the attribute and the history are not written
+ * together.
+ */
 export function isReporting({ role, failed, unclean, pending }: Activity): boolean {
   return role !== "Stopped" && !failed && unclean !== true && pending !== "stopping";
 }

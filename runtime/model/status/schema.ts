@@ -1,4 +1,5 @@
-// Schema of the cluster status, as the API sends it and `systole status --json` prints it. All of it is derived; nothing is stored in this form.
+// Schema of the cluster status, as the API sends it and `systole status --json` prints it. All of it is derived;
+// nothing is stored in this form.
 
 import Type, { type Static } from "typebox";
 import { ReadinessSchema } from "./readiness-schema.ts";

@@ -1,4 +1,5 @@
-// Reduces each resource, instance and node to one displayed state. A state is "good" only if the cluster is observing it now.
+// Reduces each resource, instance and node to one displayed state. A state is "good" only if the cluster is observing
+// it now.
 
 import { pendingWord } from "./format.ts";
 import { isDegraded } from "./reports.ts";

@@ -1,5 +1,5 @@
-// Resources whose state is unknown. The history does not survive a restart of all nodes, but services do: one that is active nowhere
-// counts as stopped only when every node on which it could run has probed it.
+// Resources whose state is unknown. The history does not survive a restart of all nodes, but services do: one that is
+// active nowhere counts as stopped only when every node on which it could run has probed it.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { type Configuration, cachedPerConfiguration } from "../cib/configuration.ts";

@@ -13,7 +13,9 @@ import { named } from "./problems/problem.ts";
 
 type Option = readonly [name: string, value: string];
 
-/** An operator may rely on these. The other properties without effect tune parts of Pacemaker that do not exist here. */
+/**
+ * An operator may rely on these. The other properties without effect tune parts of Pacemaker that do not exist here.
+ */
 const MISLEADING_PROPERTIES: ReadonlySet<string> = new Set([
   "crmd-transition-delay",
   "fencing-max-attempts",

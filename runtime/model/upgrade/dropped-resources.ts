@@ -1,5 +1,5 @@
-// Removes the resources that schema 4.0 no longer supports (nagios and upstart agents, rkt containers), and the groups, clones, resource sets and constraints
-// that are left empty.
+// Removes the resources that schema 4.0 no longer supports (nagios and upstart agents, rkt containers), and the groups,
+// clones, resource sets and constraints that are left empty.
 
 import { type Element, withChildren } from "../../kernel/cib/element.ts";
 import { rewriteWithin } from "./rewrite.ts";

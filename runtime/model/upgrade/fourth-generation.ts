@@ -1,5 +1,5 @@
-// Upgrade from schemas 3.x to 4.0: master resources, ping nodes, constraint lifetimes, multiple location rules, and obsolete agents, containers and options.
-// Source: Pacemaker's schema 4.0, and its upgrade from 3.10.
+// Upgrade from schemas 3.x to 4.0: master resources, ping nodes, constraint lifetimes, multiple location rules, and
+// obsolete agents, containers and options. Source: Pacemaker's schema 4.0, and its upgrade from 3.10.
 
 import { type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { withoutDropped } from "./dropped-resources.ts";

@@ -1,11 +1,14 @@
-// Upgrade from schemas 1.x and 2.x to 3.0: renamed and moved properties, nodes of type "normal", resource isolation, fence device parameters, and `requires` on
-// operations.
+// Upgrade from schemas 1.x and 2.x to 3.0: renamed and moved properties, nodes of type "normal", resource isolation,
+// fence device parameters, and `requires` on operations.
 // Source: Pacemaker's schema 3.0, and its upgrade from 2.10.
 
 import { childrenNamed, type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { renamedPair, rewriteWithin, someWithin } from "./rewrite.ts";
 
-/** A pair's new name and value, and the defaults section that it moves to unless that has one. Without a name, the pair is dropped. */
+/**
+ * A pair's new name and value, and the defaults section that it moves to unless that has one. Without a name, the pair
+ * is dropped.
+ */
 interface Change {
   readonly name?: string;
   readonly to?: "rsc_defaults" | "op_defaults";
@@ -141,7 +144,10 @@ function hasPair(set: Element, name: string | undefined): boolean {
   return set.children.some((pair) => pair.name === "nvpair" && pair.attributes["name"] === name);
 }
 
-/** Adds moved properties to the first defaults set without a rule, unless it has them. If all sets have rules they are lost, as in Pacemaker. */
+/**
+ * Adds moved properties to the first defaults set without a rule, unless it has them. If all sets have rules they are
+ * lost, as in Pacemaker.
+ */
 function withDefaults(configuration: Element, name: "rsc_defaults" | "op_defaults", moved: Moved): Element {
   const pairs = moved[name];
   if (pairs.length === 0) return configuration;

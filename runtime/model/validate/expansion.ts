@@ -1,4 +1,5 @@
-// The size of a configuration once its references are expanded. A small document can refer to one large set thousands of times.
+// The size of a configuration once its references are expanded. A small document can refer to one large set thousands
+// of times.
 
 import type { Element } from "../../kernel/cib/element.ts";
 

@@ -6,7 +6,9 @@ import { type Problems, shownValue } from "./problem.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
 import { DURATION } from "./values.ts";
 
-/** Systole's own settings. They have Pacemaker's prefix, because earlier releases withhold such parameters from devices. */
+/**
+ * Systole's own settings. They have Pacemaker's prefix, because earlier releases withhold such parameters from devices.
+ */
 const DURATIONS = ["pcmk_settle_time", "pcmk_min_off_time"];
 export const FENCE_SETTINGS: readonly string[] = [
   ...DURATIONS,

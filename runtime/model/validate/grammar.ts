@@ -1,7 +1,8 @@
 // The grammar of a configuration: the union of Pacemaker's schemas 3.x and 4.0.
 //
-// It is a table rather than a schema language, so that one pass can report every error with a clear message and a path. What 4.0 forbids but 3.x allowed
-// (master, lifetime, ping nodes) stays allowed, to accept real CIBs of both generations.
+// It is a table rather than a schema language, so that one pass can report every error with a clear message and a path.
+// What 4.0 forbids but 3.x allowed (master, lifetime, ping nodes) stays allowed, to accept real CIBs of both
+// generations.
 // Source: the .rng files of Pacemaker (pacemaker-3.9.rng, pacemaker-4.0.rng and what they include).
 
 import {

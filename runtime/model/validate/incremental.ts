@@ -1,7 +1,8 @@
 // Incremental validation: checks only the difference from the last valid configuration.
 //
-// It can only prove a configuration valid. If the changed parts and a few indexes (ids, references, counts) do not suffice, the caller falls back to full
-// validation. The indexes follow the last valid configuration, forwards and backwards.
+// It can only prove a configuration valid. If the changed parts and a few indexes (ids, references, counts) do not
+// suffice, the caller falls back to full validation. The indexes follow the last valid configuration, forwards and
+// backwards.
 
 import { type Element, sameAttributes, sameElements } from "../../kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
@@ -146,7 +147,8 @@ function differenceOf(known: Element, configuration: Element): Difference | unde
   if (!sameAttributes(known, configuration) || known.children.length !== sections.length) return undefined;
   const difference: Difference = { removed: [], added: [] };
   for (let at = 0; at < sections.length; at += 1) {
-    const [before, after] = [known.children[at], sections[at]];
+    const before = known.children[at];
+    const after = sections[at];
     if (before === after) continue;
     if (before === undefined || after === undefined || before.name !== after.name) return undefined;
     if (!SECTIONS.has(after.name) || !sameAttributes(before, after)) return undefined;
@@ -163,15 +165,18 @@ function addDifference(
   difference: Difference,
 ): void {
   let start = 0;
-  let [endBefore, endAfter] = [before.length, after.length];
+  let endBefore = before.length;
+  let endAfter = after.length;
   while (start < endBefore && start < endAfter && before[start] === after[start]) start += 1;
   while (endBefore > start && endAfter > start && before[endBefore - 1] === after[endAfter - 1]) {
     endBefore -= 1;
     endAfter -= 1;
   }
 
-  const [old, fresh] = [before.slice(start, endBefore), after.slice(start, endAfter)];
-  const [only, instead] = [old[0], fresh[0]];
+  const old = before.slice(start, endBefore);
+  const fresh = after.slice(start, endAfter);
+  const only = old[0];
+  const instead = fresh[0];
   if (old.length === 1 && fresh.length === 1 && only !== undefined && instead !== undefined) {
     const [less, more] = withoutCommonPairs(only, instead);
     difference.removed.push({ section, element: less });
@@ -179,7 +184,8 @@ function addDifference(
     return;
   }
 
-  const [oldSet, freshSet] = [new Set(old), new Set(fresh)];
+  const oldSet = new Set(old);
+  const freshSet = new Set(fresh);
   for (const element of old) if (!freshSet.has(element)) difference.removed.push({ section, element });
   for (const element of fresh) if (!oldSet.has(element)) difference.added.push({ section, element });
 }

@@ -1,5 +1,5 @@
-// Detects configuration that Pacemaker accepts but ignores: a monitor that never runs, a fence device without a plug, a constraint that matches nothing. A
-// change that introduces it is refused; in an existing CIB, `status` reports it.
+// Detects configuration that Pacemaker accepts but ignores: a monitor that never runs, a fence device without a plug, a
+// constraint that matches nothing. A change that introduces it is refused; in an existing CIB, `status` reports it.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { inheritedOperations, NOT_RECURRING } from "../operations.ts";
@@ -50,7 +50,10 @@ function operationsOf(resource: Element | undefined): readonly Element[] {
   return section?.children.filter((child) => child.name === "op") ?? [];
 }
 
-/** Of two recurring operations with the same name and interval, neither runs; of two non-recurring ones, the first is used. */
+/**
+ * Of two recurring operations with the same name and interval, neither runs; of two non-recurring ones, the first is
+ * used.
+ */
 function checkOperations(resource: Found, survey: Survey, problems: Problems): void {
   const own = operationsOf(resource.element);
   const template = survey.byId.get(resource.element.attributes["template"] ?? "")?.element;

@@ -1,4 +1,5 @@
-// The options that are accepted, but have no effect on a running cluster. Every other option has a scenario in test/unit/options/.
+// The options that are accepted, but have no effect on a running cluster. Every other option has a scenario in
+// test/unit/options/.
 //
 // What Pacemaker records by itself, such as dc-version, is not listed: nobody has set it.
 

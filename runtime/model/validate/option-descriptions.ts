@@ -1,6 +1,7 @@
 // Descriptions and defaults of options, for `property list`, `defaults list`, the manual and shell completion.
 //
-// `same` names the option that this one is an alias of. An option without a text is accepted for compatibility with Pacemaker, and ignored.
+// `same` names the option that this one is an alias of. An option without a text is accepted for compatibility with
+// Pacemaker, and ignored.
 
 import type { OperationMetaName, PropertyName, ResourceMetaName } from "./options.ts";
 

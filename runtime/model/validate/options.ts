@@ -1,7 +1,8 @@
 // Validates options written as nvpairs: cluster properties and meta attributes.
 //
-// An invalid value is an error, because it would silently become the default. An unknown name is allowed, with a warning if it looks like a misspelling.
-// Source: "Pacemaker Explained" on cluster options, resource meta-attributes, clone options and operation properties.
+// An invalid value is an error, because it would silently become the default. An unknown name is allowed, with a
+// warning if it looks like a misspelling. Source: "Pacemaker Explained" on cluster options, resource meta-attributes,
+// clone options and operation properties.
 
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { nearest } from "../nearest.ts";

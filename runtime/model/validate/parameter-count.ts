@@ -1,4 +1,5 @@
-// Limits the number of parameters and options of a resource, because each of its operations carries them to another node.
+// Limits the number of parameters and options of a resource, because each of its operations carries them to another
+// node.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";

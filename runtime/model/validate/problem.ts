@@ -19,7 +19,10 @@ export interface Problem<Code extends string = ProblemCode> {
 
 /** Further errors are only counted. */
 export const MAX_PROBLEMS = 100;
-/** One for each resource of the largest CIB: commands compare the warnings before and after a change, and need all of them. */
+/**
+ * One for each resource of the largest CIB: commands compare the warnings before and after a change, and need all of
+ * them.
+ */
 export const MAX_WARNINGS = CIB_LIMITS.resources;
 
 /** A position in the document, linked to its parent so that paths are formatted only for problems. */
@@ -37,7 +40,9 @@ function pathText(place: Place): string {
   return `/${steps.reverse().join("/")}`;
 }
 
-/** Collects problems. Errors and warnings have separate bounds, so that warnings neither hide an error nor become one. */
+/**
+ * Collects problems. Errors and warnings have separate bounds, so that warnings neither hide an error nor become one.
+ */
 export class Problems {
   /** Lets callers skip the checks that can only produce warnings. */
   readonly wantsWarnings: boolean;

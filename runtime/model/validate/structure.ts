@@ -1,5 +1,5 @@
-// Checks the configuration against the grammar in one pass: unknown and missing elements and attributes, malformed values.
-// The pass also indexes ids and references for the later checks.
+// Checks the configuration against the grammar in one pass: unknown and missing elements and attributes, malformed
+// values. The pass also indexes ids and references for the later checks.
 
 import { commentText } from "../../kernel/cib/comment.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -121,7 +121,10 @@ function withinLimits(element: Element, place: Place, depth: number, survey: Sur
   return true;
 }
 
-/** Every operation carries these names to another node. The pass goes on, because a stored configuration may have a longer one. */
+/**
+ * Every operation carries these names to another node. The pass goes on, because a stored configuration may have a
+ * longer one.
+ */
 function checkOperationNames({ element, place }: Found, problems: Problems): void {
   const check = (name: string, size: number, limit: number, unit: string): void => {
     if (size <= limit) return;

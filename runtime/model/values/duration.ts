@@ -1,12 +1,15 @@
-// Parses and formats durations: a number with a unit ("20s", "5min", "100ms"; seconds by default), or ISO 8601 ("PT5M").
-// Source of the format: Pacemaker Explained, "duration" values.
+// Parses and formats durations: a number with a unit ("20s", "5min", "100ms"; seconds by default), or ISO 8601
+// ("PT5M"). Source of the format: Pacemaker Explained, "duration" values.
 
 import { leadingInteger } from "./score.ts";
 
 /** The longest interval that the history can hold: an unsigned 32-bit number of milliseconds. */
 export const MAX_INTERVAL_MS = 4_294_967_295;
 
-/** Only the spellings that Pacemaker reads correctly. It looks at the prefix alone, so "5milliseconds" and "5months" would be 5 minutes. */
+/**
+ * Only the spellings that Pacemaker reads correctly. It looks at the prefix alone, so "5milliseconds" and "5months"
+ * would be 5 minutes.
+ */
 const UNITS = [
   { spellings: ["", "s", "sec", "secs", "second", "seconds"], ms: 1000 },
   { spellings: ["ms", "msec", "msecs"], ms: 1 },

@@ -1,8 +1,9 @@
 // Parses pcmk_host_map, which maps nodes to a fence device's plugs: "n1:1;n2:2,3" or "n1:plug\ 1;n2:plug\ 2".
 //
-// A nearly correct parse would power off the wrong plug and report the target as fenced. So a node with an ambiguous entry gets no plug and cannot be fenced
-// with this device; `faults` says why.
-// Source of the format: Pacemaker Explained, "Special Meta-Attributes for Fencing Resources"; the backslash since Pacemaker 2.1.
+// A nearly correct parse would power off the wrong plug and report the target as fenced. So a node with an ambiguous
+// entry gets no plug and cannot be fenced with this device; `faults` says why.
+// Source of the format: Pacemaker Explained, "Special Meta-Attributes for Fencing Resources"; the backslash since
+// Pacemaker 2.1.
 
 export interface HostMap {
   /** By lower-case node name. */
@@ -38,7 +39,8 @@ export function readHostMap(text: string): HostMap {
     }
 
     for (const { match } of entries) {
-      const [node, plug] = [unescaped(match?.[1] ?? ""), unescaped(match?.[2] ?? "")];
+      const node = unescaped(match?.[1] ?? "");
+      const plug = unescaped(match?.[2] ?? "");
       const other = plugs.get(node.toLowerCase());
       plugs.set(node.toLowerCase(), plug);
       nodes.set(plug, node);

@@ -1,6 +1,7 @@
 // ISO 8601 parsing and calendar arithmetic for date rules.
 //
-// It uses neither a clock nor Date: days are counted from 1970-01-01, so the same text means the same second on every node.
+// It uses neither a clock nor Date: days are counted from 1970-01-01, so the same text means the same second on every
+// node.
 
 import type { CalendarDuration } from "./duration.ts";
 
@@ -19,7 +20,10 @@ export interface CalendarFields {
   readonly weekDay: number;
 }
 
-/** A zone's offset from UTC in minutes. With daylight saving time it is a function, since a rule may refer to an instant across a transition. */
+/**
+ * A zone's offset from UTC in minutes. With daylight saving time it is a function, since a rule may refer to an instant
+ * across a transition.
+ */
 export type ZoneOffset = number | ((epochSeconds: number) => number);
 
 export function zoneMinutesAt(zone: ZoneOffset, epochSeconds: number): number {
@@ -29,8 +33,8 @@ export function zoneMinutesAt(zone: ZoneOffset, epochSeconds: number): number {
 const DAY_SECONDS = 86_400;
 
 /**
- * Converts local time (seconds since 1970-01-01 on the zone's clocks) to an instant. An ambiguous time at the end of daylight saving time resolves to its
- * first occurrence; a skipped time uses the offset before the transition.
+ * Converts local time (seconds since 1970-01-01 on the zone's clocks) to an instant. An ambiguous time at the end of
+ * daylight saving time resolves to its first occurrence; a skipped time uses the offset before the transition.
  */
 function instantOfClock(clockSeconds: number, zone: ZoneOffset): number {
   if (typeof zone === "number") return clockSeconds - zone * 60;
@@ -105,20 +109,25 @@ export function calendarFields(epochSeconds: number, zone: ZoneOffset): Calendar
 function parseDays(text: string): number | undefined {
   const date = /^(\d{1,})-(\d{1,2})-(\d{1,2})(?!\d)/.exec(text) ?? /^(\d{4})(\d{2})(\d{2})(?!\d)/.exec(text);
   if (date !== null) {
-    const [year, month, day] = [Number(date[1]), Number(date[2]), Number(date[3])];
+    const year = Number(date[1]);
+    const month = Number(date[2]);
+    const day = Number(date[3]);
     const valid = year >= 1 && month >= 1 && month <= 12 && day >= 1 && day <= daysInMonth(year, month);
     return valid ? daysFromDate(year, month, day) : undefined;
   }
   const week = /^(\d+)-W(\d{1,2})-(\d)/.exec(text);
   if (week !== null) {
-    const [year, number, day] = [Number(week[1]), Number(week[2]), Number(week[3])];
+    const year = Number(week[1]);
+    const number = Number(week[2]);
+    const day = Number(week[3]);
     const weeks = (firstWeekStart(year + 1) - firstWeekStart(year)) / 7;
     const valid = year >= 1 && number >= 1 && number <= weeks && day >= 1 && day <= 7;
     return valid ? firstWeekStart(year) + (number - 1) * 7 + day - 1 : undefined;
   }
   const ordinal = /^(\d+)-(\d+)/.exec(text);
   if (ordinal === null) return undefined;
-  const [year, day] = [Number(ordinal[1]), Number(ordinal[2])];
+  const year = Number(ordinal[1]);
+  const day = Number(ordinal[2]);
   const length = daysFromDate(year + 1, 1, 1) - daysFromDate(year, 1, 1);
   return year >= 1 && day >= 1 && day <= length ? daysFromDate(year, 1, day) : undefined;
 }
@@ -127,7 +136,9 @@ function parseDays(text: string): number | undefined {
 function parseClock(text: string): { seconds: number; rest: string } | undefined {
   const match = /^(\d{2})(?::?(\d{2})(?::?(\d{2}))?)?(?:\.\d+)?/.exec(text);
   if (match === null) return undefined;
-  const [hour, minute, second] = [Number(match[1]), Number(match[2] ?? 0), Number(match[3] ?? 0)];
+  const hour = Number(match[1]);
+  const minute = Number(match[2] ?? 0);
+  const second = Number(match[3] ?? 0);
   if (minute > 59 || second > 59 || hour > 24 || (hour === 24 && minute + second > 0)) return undefined;
   return { seconds: hour * 3600 + minute * 60 + second, rest: text.slice(match[0].length) };
 }
@@ -159,12 +170,18 @@ export function parseZonedInstant(text: string, local: ZoneOffset = 0): ZonedIns
   return { epochSeconds: instantOfClock(days * DAY_SECONDS + clock.seconds, zone), zoneMinutes: zone };
 }
 
-/** Parses "2005-020T12:30" or "2026-11-22 08:00:00Z" to epoch seconds. A time without a zone is in `local`; a date alone is midnight UTC. */
+/**
+ * Parses "2005-020T12:30" or "2026-11-22 08:00:00Z" to epoch seconds. A time without a zone is in `local`; a date alone
+ * is midnight UTC.
+ */
 export function parseInstant(text: string, local: ZoneOffset = 0): number | undefined {
   return parseZonedInstant(text, local)?.epochSeconds;
 }
 
-/** Adds by the zone's calendar: years (same day of the year), months (same or last day of the month), days (same local time), then seconds. */
+/**
+ * Adds by the zone's calendar: years (same day of the year), months (same or last day of the month), days (same local
+ * time), then seconds.
+ */
 export function addDuration({ epochSeconds, zoneMinutes }: ZonedInstant, duration: CalendarDuration): number {
   const local = epochSeconds + zoneMinutesAt(zoneMinutes, epochSeconds) * 60;
   const day = Math.floor(local / DAY_SECONDS);
@@ -174,7 +191,8 @@ export function addDuration({ epochSeconds, zoneMinutes }: ZonedInstant, duratio
   if (duration.months !== 0) {
     const date = dateFromDays(moved);
     const months = date.year * 12 + (date.month - 1) + duration.months;
-    const [newYear, newMonth] = [Math.floor(months / 12), (((months % 12) + 12) % 12) + 1];
+    const newYear = Math.floor(months / 12);
+    const newMonth = (((months % 12) + 12) % 12) + 1;
     moved = daysFromDate(newYear, newMonth, Math.min(date.day, daysInMonth(newYear, newMonth)));
   }
   const days = moved + duration.days;

@@ -1,7 +1,7 @@
 // Compiles POSIX extended regular expressions, as the C library does for Pacemaker.
 //
-// JavaScript's syntax differs: here [[:digit:]] is a class, \d is the letter d, and (?:…) is an error. The results were checked against the C library; only
-// backreferences (\1) are unsupported.
+// JavaScript's syntax differs: here [[:digit:]] is a class, \d is the letter d, and (?:…) is an error. The results were
+// checked against the C library; only backreferences (\1) are unsupported.
 
 import { type Anchor, isWordCharacter, runProgram, type Step } from "./pattern/program.ts";
 

@@ -64,9 +64,11 @@ function compareIgnoringCase(actual: string, wanted: string): number {
 /** Orders by the numerals that the values begin with, or as text if one has none. */
 function numerically(numeral: RegExp, parse: (digits: string) => number | bigint): Ordering {
   return (actual, wanted) => {
-    const [left, right] = [numeral.exec(actual), numeral.exec(wanted)];
+    const left = numeral.exec(actual);
+    const right = numeral.exec(wanted);
     if (left === null || right === null) return compareIgnoringCase(actual, wanted);
-    const [first, second] = [parse(left[0]), parse(right[0])];
+    const first = parse(left[0]);
+    const second = parse(right[0]);
     return Number(first > second) - Number(first < second);
   };
 }

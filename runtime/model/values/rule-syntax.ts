@@ -1,4 +1,5 @@
-// The condition of a location rule as text, in the syntax of pcs and crmsh: `not_defined pingd or pingd lt 1`. Parser and printer.
+// The condition of a location rule as text, in the syntax of pcs and crmsh: `not_defined pingd or pingd lt 1`. Parser
+// and printer.
 //
 //   condition   term (and term)*  |  term (or term)*
 //   term        ( condition )  |  defined NAME  |  not_defined NAME  |  NAME COMPARISON [TYPE] VALUE

@@ -1,7 +1,9 @@
 // Recognises a secret by its name. `systole status` needs only this, and starts faster without the redaction of CIBs.
 
 const NAME = /pass|community|secret|token|credential|key|kg$/i;
-/** Transient attributes whose name contains a resource id, which may look like the name of a secret: `master-keycloak`. */
+/**
+ * Transient attributes whose name contains a resource id, which may look like the name of a secret: `master-keycloak`.
+ */
 const PER_RESOURCE = /^(?:master|fail-count|last-failure|systole-(?:report|crashes|carrier)|replication)-([^#]+)/;
 
 export function isSecretName(name: string): boolean {

@@ -1,4 +1,5 @@
-// Parses the part of XPath 1.0 that takes linear time to evaluate (select.ts), so that the node can afford it. pacemaker-tools/cib/xpath.ts evaluates the rest.
+// Parses the part of XPath 1.0 that takes linear time to evaluate (select.ts), so that the node can afford it.
+// pacemaker-tools/cib/xpath.ts evaluates the rest.
 //
 //   selector   = path { "|" path }
 //   path       = "/" | step { step } [ "/@" name ]
@@ -178,7 +179,10 @@ export function parseSelector(text: string): Step[][] | undefined {
   }
 }
 
-/** What agents and patch sets use: one path of names and attribute values, as in `//node_state[@crmd='online']//nvpair`. Undefined for anything else. */
+/**
+ * What agents and patch sets use: one path of names and attribute values, as in `//node_state[@crmd='online']//nvpair`.
+ * Undefined for anything else.
+ */
 export function parseSimplePath(text: string): Step[] | undefined {
   const [steps, ...others] = text.trim() === "/" ? [] : (parseSelector(text) ?? []);
   if (steps === undefined || others.length > 0) return undefined;

@@ -1,4 +1,5 @@
-// This node's copy of the availability record. It sends its new marks to the members, and compares copies with them after each change of the view.
+// This node's copy of the availability record. It sends its new marks to the members, and compares copies with them
+// after each change of the view.
 
 import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";

@@ -1,4 +1,5 @@
-// Changes addresses in a configuration file without the cluster: for a node that is not a member, and so cannot follow the roster.
+// Changes addresses in a configuration file without the cluster: for a node that is not a member, and so cannot follow
+// the roster.
 
 import { isIP, SocketAddress } from "node:net";
 import { entryOf, type Links } from "../../model/node-list.ts";

@@ -1,4 +1,5 @@
-// Splits a node list into datagrams of one node each, for a peer that is outside the sender's view and so has no channel to it.
+// Splits a node list into datagrams of one node each, for a peer that is outside the sender's view and so has no
+// channel to it.
 
 import { FEATURES } from "../../kernel/release.ts";
 import type { NodeList } from "../../model/node-list.ts";

@@ -1,4 +1,5 @@
-// Lock for membership and key changes that a node of feature level 4 or lower leads. Newer nodes order such changes in the log.
+// Lock for membership and key changes that a node of feature level 4 or lower leads. Newer nodes order such changes in
+// the log.
 
 import { nowMs } from "../../os/clock.ts";
 import type { SettingsStep } from "../../protocol/peer/settings.ts";

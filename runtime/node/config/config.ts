@@ -151,7 +151,8 @@ function notJson(file: string, why: string): SystoleError {
 
 /**
  * `file` names the configuration in messages, and relative paths are resolved against its directory.
- * @throws SystoleError `config-not-json`, `config-unknown-key`, `config-invalid`, `config-two-transports`, `config-lossy`, `socket-path`.
+ * @throws SystoleError `config-not-json`, `config-unknown-key`, `config-invalid`, `config-two-transports`,
+ * `config-lossy`, `socket-path`.
  */
 export function parseConfig(text: string, file: string): NodeConfig {
   return withDefaults(parseConfigFile(text, file), text, file);

@@ -1,5 +1,5 @@
-// The generation of a machine that has replaced a node's earlier one. It lies beside the configuration file, because that is copied between nodes, and not in
-// the state directory, which a node may lose.
+// The generation of a machine that has replaced a node's earlier one. It lies beside the configuration file, because
+// that is copied between nodes, and not in the state directory, which a node may lose.
 
 import { MAX_GENERATION } from "../../model/records/roster.ts";
 import { readFileBounded } from "../../os/bounded-read.ts";

@@ -1,5 +1,5 @@
-// Key files during a key rotation. A second file lies beside the current key, so that a node that restarts midway can still decrypt traffic from peers that are
-// a step ahead or behind.
+// Key files during a key rotation. A second file lies beside the current key, so that a node that restarts midway can
+// still decrypt traffic from peers that are a step ahead or behind.
 
 import { existsSync, linkSync, renameSync, rmSync } from "node:fs";
 import { dirname } from "node:path";

@@ -1,4 +1,5 @@
-// Formats and edits the text of a node's configuration file. Edits preserve the rest of the text, because operators maintain this file too.
+// Formats and edits the text of a node's configuration file. Edits preserve the rest of the text, because operators
+// maintain this file too.
 
 import { createHash } from "node:crypto";
 import { parse } from "@humanwhocodes/momoa";
@@ -47,7 +48,9 @@ export function withNode(text: string, name: string): string {
   return replaced(text, "node", () => JSON.stringify(name));
 }
 
-/** Spells `access.readOnly` and `sandbox.bubblewrap` the old way, for a joining node whose release may not know them. */
+/**
+ * Spells `access.readOnly` and `sandbox.bubblewrap` the old way, for a joining node whose release may not know them.
+ */
 export function withReleasedKeys(text: string, file: string): string {
   const config = parseConfigFile(text, file);
   const { readOnly, ...access } = config.access ?? {};

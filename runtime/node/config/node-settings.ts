@@ -1,5 +1,5 @@
-// Applies the orders of the roster service (services/roster/) to the configuration file, the key files and the transport, and reports the resulting state. Also
-// runs the steps that other nodes request directly.
+// Applies the orders of the roster service (services/roster/) to the configuration file, the key files and the
+// transport, and reports the resulting state. Also runs the steps that other nodes request directly.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
@@ -75,7 +75,9 @@ export class NodeSettings {
     }
   }
 
-  /** Never rejects. Nodes of this release request only checks and `learn`; older ones lead a whole change by such steps. */
+  /**
+   * Never rejects. Nodes of this release request only checks and `learn`; older ones lead a whole change by such steps.
+   */
   async runStep(step: SettingsStep): Promise<Problem> {
     if (step.what === "turn") return this.#lock.take(step);
     if (step.what === "addresses")
@@ -191,7 +193,8 @@ export class NodeSettings {
 
   async #configureNetwork(keys: ClusterKeys): Promise<Problem> {
     const { config, network } = this.#deps;
-    // A backend with its own node list is opened once, for the nodes in the file. The other nodes of the roster can still be fenced.
+    // A backend with its own node list is opened once, for the nodes in the file. The other nodes of the roster can
+    // still be fenced.
     const peers = networkPeers(network.takesPeers ? config.nodes : this.#file, config.self.id, this.#contacts);
     const removed = networkPeers(
       this.#removed.map((node) => ({ ...node, votes: 0 })),

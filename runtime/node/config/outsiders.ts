@@ -38,8 +38,8 @@ export class Outsiders {
   }
 
   /**
-   * A datagram came from the address of a removed node. Incarnation 0 means it has an old key: it cannot decrypt the notice, but sees that this node is
-   * running.
+   * A datagram came from the address of a removed node. Incarnation 0 means it has an old key: it cannot decrypt the
+   * notice, but sees that this node is running.
    */
   receivedFromRemoved(node: NodeId, incarnation: Incarnation, nowMs: number): void {
     if (nowMs - (this.#removed.get(node)?.reportedMs ?? Number.NEGATIVE_INFINITY) < REPORT_INTERVAL_MS) return;

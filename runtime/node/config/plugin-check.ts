@@ -1,5 +1,5 @@
-// Loads the plugins of a configuration as a node would, for `systole node --check`. No function of a plugin is called, so no socket is
-// opened, and the node's state directory is not touched.
+// Loads the plugins of a configuration as a node would, for `systole node --check`. No function of a plugin is called,
+// so no socket is opened, and the node's state directory is not touched.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -54,7 +54,10 @@ const thisMachine: MachineProbe = {
   },
 };
 
-/** Judged by /proc/PID/status, which every user may read: a process in a container has several pids, and a terminated one is a zombie. */
+/**
+ * Judged by /proc/PID/status, which every user may read: a process in a container has several pids, and a terminated
+ * one is a zombie.
+ */
 export function runsHere(status: string): boolean {
   return status !== "" && !/^(NSpid:\s+\d+\s+\d|State:\s+[ZX])/m.test(status);
 }
@@ -124,8 +127,8 @@ export function refuseForeignManager(cib: Element, probe?: MachineProbe): string
 }
 
 /**
- * Checks now and then periodically, because the other manager may start later during boot. Reports each finding once. Returns a function that stops the
- * checks.
+ * Checks now and then periodically, because the other manager may start later during boot. Reports each finding once.
+ * Returns a function that stops the checks.
  * @throws SystoleError `other-cluster` when both would run the same resources.
  */
 export function watchForeignManagers(

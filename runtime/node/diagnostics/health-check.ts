@@ -1,4 +1,5 @@
-// Health check of a node's machine: disk space, systemd limits, link MTU, host names, watchdog and priority. Each finding comes with a command.
+// Health check of a node's machine: disk space, systemd limits, link MTU, host names, watchdog and priority. Each
+// finding comes with a command.
 
 import { existsSync, readFileSync } from "node:fs";
 import { readdir } from "node:fs/promises";

@@ -1,7 +1,8 @@
-// Tracks the cluster's current and former secrets, so that every text can be redacted before it is logged, stored or searched.
+// Tracks the cluster's current and former secrets, so that every text can be redacted before it is logged, stored or
+// searched.
 //
-// Secrets come from the configuration and its history, so a restart forgets none that the history still has. Elements are immutable and each is scanned once,
-// so a change costs only what it touches.
+// Secrets come from the configuration and its history, so a restart forgets none that the history still has. Elements
+// are immutable and each is scanned once, so a change costs only what it touches.
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
@@ -77,7 +78,10 @@ export class KnownSecrets {
     return text.length <= MESSAGE_LIMITS.textCharacters ? redacted.slice(0, MESSAGE_LIMITS.textCharacters) : redacted;
   }
 
-  /** Also queries the agents that only the history names. That starts their plugins, so use it only for texts about the past. */
+  /**
+   * Also queries the agents that only the history names. That starts their plugins, so use it only for texts about the
+   * past.
+   */
   async learnPast(): Promise<void> {
     this.#update();
     await this.#learn(true);

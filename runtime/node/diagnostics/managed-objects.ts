@@ -1,5 +1,6 @@
 // Maps resources to the real objects that they manage: addresses, disks and services.
-// Two cluster managers may refer to one object by different names and agents, and may have different objects that look alike.
+// Two cluster managers may refer to one object by different names and agents, and may have different objects that look
+// alike.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { primitivesIn } from "../../model/cib/resources.ts";
@@ -13,7 +14,9 @@ const HARMLESS = new Set([
 /** A disk named by UUID or label. */
 const NAMED_DISK = /^(?:-U\s*|-L\s*|UUID=|LABEL=)"?([^\s"]+)"?$/;
 
-/** The objects of each resource, by resource id. `cib` may be just the configuration. `resolve` follows symbolic links. */
+/**
+ * The objects of each resource, by resource id. `cib` may be just the configuration. `resolve` follows symbolic links.
+ */
 export function managedObjects(
   cib: Element,
   resolve: (path: string) => string,
@@ -28,7 +31,10 @@ export function managedObjects(
   );
 }
 
-/** The objects in Heartbeat's `haresources`. Each line has a node and its services, such as `192.0.2.1/24`, `Filesystem::/dev/sdb1::/srv` or `httpd`. */
+/**
+ * The objects in Heartbeat's `haresources`. Each line has a node and its services, such as `192.0.2.1/24`,
+ * `Filesystem::/dev/sdb1::/srv` or `httpd`.
+ */
 export function objectsInHaresources(file: string, resolve: (path: string) => string): readonly string[] {
   const lines = file.replaceAll("\\\n", " ").split("\n");
   const tokens = lines.flatMap((line) => line.replace(/#.*/, "").trim().split(/\s+/).slice(1));

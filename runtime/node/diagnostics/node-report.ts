@@ -1,4 +1,5 @@
-// Collects a node's part of `systole report`: release and machine, configuration, the end of the log, and the latest plans. Everything is redacted.
+// Collects a node's part of `systole report`: release and machine, configuration, the end of the log, and the latest
+// plans. Everything is redacted.
 
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { arch, cpus, freemem, hostname, loadavg, release, totalmem, uptime } from "node:os";

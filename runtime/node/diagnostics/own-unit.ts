@@ -23,7 +23,10 @@ function propertyOf(properties: string, property: string): string {
   return new RegExp(`^${property}=(.*)$`, "m").exec(properties)?.[1] ?? "";
 }
 
-/** Whether systemd delegates this process's cgroup to it. A node that another service has started shares that service's cgroup. */
+/**
+ * Whether systemd delegates this process's cgroup to it. A node that another service has started shares that service's
+ * cgroup.
+ */
 export async function isDelegated(): Promise<boolean> {
   const unit = ownUnit();
   if (unit === undefined) return false;

@@ -13,7 +13,10 @@ interface Redaction {
   readonly redactText: (text: string) => string;
 }
 
-/** Besides the known secrets, it hides the quoted output of services, and every parameter of an agent that cannot be queried. */
+/**
+ * Besides the known secrets, it hides the quoted output of services, and every parameter of an agent that cannot be
+ * queried.
+ */
 export class Redactor {
   readonly #source: SecretSource;
   readonly #known: KnownSecrets;

@@ -90,7 +90,8 @@ export class EventHistory {
 
 /**
  * The latest matching events in a state directory, oldest first. Skips unreadable lines.
- * Searches the redacted text: older releases stored secrets, and a search of the stored text would reveal one letter by letter.
+ * Searches the redacted text: older releases stored secrets, and a search of the stored text would reveal one letter by
+ * letter.
  */
 export async function findEvents(
   directory: string,
@@ -98,7 +99,8 @@ export async function findEvents(
   redact: (text: string) => string,
 ): Promise<ClusterEvent[]> {
   const { text, ...withoutText } = query;
-  const [mayMatch, matches] = [eventFilter(withoutText), eventFilter(query)];
+  const mayMatch = eventFilter(withoutText);
+  const matches = eventFilter(query);
   const redacted = (event: ClusterEvent): ClusterEvent => ({ ...event, text: redact(event.text) });
   const found: ClusterEvent[] = [];
   for (const file of [OLDER_FILE, FILE]) {

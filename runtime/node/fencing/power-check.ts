@@ -1,4 +1,5 @@
-// Checks whether this node could fence the others, by reading their power state through every eligible device. Never switches power.
+// Checks whether this node could fence the others, by reading their power state through every eligible device. Never
+// switches power.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -74,7 +75,9 @@ export class PowerCheck {
     this.#options = options;
   }
 
-  /** For a caller who waits. A device gets more time only if it is known to be slow. Concurrent callers share one check. */
+  /**
+   * For a caller who waits. A device gets more time only if it is known to be slow. Concurrent callers share one check.
+   */
   read(): Promise<readonly PowerReading[]> {
     const allowedMs = ({ key }: Target): number => {
       const last = this.#latest.get(key)?.reading;
@@ -166,7 +169,10 @@ export class PowerCheck {
     return { ...about, problem, tookMs };
   }
 
-  /** A watchdog cannot be tested from outside; the node's promise is in the CIB. The way to its slot on a shared disk can. */
+  /**
+   * A watchdog cannot be tested from outside; the node's promise is in the CIB. The way to its slot on a shared disk
+   * can.
+   */
   async #readWatchdog(node: string, timeoutMs: number): Promise<DeviceOutcome> {
     const promise = promiseByName(this.#options.cib(), node);
     if (promise === undefined) return { outcome: "error", reason: formatUnarmed(node) };

@@ -45,7 +45,10 @@ export class PowerMonitor {
   #failing = new Map<string, Failure>();
   #cancel: () => void = () => undefined;
   #isStopped = false;
-  /** False during a check and in the wait after an early one: a device whose monitor succeeds may still fail every reading. */
+  /**
+   * False during a check and in the wait after an early one: a device whose monitor succeeds may still fail every
+   * reading.
+   */
   #mayReadEarly = false;
   /** The next check is a whole interval after the last. */
   #isResting = false;
@@ -58,7 +61,10 @@ export class PowerMonitor {
     this.#scheduleCheck(FIRST_CHECK_MS);
   }
 
-  /** One sentence for each device and cause, covering all affected nodes. Whether they can still be fenced is for the assessment to say. */
+  /**
+   * One sentence for each device and cause, covering all affected nodes. Whether they can still be fenced is for the
+   * assessment to say.
+   */
   get problems(): readonly string[] {
     const { self } = this.#options;
     const groups = new Map<string, string[]>();

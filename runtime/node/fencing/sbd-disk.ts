@@ -1,4 +1,5 @@
-// SBD shared disk, on which nodes order each other to reset. Each node has one slot. The format is that of the program `sbd`, so its commands work on the disk.
+// SBD shared disk, on which nodes order each other to reset. Each node has one slot. The format is that of the program
+// `sbd`, so its commands work on the disk.
 //
 //   sector 0            header: "SBD_SBD_", version, number of slots, sector size
 //   sector 1 + 2 * n    slot n: whether it is in use, and the name of its node
@@ -44,7 +45,8 @@ export class SbdDisk {
   /** @throws Error with a message for the operator. */
   static async open(path: string): Promise<SbdDisk> {
     try {
-      // Bypass the page cache, which does not see the writes of other machines. A plain file is for tests on one machine.
+      // Bypass the page cache, which does not see the writes of other machines. A plain file is for tests on one
+      // machine.
       const isDisk = (await stat(path)).isBlockDevice();
       const flags = constants.O_RDWR | constants.O_SYNC | (isDisk ? constants.O_DIRECT : 0);
       const file = await open(path, flags);
@@ -143,8 +145,9 @@ function textIn(sector: Buffer): string {
 /**
  * Direct I/O needs an aligned address, which Node.js does not guarantee, so one is found by trial.
  *
- * The sector shares its page with nothing else. If the node forks during a read and then writes to that page, Linux (seen with 6.1) gives it a copy, and
- * the data goes to the original: the read succeeds with the previous content, and a reset message is missed. See open(2), "O_DIRECT".
+ * The sector shares its page with nothing else. If the node forks during a read and then writes to that page, Linux
+ * (seen with 6.1) gives it a copy, and the data goes to the original: the read succeeds with the previous content, and
+ * a reset message is missed. See open(2), "O_DIRECT".
  */
 async function alignedSector(file: FileHandle): Promise<Buffer> {
   const room = Buffer.allocUnsafeSlow(2 * (LARGEST_PAGE + LARGEST_SECTOR));

@@ -36,7 +36,10 @@ export class SbdMonitor {
     this.#stopped = true;
   }
 
-  /** After any error the disk is opened and the slot looked up again: the device may have been replaced, or its slots allocated differently. */
+  /**
+   * After any error the disk is opened and the slot looked up again: the device may have been replaced, or its slots
+   * allocated differently.
+   */
   async #run(): Promise<void> {
     while (!this.#stopped) {
       let disk: SbdDisk | undefined;
@@ -55,8 +58,8 @@ export class SbdMonitor {
   async #watch(disk: SbdDisk, slot: number): Promise<void> {
     const { node, incarnation, onReading } = this.#options;
     if (!this.#hasRead) {
-      // Clear a request for an earlier incarnation, whose number is higher if the clock is not set yet. Once this one has reported a reading, the peers
-      // rely on it to obey every message.
+      // Clear a request for an earlier incarnation, whose number is higher if the clock is not set yet. Once this one
+      // has reported a reading, the peers rely on it to obey every message.
       const message = await disk.resetRequest(slot);
       if (message !== undefined && message.incarnation !== incarnation) await disk.send(slot, SBD_MESSAGE.clear, node);
     }

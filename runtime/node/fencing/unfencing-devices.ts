@@ -1,5 +1,6 @@
 // Adds a missing `provides=unfencing` to fence devices that cut off storage instead of power.
-// Only the fence agent's metadata shows this, and that is installed on the nodes. Pacemaker's front ends add the same attribute when they create such a device.
+// Only the fence agent's metadata shows this, and that is installed on the nodes. Pacemaker's front ends add the same
+// attribute when they create such a device.
 
 import { randomUUID } from "node:crypto";
 import type { Element } from "../../kernel/cib/element.ts";

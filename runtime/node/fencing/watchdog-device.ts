@@ -1,7 +1,8 @@
-// Hardware watchdog: once armed, it resets the machine unless it is fed. The ioctls follow "The Linux Watchdog driver API".
+// Hardware watchdog: once armed, it resets the machine unless it is fed. The ioctls follow "The Linux Watchdog driver
+// API".
 //
-// A marker file exists while it is armed. A node that finds a marker of the current boot refuses to start: the machine is about to be reset, and opening the
-// device would prevent that.
+// A marker file exists while it is armed. A node that finds a marker of the current boot refuses to start: the machine
+// is about to be reset, and opening the device would prevent that.
 
 import {
   closeSync,
@@ -36,7 +37,10 @@ const MAGIC_CLOSE = 0x0100;
 const INFO_LENGTH = 10;
 /** In bytes, after the options and the firmware version. */
 const IDENTITY_OFFSET = 8;
-/** ipmi_watchdog reports no options at all, but stays armed without the letter V (Linux, drivers/char/ipmi/ipmi_watchdog.c). */
+/**
+ * ipmi_watchdog reports no options at all, but stays armed without the letter V (Linux,
+ * drivers/char/ipmi/ipmi_watchdog.c).
+ */
 const IPMI_IDENTITY = "IPMI";
 const IPMI_ACTION = "/sys/module/ipmi_watchdog/parameters/action";
 
@@ -110,7 +114,10 @@ function setUp(descriptor: number, device: string, wantedMs: number): number {
   return (seconds[0] ?? 0) * 1000;
 }
 
-/** Why the driver that reports this `struct watchdog_info` would not reset the machine after a crash of Systole; undefined if it would. */
+/**
+ * Why the driver that reports this `struct watchdog_info` would not reset the machine after a crash of Systole;
+ * undefined if it would.
+ */
 export function unfitDriver(device: string, info: Int32Array, actionOfIpmi: () => string): string | undefined {
   const identity = Buffer.from(info.buffer, info.byteOffset, info.byteLength).toString("latin1", IDENTITY_OFFSET);
   if (identity.split("\0")[0] === IPMI_IDENTITY) {
@@ -149,8 +156,8 @@ function problemOf(device: string, error: unknown): string {
 }
 
 /**
- * An identifier that changes when the machine is reset. A FIFO stands for a watchdog that kills one PID namespace. Linux reuses namespace numbers, so the
- * start time of the namespace's first process is part of it.
+ * An identifier that changes when the machine is reset. A FIFO stands for a watchdog that kills one PID namespace.
+ * Linux reuses namespace numbers, so the start time of the namespace's first process is part of it.
  */
 function bootIdentity(isPipe: boolean): string {
   return isPipe ? `${readlinkSync("/proc/self/ns/pid")} ${processFacts(1)?.startTicks}\n` : `${bootId()}\n`;

@@ -1,5 +1,5 @@
-// Finds the new address of a node that cannot bind its configured one. The others send their heartbeats to the address that the cluster has for it, so the
-// node only listens, on the addresses that its machine has.
+// Finds the new address of a node that cannot bind its configured one. The others send their heartbeats to the address
+// that the cluster has for it, so the node only listens, on the addresses that its machine has.
 
 import { createSocket, type Socket } from "node:dgram";
 import { isIPv6 } from "node:net";
@@ -9,7 +9,10 @@ import { type Link, type Links, transportAddress } from "../../model/node-list.t
 import { DatagramCipher } from "./encryption.ts";
 import type { NetworkStart } from "./worker-protocol.ts";
 
-/** Listens for this time. Returns the node's links with the addresses at which a peer has reached it; undefined if none has. */
+/**
+ * Listens for this time. Returns the node's links with the addresses at which a peer has reached it; undefined if none
+ * has.
+ */
 export async function searchAddress(
   start: NetworkStart,
   links: Readonly<Links>,

@@ -1,4 +1,5 @@
-// Opens the network once the node has its cluster address. That may come after the node's start, from DHCP, a bond or a VPN, or it may have changed.
+// Opens the network once the node has its cluster address. That may come after the node's start, from DHCP, a bond or a
+// VPN, or it may have changed.
 
 import { backoff } from "../../kernel/backoff.ts";
 import { endpointsOf } from "../../model/node-list.ts";

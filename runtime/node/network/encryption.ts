@@ -1,14 +1,15 @@
-// Encrypts and authenticates every datagram between nodes, above the transport. The cipher is AES-256-GCM, with a key for each sender and incarnation that is
-// derived from the cluster key. A receiver accepts each datagram at most once.
+// Encrypts and authenticates every datagram between nodes, above the transport. The cipher is AES-256-GCM, with a key
+// for each sender and incarnation that is derived from the cluster key. A receiver accepts each datagram at most once.
 //
-// The header is plaintext but authenticated. Wire version and feature level come first and never move, so that every release can report what it does not
-// understand.
+// The header is plaintext but authenticated. Wire version and feature level come first and never move, so that every
+// release can report what it does not understand.
 //
 //   0  magic "S"          4  cluster (hash of its name)    20  session (random)             36  counter
 //   1  wire version      12  sender id                     28  incarnation of the sender    44  ciphertext, then 16 bytes of tag
 //   2  feature level     16  receiver id
 //
-// A machine that has replaced another hides its generation in the second half of the session, which still looks random to earlier releases.
+// A machine that has replaced another hides its generation in the second half of the session, which still looks random
+// to earlier releases.
 
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from "node:crypto";
 import { assert } from "../../kernel/assert.ts";
@@ -27,7 +28,10 @@ const MAGIC = 0x53;
 const CLUSTER_BYTES = 8;
 const SESSION_BYTES = 8;
 
-/** How far a datagram may lag behind the sender's newest: covers a bulk transfer on one link and heartbeats on a slow one. */
+/**
+ * How far a datagram may lag behind the sender's newest: covers a bulk transfer on one link and heartbeats on a slow
+ * one.
+ */
 const REPLAY_WINDOW = 8192;
 
 /** Far below the AES-GCM limit for one key, and far above what one incarnation sends. */
@@ -152,8 +156,9 @@ export class DatagramCipher {
   }
 
   /**
-   * Returns the plaintext, or why the datagram is dropped. Never throws. `sender` is the node that owns the source address. Without that check, a node
-   * configured with another's id would pass for its later incarnation, and the other would be fenced.
+   * Returns the plaintext, or why the datagram is dropped. Never throws. `sender` is the node that owns the source
+   * address. Without that check, a node configured with another's id would pass for its later incarnation, and the
+   * other would be fenced.
    */
   decrypt(encrypted: Uint8Array, sender?: NodeId): Decrypted | DecryptionFailure {
     const bytes = Buffer.from(encrypted.buffer, encrypted.byteOffset, encrypted.byteLength);

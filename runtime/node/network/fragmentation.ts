@@ -1,8 +1,8 @@
-// Splits datagrams to fit the minimum IPv6 MTU of 1,280 bytes, so that nothing depends on IP fragments or path MTU discovery: tunnels and firewalls silently
-// drop both.
+// Splits datagrams to fit the minimum IPv6 MTU of 1,280 bytes, so that nothing depends on IP fragments or path MTU
+// discovery: tunnels and firewalls silently drop both.
 //
-// The channel fragments messages by itself. This is for the few datagrams that grow with the cluster, such as a view of 20 nodes. Losing one part loses the
-// whole datagram, which the protocol tolerates.
+// The channel fragments messages by itself. This is for the few datagrams that grow with the cluster, such as a view of
+// 20 nodes. Losing one part loses the whole datagram, which the protocol tolerates.
 
 import * as Type from "typebox";
 import type { Datagram } from "../../kernel/membership/datagram.ts";

@@ -1,4 +1,5 @@
-// Periodic tick of the main thread: sends a keepalive to the network thread, advances the node's clock, and measures event loop lag.
+// Periodic tick of the main thread: sends a keepalive to the network thread, advances the node's clock, and measures
+// event loop lag.
 
 import { nowMs } from "../../os/clock.ts";
 import { maintainPriority, yieldCpu } from "../../os/scheduling-priority.ts";
@@ -43,8 +44,8 @@ export class MainThreadKeepalive {
   }
 
   /**
-   * For an urgent operation whose completion only this thread can observe. Until the returned function is called, time in which this thread cannot run
-   * barely counts toward the node's deadlines.
+   * For an urgent operation whose completion only this thread can observe. Until the returned function is called, time
+   * in which this thread cannot run barely counts toward the node's deadlines.
    */
   tickFaster(): () => void {
     this.#urgentOperations += 1;

@@ -1,5 +1,5 @@
-// Batches the main thread's outgoing messages, and hands them to the network thread after the I/O phase of the event loop.
-// All messages for one node travel together, so a burst of small ones costs one datagram and one hand-over.
+// Batches the main thread's outgoing messages, and hands them to the network thread after the I/O phase of the event
+// loop. All messages for one node travel together, so a burst of small ones costs one datagram and one hand-over.
 
 import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";

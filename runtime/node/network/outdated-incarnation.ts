@@ -1,5 +1,6 @@
-// Incarnations that a wrong clock has numbered. Without a stored incarnation, the number comes from the clock alone, and the peers take one that is below
-// the last for a replay. Once the clock is set, the node starts a new incarnation, which gets in, so the peers need not trust anything more.
+// Incarnations that a wrong clock has numbered. Without a stored incarnation, the number comes from the clock alone,
+// and the peers take one that is below the last for a replay. Once the clock is set, the node starts a new incarnation,
+// which gets in, so the peers need not trust anything more.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Timers } from "../../kernel/driver.ts";
@@ -62,8 +63,9 @@ export function watchIncarnation(watch: IncarnationWatch): { changed(): void; st
 }
 
 /**
- * Tells the network of incarnations that it may never have heard, because this node has restarted since. A fence of such an incarnation covers all lower
- * numbers, so a member with one would count as off while it runs. Call the result whenever the quorum state or the CIB may have changed.
+ * Tells the network of incarnations that it may never have heard, because this node has restarted since. A fence of
+ * such an incarnation covers all lower numbers, so a member with one would count as off while it runs. Call the result
+ * whenever the quorum state or the CIB may have changed.
  */
 export function refuseOutdatedPeers(
   node: { readonly cib: Element; readonly standing: QuorumState | undefined },

@@ -1,4 +1,5 @@
-// Counts sent, received and dropped datagrams for each peer, and explains drops at most once a minute for each peer and cause.
+// Counts sent, received and dropped datagrams for each peer, and explains drops at most once a minute for each peer and
+// cause.
 
 import type { Rejection } from "../../protocol/codec.ts";
 import { type DecryptionFailure, WIRE_VERSION } from "./encryption.ts";
@@ -71,7 +72,10 @@ export class PeerCounters {
     );
   }
 
-  /** Counts a drop. Returns a note unless this cause was reported for this peer in the last minute. `head`: the datagram's first bytes. */
+  /**
+   * Counts a drop. Returns a note unless this cause was reported for this peer in the last minute. `head`: the
+   * datagram's first bytes.
+   */
   dropped(from: string, link: number, cause: DropCause, head: Uint8Array, nowMs: number): DropNote | undefined {
     const peer = this.#peers.get(from);
     if (peer === undefined) return undefined;

@@ -1,5 +1,6 @@
-// Carries datagrams between all addresses of this node and of its peers. A transport knows one address for each node and link. While an address changes, a
-// peer's other addresses are further peers of the transport, and this node's second address is a second transport.
+// Carries datagrams between all addresses of this node and of its peers. A transport knows one address for each node
+// and link. While an address changes, a peer's other addresses are further peers of the transport, and this node's
+// second address is a second transport.
 
 import type { TransportPeer, TransportProvides } from "../../../sdk/mod.ts";
 import { assert } from "../../kernel/assert.ts";
@@ -155,7 +156,8 @@ export class Routes {
       addresses: all.filter((_, link) => links?.includes(link) ?? true),
     });
     const receive = (from: string, index: number, bytes: Uint8Array) => {
-      const [remote, link] = [remotes.get(from), links?.[index] ?? index];
+      const remote = remotes.get(from);
+      const link = links?.[index] ?? index;
       if (remote === undefined) return;
       const route = { node: remote.node, from: remote.addresses[link] ?? "", at: addresses[link] ?? "" };
       this.#deps.receive(route, link, bytes);

@@ -1,5 +1,5 @@
-// Records the longest daily silence of each live peer. A week of them shows whether a shorter detection timeout is safe: backups, live migrations and switch
-// restarts have happened by then.
+// Records the longest daily silence of each live peer. A week of them shows whether a shorter detection timeout is
+// safe: backups, live migrations and switch restarts have happened by then.
 
 const DAY_MS = 86_400_000;
 const DAYS = 7;
@@ -28,7 +28,10 @@ export class SilenceHistory {
     for (const old of this.#longest.keys()) if (old < day - DAYS) this.#longest.delete(old);
   }
 
-  /** The longest silence of the last week, including the current one. Infinity unless the peer was reachable on each day. */
+  /**
+   * The longest silence of the last week, including the current one. Infinity unless the peer was reachable on each
+   * day.
+   */
   longestMs(nowMs: number): number {
     if (nowMs - (this.#sinceMs ?? nowMs) < DAYS * DAY_MS || this.#longest.size < DAYS) return Number.POSITIVE_INFINITY;
     return Math.max(nowMs - this.#receivedMs, ...this.#longest.values());

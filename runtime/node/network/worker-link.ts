@@ -87,8 +87,8 @@ export async function startNetworkThread(start: NetworkStart): Promise<NetworkLi
 const EXITED = -1;
 
 /**
- * Waits a bounded time for the worker to exit by itself. `terminate` is avoided: it waits for a hung native call, and aborts the process if a native
- * library is about to call back into the worker.
+ * Waits a bounded time for the worker to exit by itself. `terminate` is avoided: it waits for a hung native call, and
+ * aborts the process if a native library is about to call back into the worker.
  */
 function waitForExit(worker: Worker): Promise<void> {
   if (worker.threadId === EXITED) return Promise.resolve();

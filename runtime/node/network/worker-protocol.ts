@@ -23,7 +23,10 @@ export interface NetworkNode extends TransportPeer {
 export interface NetworkSettings extends ClusterKeys {
   readonly self: NetworkNode;
   readonly peers: readonly NetworkNode[];
-  /** Removed nodes. The transport still reaches them, so that one that restarts can be notified; membership ignores them. */
+  /**
+   * Removed nodes. The transport still reaches them, so that one that restarts can be notified; membership ignores
+   * them.
+   */
   readonly removed?: readonly NetworkNode[];
 }
 

@@ -1,5 +1,5 @@
-// Updates another thread's copy of the CIB in small steps, so that the main thread can do other work in between. A patchset would have to be computed in one
-// piece.
+// Updates another thread's copy of the CIB in small steps, so that the main thread can do other work in between. A
+// patchset would have to be computed in one piece.
 
 import { assert } from "../../kernel/assert.ts";
 import { indexOfChild } from "../../kernel/cib/child-index.ts";

@@ -1,5 +1,5 @@
-// Precomputes CIB digests. The kernel needs them when a view forms, which is on the failover path. Digests are cached for each element, so the host computes
-// them ahead, a few at a time.
+// Precomputes CIB digests. The kernel needs them when a view forms, which is on the failover path. Digests are cached
+// for each element, so the host computes them ahead, a few at a time.
 
 import { hash } from "node:crypto";
 import { createDigest, undigested } from "../../kernel/cib/digest.ts";

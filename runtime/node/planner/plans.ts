@@ -14,7 +14,10 @@ import {
   schedule,
 } from "../../services/scheduler/mod.ts";
 
-/** Equal in both threads, unless another build was installed between their starts: built files are named by their content. */
+/**
+ * Equal in both threads, unless another build was installed between their starts: built files are named by their
+ * content.
+ */
 export const BUILD = `${releaseVersion()} ${new URL(import.meta.url).pathname}`;
 
 export function optionsAt(nowEpochSeconds: number): ScheduleOptions {

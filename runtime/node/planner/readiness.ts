@@ -1,7 +1,7 @@
 // Prepares a node for a failover while the cluster is quiet.
 //
-// The coordinator and its successor each plan once for the loss of the other, and discard the plan. That compiles the scheduler, and gives the planner thread
-// its copy of a large CIB.
+// The coordinator and its successor each plan once for the loss of the other, and discard the plan. That compiles the
+// scheduler, and gives the planner thread its copy of a large CIB.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";

@@ -1,5 +1,5 @@
-// What a remote node may know and change: the secrets and records of the resources that may run on it, or that it has still to stop.
-// Nothing that the daemon reports widens this, or it could claim to run any resource.
+// What a remote node may know and change: the secrets and records of the resources that may run on it, or that it has
+// still to stop. Nothing that the daemon reports widens this, or it could claim to run any resource.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { baseId } from "../../model/cib/resources.ts";
@@ -31,7 +31,10 @@ export interface EntitlementDeps {
 export class Entitlements {
   readonly #node: string;
   readonly #deps: EntitlementDeps;
-  /** The instances that the cluster has placed there and not stopped since, each with the secrets that its calls have named. */
+  /**
+   * The instances that the cluster has placed there and not stopped since, each with the secrets that its calls have
+   * named.
+   */
   readonly #placed = new Map<string, Set<string>>();
   /** The transition key of each instance's last stop. */
   readonly #stops = new Map<string, string>();
@@ -85,8 +88,8 @@ export class Entitlements {
   }
 
   /**
-   * Without a start record, a probe that lacks a secret ends with "not installed", which counts as stopped. It would also keep the resource off the node after
-   * its ban is lifted.
+   * Without a start record, a probe that lacks a secret ends with "not installed", which counts as stopped. It would
+   * also keep the resource off the node after its ban is lifted.
    */
   outcomeOf(callId: number, outcome: AgentOutcome): AgentOutcome {
     const isBlind = this.#blindProbes.delete(callId) && outcome.outcome === "error" && outcome.code === "not-installed";

@@ -1,5 +1,6 @@
-// The keys of remote nodes, as a member has them. Each is the pre-shared key of one node's TLS link, and is replicated like the cluster's secrets, under a
-// name that no client and no resource parameter can use. It is independent of the cluster key.
+// The keys of remote nodes, as a member has them. Each is the pre-shared key of one node's TLS link, and is replicated
+// like the cluster's secrets, under a name that no client and no resource parameter can use. It is independent of the
+// cluster key.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
@@ -50,7 +51,10 @@ export class RemoteKeys {
     return value === undefined ? undefined : Buffer.from(value, "hex");
   }
 
-  /** The current key, or else a new one. Concurrent callers get the same, also on different members. @throws SystoleError as `set`, `not-found` */
+  /**
+   * The current key, or else a new one. Concurrent callers get the same, also on different members. @throws
+   * SystoleError as `set`, `not-found`
+   */
   async ensure(node: string, who: string): Promise<Uint8Array> {
     if (!remoteKeyRecords(this.#deps.host.cib).has(node)) {
       await this.#deps.operations.commit(who, `The remote node ${node} has a key.`, async (cib) =>
@@ -63,7 +67,10 @@ export class RemoteKeys {
     return key;
   }
 
-  /** Resolves once every member has the key on its disk. @throws SystoleError `usage`, `no-quorum`, `node-too-old`, `secret-unstored`, `unknown` */
+  /**
+   * Resolves once every member has the key on its disk. @throws SystoleError `usage`, `no-quorum`, `node-too-old`,
+   * `secret-unstored`, `unknown`
+   */
   async set(node: string, key: Uint8Array, who: string, alongside: Alongside = () => []): Promise<void> {
     await this.#deps.operations.commit(who, `The remote node ${node} has a new key.`, async (cib) => [
       ...alongside(cib),
@@ -92,7 +99,8 @@ export class RemoteKeys {
 
   /** Call after each change of the CIB. */
   changed(): void {
-    const [before, after] = [this.#records, remoteKeyRecords(this.#deps.host.cib)];
+    const before = this.#records;
+    const after = remoteKeyRecords(this.#deps.host.cib);
     if (before === after) return;
     this.#records = after;
 

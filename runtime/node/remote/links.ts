@@ -1,4 +1,5 @@
-// A member's links to remote nodes: performs the node machine's link effects, and returns what happens on the links as its inputs.
+// A member's links to remote nodes: performs the node machine's link effects, and returns what happens on the links as
+// its inputs.
 
 import { daemonCodec, type FromDaemon, type FromOwner } from "../../protocol/remote/messages.ts";
 import type { LinkParams, LinkResult } from "../../protocol/remote/methods.ts";
@@ -126,7 +127,10 @@ export class RemoteLinks {
     if (link !== undefined) connection.preflights = openPreflights({ name, link, setAttribute }, preflights);
   }
 
-  /** A machine writes its new key before the cluster has it. So the owner can dial again at once, which disturbs no service. */
+  /**
+   * A machine writes its new key before the cluster has it. So the owner can dial again at once, which disturbs no
+   * service.
+   */
   #keyChanged(node: string, change: KeyChange): void {
     if (change === "created") return;
     for (const [id, connection] of [...this.#connections])

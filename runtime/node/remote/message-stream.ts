@@ -1,6 +1,7 @@
 // Messages over an authenticated stream, with bounded memory in both directions.
 //
-// A large message can be sent in fragments, of which only a few are unacknowledged. Other messages overtake the rest, so a ping never waits behind a bundle.
+// A large message can be sent in fragments, of which only a few are unacknowledged. Other messages overtake the rest,
+// so a ping never waits behind a bundle.
 
 import type { Duplex } from "node:stream";
 import { nowMs } from "../../os/clock.ts";

@@ -1,4 +1,5 @@
-// Decides from the configuration alone which resources may run on which remote node. The status is left out, because a remote node writes its own.
+// Decides from the configuration alone which resources may run on which remote node. The status is left out, because a
+// remote node writes its own.
 
 import type { ClusterNode } from "../../../sdk/mod.ts";
 import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
@@ -40,8 +41,8 @@ export function resourcesAllowedOn(cib: Element, node: string): ReadonlySet<stri
 }
 
 /**
- * The nodes that an agent is told of. A remote node on which its resource cannot run is left out: a database would wait for it while it is offline, and ask for
- * its attributes in every monitor.
+ * The nodes that an agent is told of. A remote node on which its resource cannot run is left out: a database would wait
+ * for it while it is offline, and ask for its attributes in every monitor.
  */
 export function nodesFor(resource: string, cib: Element, quorumState: QuorumState | undefined): ClusterNode[] {
   const moment = momentNow();

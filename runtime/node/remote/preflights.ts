@@ -1,4 +1,5 @@
-// The preflight checks of a remote node. Its owner decides when they run and publishes the results, as for itself; the daemon performs single checks.
+// The preflight checks of a remote node. Its owner decides when they run and publishes the results, as for itself; the
+// daemon performs single checks.
 
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import type { PreflightFinding } from "../../model/preflight/suppliers.ts";

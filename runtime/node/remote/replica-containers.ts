@@ -1,6 +1,7 @@
 // Puts Systole's daemon into the containers of a bundle that has a resource inside.
 //
-// The scheduler gives a container the parameters that Pacemaker would, so that their digests agree. They are translated only here, below the start records.
+// The scheduler gives a container the parameters that Pacemaker would, so that their digests agree. They are translated
+// only here, below the start records.
 
 import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
@@ -11,7 +12,10 @@ import type { RemoteConfigFile } from "../../protocol/config-schema.ts";
 import type { AgentCall } from "../../services/calls.ts";
 import type { MachineSettings } from "../config/config.ts";
 
-/** Paths in a container. The package's postinst finds the releases in use by their path, so that of the host is kept below `host`. */
+/**
+ * Paths in a container. The package's postinst finds the releases in use by their path, so that of the host is kept
+ * below `host`.
+ */
 const INSIDE = { host: "/.systole/host", replica: "/.systole/replica", state: "/.systole/state" } as const;
 const PROGRAM_PARTS = ["dist", "node_modules", "package.json"];
 const RUN_SCRIPT = "run";
@@ -19,7 +23,9 @@ const CONFIG_FILE = "remote.json";
 const KEY_FILE = "remote.key";
 
 const KEY_MOUNT = ` -v ${PACEMAKER_KEY_FILE}:${PACEMAKER_KEY_FILE}`;
-/** The cluster stops a container after its resource, or to fence it. In neither case may the daemon wait for anything. */
+/**
+ * The cluster stops a container after its resource, or to fence it. In neither case may the daemon wait for anything.
+ */
 const DAEMON_OPTIONS = ["--entrypoint=/bin/sh", "--user=0", "--stop-signal=SIGKILL"];
 /** What `add-host=false` yields. Podman has no such option. */
 const HOSTS_ENTRY = / --hosts-entry=\S+/g;

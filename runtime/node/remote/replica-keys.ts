@@ -1,4 +1,5 @@
-// The keys of the replicas of bundles. A key is made when its container first starts, which precedes its connection, and is revoked when its replica is gone.
+// The keys of the replicas of bundles. A key is made when its container first starts, which precedes its connection,
+// and is revoked when its replica is gone.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
@@ -25,7 +26,10 @@ export interface ReplicaKeysDeps {
 export class ReplicaKeys {
   readonly #deps: ReplicaKeysDeps;
   #nodes: ReturnType<typeof remoteNodes>;
-  /** The replicas that have left the configuration, and may still have a key. Every member knows them, because the coordinator may change. */
+  /**
+   * The replicas that have left the configuration, and may still have a key. Every member knows them, because the
+   * coordinator may change.
+   */
   readonly #removed = new Set<string>();
   readonly #revoking = new Set<string>();
 
@@ -51,7 +55,8 @@ export class ReplicaKeys {
   changed(): void {
     const { self, host } = this.#deps;
     const { cib, standing } = host;
-    const [before, nodes] = [this.#nodes, remoteNodes(cib)];
+    const before = this.#nodes;
+    const nodes = remoteNodes(cib);
     this.#nodes = nodes;
     if (before !== nodes)
       for (const { name, kind } of before.values()) if (kind === "bundle" && !nodes.has(name)) this.#removed.add(name);

@@ -1,5 +1,5 @@
-// Opens the connection between a member and a remote node: TLS 1.3 with the node's key as the pre-shared key, and an ephemeral key exchange.
-// There are no certificates, so a handshake succeeds only if both ends have the key.
+// Opens the connection between a member and a remote node: TLS 1.3 with the node's key as the pre-shared key, and an
+// ephemeral key exchange. There are no certificates, so a handshake succeeds only if both ends have the key.
 
 import { constants, createHash } from "node:crypto";
 import { once } from "node:events";

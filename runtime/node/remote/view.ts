@@ -1,5 +1,5 @@
-// Keeps a daemon's view of the cluster current: its plugins and its own attributes. It asks for everything else when a plugin reads it, so most changes of the
-// CIB cause no traffic.
+// Keeps a daemon's view of the cluster current: its plugins and its own attributes. It asks for everything else when a
+// plugin reads it, so most changes of the CIB cause no traffic.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";

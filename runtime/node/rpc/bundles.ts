@@ -34,8 +34,9 @@ export function serveBundles(
 }
 
 /**
- * Returns a function that tries one peer after the other and never rejects. It waits only briefly for each, because an operation may wait for it.
- * A request outlasts that wait: the next fetch takes its response, instead of making a busy peer send megabytes again.
+ * Returns a function that tries one peer after the other and never rejects. It waits only briefly for each, because an
+ * operation may wait for it. A request outlasts that wait: the next fetch takes its response, instead of making a busy
+ * peer send megabytes again.
  */
 export function bundleFetcher(rpc: PeerRpc): (sha512: string) => Promise<FetchedBundle> {
   const requests = new Map<string, OpenRequest>();

@@ -23,7 +23,8 @@ export function clockOffsetMs(
   peer: { readonly heardEpochMs: number; readonly saidEpochMs: number },
   receivedMs: number,
 ): number {
-  const [atLeast, atMost] = [peer.saidEpochMs - receivedMs, peer.heardEpochMs - sentMs];
+  const atLeast = peer.saidEpochMs - receivedMs;
+  const atMost = peer.heardEpochMs - sentMs;
   return atLeast > 0 ? atLeast : Math.min(0, atMost);
 }
 

@@ -1,4 +1,5 @@
-// Request and response between the members of a view. Every call has a timeout and is sent only once. The methods are in protocol/peer/rpc.ts.
+// Request and response between the members of a view. Every call has a timeout and is sent only once. The methods are
+// in protocol/peer/rpc.ts.
 
 import { randomInt } from "node:crypto";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -57,7 +58,9 @@ export class PeerRpc {
     handlers[method] = handler;
   }
 
-  /** Resolves with `undefined` on timeout, or at once if the peer is too old. `extraMs` extends the method's timeout. */
+  /**
+   * Resolves with `undefined` on timeout, or at once if the peer is too old. `extraMs` extends the method's timeout.
+   */
   async call<Method extends RpcMethod>(
     node: NodeId,
     method: Method,
@@ -90,7 +93,9 @@ export class PeerRpc {
     return Promise.all(this.members.map(async (from) => ({ from, result: await this.call(from, method, params) })));
   }
 
-  /** Takes a message that the codec has validated, and drops an unsolicited response. A rejection is a bug in a handler. */
+  /**
+   * Takes a message that the codec has validated, and drops an unsolicited response. A rejection is a bug in a handler.
+   */
   async receive(from: NodeId, message: RpcMessage): Promise<void> {
     const { method, kind, id, body } = fromWire(message);
     if (kind === "request") return await this.#respond(from, method, id, body);

@@ -1,4 +1,5 @@
-// Finds the resources that have a pending operation on any member. The CIB cannot tell: it gets an operation only with its result.
+// Finds the resources that have a pending operation on any member. The CIB cannot tell: it gets an operation only with
+// its result.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
@@ -8,7 +9,10 @@ import type { PeerRpc } from "./peer-rpc.ts";
 
 const LEVEL_OF_PENDING = 5;
 
-/** Older members are not asked; a newer coordinator reports their operations. Read the CIB afterwards, so that it has all other results. */
+/**
+ * Older members are not asked; a newer coordinator reports their operations. Read the CIB afterwards, so that it has
+ * all other results.
+ */
 export async function collectPending(host: {
   readonly rpc: Pick<PeerRpc, "call">;
   readonly standing: QuorumState | undefined;

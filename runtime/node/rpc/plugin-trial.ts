@@ -1,5 +1,5 @@
-// Trial of a new plugin version on the other members, before the cluster commits to it. Each member runs it beside the current
-// version and compares what both report about its resources.
+// Trial of a new plugin version on the other members, before the cluster commits to it. Each member runs it beside the
+// current version and compares what both report about its resources.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { errorText } from "../../os/errors.ts";

@@ -1,4 +1,5 @@
-// The values of the cluster's secrets on this node: one file for each revision, and a copy in memory, so that no call waits for the disk.
+// The values of the cluster's secrets on this node: one file for each revision, and a copy in memory, so that no call
+// waits for the disk.
 
 import { createHash } from "node:crypto";
 import { join } from "node:path";

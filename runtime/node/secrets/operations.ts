@@ -120,7 +120,10 @@ export class SecretOperations {
     return secretRecordEdit(cib, name, { revision, changedEpochMs: Math.round(epochMs()) });
   }
 
-  /** The edits apply to exactly the configuration that `prepare` has seen. @throws SystoleError `no-quorum`, `node-too-old`, `stale`, `unknown` */
+  /**
+   * The edits apply to exactly the configuration that `prepare` has seen. @throws SystoleError `no-quorum`,
+   * `node-too-old`, `stale`, `unknown`
+   */
   commit(who: string, why: string, prepare: (cib: Element) => Promise<readonly CibEdit[]>): Promise<CibVersion> {
     const { host } = this.#deps;
     return this.#inTurn(async () => {

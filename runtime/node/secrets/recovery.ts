@@ -1,4 +1,5 @@
-// Cleans up the resources that failed on this node for lack of a secret, once it has arrived. Their failure would ban them from the node.
+// Cleans up the resources that failed on this node for lack of a secret, once it has arrived. Their failure would ban
+// them from the node.
 
 import { randomUUID } from "node:crypto";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -37,7 +38,10 @@ function mayLackSecret(history: Element): boolean {
 
 export class SecretRecovery {
   readonly #deps: RecoveryDeps;
-  /** The resources that have missed each secret. An entry stays until a failure shows, because the secret may arrive before the result is in the CIB. */
+  /**
+   * The resources that have missed each secret. An entry stays until a failure shows, because the secret may arrive
+   * before the result is in the CIB.
+   */
   readonly #missed = new Map<string, Set<string>>();
   #cancelStep: (() => void) | undefined;
   #isClosed = false;

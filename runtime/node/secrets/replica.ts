@@ -1,5 +1,5 @@
-// Keeps this node's values of the cluster's secrets in step with the records in the CIB: fetches the current revisions, and erases the dead ones.
-// docs/internals/replicated-state.md has the protocol.
+// Keeps this node's values of the cluster's secrets in step with the records in the CIB: fetches the current revisions,
+// and erases the dead ones. docs/internals/replicated-state.md has the protocol.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
@@ -199,7 +199,10 @@ export class SecretReplica {
     });
   }
 
-  /** Resolves when all have arrived, or every member has been asked. So a member that is dying delays nothing that another one has. */
+  /**
+   * Resolves when all have arrived, or every member has been asked. So a member that is dying delays nothing that
+   * another one has.
+   */
   #fetch(revisions: readonly string[]): Promise<void> {
     const { host, files } = this.#deps;
     const missing = () => revisions.filter((revision) => files.get(revision) === undefined);

@@ -39,7 +39,10 @@ export interface SecretService {
   close(): Promise<void>;
 }
 
-/** Acts at the change and not at the next call, because a rotation may come first: a service in maintenance gets no calls. */
+/**
+ * Acts at the change and not at the next call, because a rotation may come first: a service in maintenance gets no
+ * calls.
+ */
 function moveFollower({ host, plugins }: SecretServiceDeps): () => void {
   let seen: Element | undefined;
   return () => {

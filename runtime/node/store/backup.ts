@@ -1,7 +1,8 @@
 // Writes the cluster's durable state to a backup file, and restores a node's store from one.
 //
-// A backup is two lines of JSON: format, version and the checksum of the second line; then the state and its origin. It contains everything in the store,
-// including passwords of fence devices, so its mode is 0600. The values of the cluster's secrets are not in the store.
+// A backup is two lines of JSON: format, version and the checksum of the second line; then the state and its origin. It
+// contains everything in the store, including passwords of fence devices, so its mode is 0600. The values of the
+// cluster's secrets are not in the store.
 // A restore needs a stopped node. model/restore.ts defines what it takes from the backup.
 
 import { createHash } from "node:crypto";
@@ -84,7 +85,9 @@ async function refuseExisting(file: string): Promise<void> {
   throw new SystoleError("backup-exists", text);
 }
 
-/** @throws SystoleError `backup-unreadable`, `backup-invalid` (not a backup, truncated or modified), `backup-version`. */
+/**
+ * @throws SystoleError `backup-unreadable`, `backup-invalid` (not a backup, truncated or modified), `backup-version`.
+ */
 export async function readBackup(file: string): Promise<Backup> {
   const text = readText(file);
   const [first = "", body = "", ...rest] = text.split("\n");
@@ -131,7 +134,8 @@ export interface Restored {
 }
 
 /**
- * Creates the store of a stopped node from a backup. Refuses a non-empty store, unless `overwrite` is set: it is then moved aside, not deleted.
+ * Creates the store of a stopped node from a backup. Refuses a non-empty store, unless `overwrite` is set: it is then
+ * moved aside, not deleted.
  * @throws SystoleError `store-not-empty`, `already-running`, or a disk error.
  */
 export async function restoreBackup(

@@ -1,4 +1,5 @@
-// The file operations of the store, as an interface: tests substitute a disk that loses unsynced writes. All paths are absolute.
+// The file operations of the store, as an interface: tests substitute a disk that loses unsynced writes. All paths are
+// absolute.
 
 import { constants, promises as fs } from "node:fs";
 import { dirname, join } from "node:path";

@@ -1,7 +1,7 @@
 // Payload format of the store's frames: JSON, validated on reading.
 //
-// A generation is a snapshot and the log that follows it: `snapshot-7`, `log-7`. The first frame of each file names the format. A log without a snapshot
-// belongs to a store that is new or has lost its content.
+// A generation is a snapshot and the log that follows it: `snapshot-7`, `log-7`. The first frame of each file names the
+// format. A log without a snapshot belongs to a store that is new or has lost its content.
 
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
@@ -66,7 +66,10 @@ export function encode(value: FileHeader | LogSnapshot | readonly StoreRecord[])
   return encoder.encode(JSON.stringify(value));
 }
 
-/** The versions have one format. The second only keeps a release that must not run this configuration from starting with it. */
+/**
+ * The versions have one format. The second only keeps a release that must not run this configuration from starting with
+ * it.
+ */
 export function storeVersionOf(document: Element): number {
   return requiredLevel(document) > 0 ? STORE_VERSION : 1;
 }

@@ -1,7 +1,9 @@
-// Framing of the store's files. Each frame has a length and a checksum that also covers the previous frame, so corrupt or missing frames are detected.
+// Framing of the store's files. Each frame has a length and a checksum that also covers the previous frame, so corrupt
+// or missing frames are detected.
 //
-// Torn tail or corruption? One write is one frame, and the next starts only after it is on disk. So an unreadable frame with nothing valid after it was torn by
-// a crash. If a valid frame follows, the file is corrupt. For the last frame, the sync mark decides (mark.ts).
+// Torn tail or corruption? One write is one frame, and the next starts only after it is on disk. So an unreadable frame
+// with nothing valid after it was torn by a crash. If a valid frame follows, the file is corrupt. For the last frame,
+// the sync mark decides (mark.ts).
 
 import { createHash } from "node:crypto";
 import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";

@@ -1,8 +1,8 @@
-// Sync mark: a separate file that records how much of the log is on disk. A torn write and later corruption look the same at the end of a log, but anything up
-// to the mark was durable, so failing to read it means corruption.
+// Sync mark: a separate file that records how much of the log is on disk. A torn write and later corruption look the
+// same at the end of a log, but anything up to the mark was durable, so failing to read it means corruption.
 //
-// The mark is written after each sync, and is itself synced only when the log is idle, so it costs almost nothing. After a power cut it may lag by a tenth of a
-// second, but it never claims too much.
+// The mark is written after each sync, and is itself synced only when the log is idle, so it costs almost nothing.
+// After a power cut it may lag by a tenth of a second, but it never claims too much.
 
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";

@@ -1,8 +1,9 @@
 // A node's durable store: a directory with a snapshot of the configuration and a write-ahead log.
 //
-// A batch of changes costs one write and one fdatasync. When the log is long, a whole document arrives, or the version changes, a new generation starts: its log is created first,
-// then its snapshot appears atomically (written, synced, renamed, directory synced), and only then are the old files removed. After any crash, exactly one
-// generation is valid.
+// A batch of changes costs one write and one fdatasync. When the log is long, a whole document arrives, or the version
+// changes, a new generation starts: its log is created first, then its snapshot appears atomically (written, synced,
+// renamed, directory synced), and only then are the old files removed. After any crash, exactly one generation is
+// valid.
 // Unreadable files are set aside. They are never deleted at once and never prevent a start (see recover.ts).
 
 import { formatXml } from "../../formats/xml.ts";
@@ -240,7 +241,9 @@ class DirectoryStore implements Store {
     await this.#file.sync();
   }
 
-  /** Starts the next generation: first its log, then the snapshot that makes it valid, then the old files are removed. */
+  /**
+   * Starts the next generation: first its log, then the snapshot that makes it valid, then the old files are removed.
+   */
   async #rotate(): Promise<void> {
     const old = this.#generation;
     this.#generation = old + 1;

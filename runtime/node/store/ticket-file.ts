@@ -1,4 +1,5 @@
-// The file with a node's ticket records. It lies beside the store, so that no backup has it. A grant in it is valid only until the machine reboots.
+// The file with a node's ticket records. It lies beside the store, so that no backup has it. A grant in it is valid
+// only until the machine reboots.
 
 import { uptime } from "node:os";
 import { join } from "node:path";
@@ -76,7 +77,10 @@ export class TicketFile {
     return { records: saved.records, atMs: saved.uptimeMs - suspendedMs() };
   }
 
-  /** Saves and returns the tickets that this node has kept under an earlier release, if any. For a node that has saved none itself. */
+  /**
+   * Saves and returns the tickets that this node has kept under an earlier release, if any. For a node that has saved
+   * none itself.
+   */
   inherit(cib: Element, self: NodeId): TicketSnapshot | undefined {
     const snapshot = { records: keptTickets(cib, `${self}`, this.#options.boot, epochMs()), atMs: nowMs() };
     if (snapshot.records.length === 0) return undefined;

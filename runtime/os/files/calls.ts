@@ -1,4 +1,5 @@
-// The file system calls that are made for resources, in the node or in its file helper. Arguments and results are plain data, and the first argument is a path.
+// The file system calls that are made for resources, in the node or in its file helper. Arguments and results are plain
+// data, and the first argument is a path.
 
 import { type BigIntStats, constants, type Dirent } from "node:fs";
 import * as fs from "node:fs/promises";

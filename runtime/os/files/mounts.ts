@@ -1,4 +1,5 @@
-// Tells the node's own file systems from foreign ones, without touching a foreign one. The node cannot run without its own anyway; any other may hang.
+// Tells the node's own file systems from foreign ones, without touching a foreign one. The node cannot run without its
+// own anyway; any other may hang.
 //
 // Source: proc_pid_mountinfo(5), proc_pid_fdinfo(5), path_resolution(7).
 
@@ -14,7 +15,10 @@ const TABLE_AGE_MS = 10;
 /** As many as Linux follows. */
 const MAX_LINKS = 40;
 const DESCRIPTOR = /^\/proc\/(self|\d+)\/fd\/(\d+)(\/|$)/;
-/** These block while their process hangs on a file system (processes/memory-files.ts). A plugin reaches them through an open directory, too. */
+/**
+ * These block while their process hangs on a file system (processes/memory-files.ts). A plugin reaches them through an
+ * open directory, too.
+ */
 const PROCESS_MEMORY = /^\/proc\/.+\/(environ|cmdline|mem|maps|smaps|smaps_rollup|numa_maps)$/;
 
 export type MountId = number;
@@ -97,7 +101,10 @@ export class Mounts {
     );
   }
 
-  /** The foreign mount that a call on this path would reach, if any. `followsLink`: whether the call follows a link in the last component. */
+  /**
+   * The foreign mount that a call on this path would reach, if any. `followsLink`: whether the call follows a link in
+   * the last component.
+   */
   foreignMountOf(path: string, followsLink = true): MountId | undefined {
     this.#refresh();
 

@@ -1,5 +1,6 @@
-// The one way to a path that a resource names. Such a path may be on a file system that hangs, so a node makes only the calls on its own file systems
-// itself, and leaves the others to its file helper. See docs/internals/hung-file-systems.md.
+// The one way to a path that a resource names. Such a path may be on a file system that hangs, so a node makes only the
+// calls on its own file systems itself, and leaves the others to its file helper. See
+// docs/internals/hung-file-systems.md.
 
 import { closeSync, constants, type FSWatcher, openSync, readSync, statSync, watch } from "node:fs";
 import { concurrencyLimit } from "../concurrency.ts";

@@ -1,4 +1,5 @@
-// Connects to a Unix socket that a resource names. Node.js does that in the calling thread, and the kernel asks the socket's file system for permission.
+// Connects to a Unix socket that a resource names. Node.js does that in the calling thread, and the kernel asks the
+// socket's file system for permission.
 
 import { closeSync } from "node:fs";
 import { Socket } from "node:net";

@@ -1,7 +1,8 @@
 // Bounds the open connections of a server.
 //
-// Anyone who reaches the port can open idle connections, yet a legitimate client must get in at once, above all when everything else is failing. So no
-// connection is refused. At the limit, the oldest unauthenticated connection of the address with the most is evicted.
+// Anyone who reaches the port can open idle connections, yet a legitimate client must get in at once, above all when
+// everything else is failing. So no connection is refused. At the limit, the oldest unauthenticated connection of the
+// address with the most is evicted.
 
 import type { Socket } from "node:net";
 

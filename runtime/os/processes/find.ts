@@ -47,8 +47,8 @@ async function environmentOfThreads(pid: number): Promise<string | undefined> {
 }
 
 /**
- * The value of a process's environment variable. The environment of kernel threads, zombies, processes that hang and those of other users is unreadable.
- * So is that of a process in the middle of exec, so a young process is retried.
+ * The value of a process's environment variable. The environment of kernel threads, zombies, processes that hang and
+ * those of other users is unreadable. So is that of a process in the middle of exec, so a young process is retried.
  */
 export async function markerOf(pid: number, name: string, nowTicks: number): Promise<string | undefined> {
   for (let attempt = 1; ; attempt += 1) {
@@ -101,8 +101,8 @@ async function allProcesses(): Promise<ProcessFacts[]> {
 }
 
 /**
- * The processes of all nodes that were started with NAME=value: those that have the variable, those that carry such a node's mark, and their descendants,
- * unless these have another value.
+ * The processes of all nodes that were started with NAME=value: those that have the variable, those that carry such a
+ * node's mark, and their descendants, unless these have another value.
  */
 async function marked(name: string, value: string): Promise<ProcessFacts[]> {
   const nodes = nodesWith(`${name}=${value}`);

@@ -1,4 +1,5 @@
-// Kills everything that any incarnation of a node has started, services included. Used when the peers count the node as fenced.
+// Kills everything that any incarnation of a node has started, services included. Used when the peers count the node as
+// fenced.
 
 import { setTimeout as wait } from "node:timers/promises";
 import { restoreMarks } from "./lost-marks.ts";

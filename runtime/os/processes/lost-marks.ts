@@ -1,6 +1,8 @@
-// Restores the node's mark on descendants that have lost it: su and runuser reset all limits, and agents start daemons through them.
+// Restores the node's mark on descendants that have lost it: su and runuser reset all limits, and agents start daemons
+// through them.
 //
-// Such a process is recognised by its ancestry alone. It is below a running program, or the node has adopted it (orphans.ts).
+// Such a process is recognised by its ancestry alone. It is below a running program, or the node has adopted it
+// (orphans.ts).
 
 import { type Mark, markOf, markProcess } from "./marks.ts";
 import { childrenOf, threadsOf } from "./proc.ts";
@@ -10,7 +12,10 @@ const SCAN_INTERVAL_MS = 250;
 
 interface Tracking {
   readonly mark: Mark;
-  /** The children at the last scan, whose trees may be large. At first, those of a script that has replaced itself with the node. */
+  /**
+   * The children at the last scan, whose trees may be large. At first, those of a script that has replaced itself with
+   * the node.
+   */
   knownChildren: ReadonlySet<number>;
 }
 

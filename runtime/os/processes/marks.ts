@@ -1,11 +1,11 @@
-// Process marks: identify a node's processes even when the node is dead and they have detached. Each process carries a number, and a registry file says whose
-// number it is.
+// Process marks: identify a node's processes even when the node is dead and they have detached. Each process carries a
+// number, and a registry file says whose number it is.
 //
-// A program may overwrite its environment (nginx, redis), leave its session and be adopted by pid 1. But children inherit resource limits, and the limit on
-// file locks has had no effect since Linux 2.4, so programs leave it alone. A node stores its number there at startup. A service carries the node's number
-// together with its own.
-// The file (one for each incarnation) lists the node's environment variables as digests, because they may be secrets. A fence device on another node uses them
-// to find the number of its target.
+// A program may overwrite its environment (nginx, redis), leave its session and be adopted by pid 1. But children
+// inherit resource limits, and the limit on file locks has had no effect since Linux 2.4, so programs leave it alone. A
+// node stores its number there at startup. A service carries the node's number together with its own.
+// The file (one for each incarnation) lists the node's environment variables as digests, because they may be secrets. A
+// fence device on another node uses them to find the number of its target.
 
 import { createHash, randomInt } from "node:crypto";
 import { lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -117,8 +117,8 @@ let ownNode: number | null | undefined;
 
 /**
  * Gives this process and its future descendants a unique node number. Idempotent.
- * Returns undefined if the system does not allow it; processes are then identified by their environment alone. The state directory links the number to
- * those of earlier incarnations.
+ * Returns undefined if the system does not allow it; processes are then identified by their environment alone. The
+ * state directory links the number to those of earlier incarnations.
  */
 export function claimNode(stateDirectory?: string): number | undefined {
   ownNode ??= takeNumber(stateDirectory) ?? null;
@@ -126,7 +126,8 @@ export function claimNode(stateDirectory?: string): number | undefined {
 }
 
 function takeNumber(stateDirectory: string | undefined): number | undefined {
-  const [facts, boot] = [processFacts(process.pid), bootId()];
+  const facts = processFacts(process.pid);
+  const boot = bootId();
   if (facts === undefined || boot === undefined) return undefined;
 
   const identity = { pid: facts.pid, startTicks: facts.startTicks, bootId: boot };
@@ -174,8 +175,9 @@ export function freeMark(mark: Mark | undefined): void {
 }
 
 /**
- * Starts a process that carries the mark from its first moment. A limit is process-wide, so a process that another thread starts at the same time gets it
- * too; only transports run in another thread, and none of ours starts programs. The spawner is a process, with a limit of its own.
+ * Starts a process that carries the mark from its first moment. A limit is process-wide, so a process that another
+ * thread starts at the same time gets it too; only transports run in another thread, and none of ours starts programs.
+ * The spawner is a process, with a limit of its own.
  */
 export function startMarked<Started>(mark: Mark | undefined, start: () => Started): Started {
   if (mark === undefined || !setOwnMark(mark)) return start();

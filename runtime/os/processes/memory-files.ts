@@ -1,13 +1,16 @@
-// Reads the files of /proc that come from a process's memory: its environment and its command line. Such a read blocks for as long as that process hangs
-// on a file system with its memory locked, so a thread makes it, and is replaced when it hangs. libuv's few threads are needed elsewhere, and a search
-// through them would take several turns of the event loop for each process.
+// Reads the files of /proc that come from a process's memory: its environment and its command line. Such a read blocks
+// for as long as that process hangs on a file system with its memory locked, so a thread makes it, and is replaced when
+// it hangs. libuv's few threads are needed elsewhere, and a search through them would take several turns of the event
+// loop for each process.
 
 import { Worker } from "node:worker_threads";
 import { procText } from "./proc.ts";
 
 export type MemoryFile = "environ" | "cmdline";
 
-/** Posts its thread id, and then the content of each file. It has no file of its own, which an upgrade could replace. */
+/**
+ * Posts its thread id, and then the content of each file. It has no file of its own, which an upgrade could replace.
+ */
 const READER = `
 const { parentPort } = require("node:worker_threads");
 const { readFileSync, readlinkSync } = require("node:fs");
@@ -19,7 +22,10 @@ parentPort.on("message", (path) => {
 });`;
 
 const CHECK_INTERVAL_MS = 250;
-/** A read hangs if this many checks in a row find the thread blocked in it. A thread that waits for a CPU does not count. */
+/**
+ * A read hangs if this many checks in a row find the thread blocked in it. A thread that waits for a CPU does not
+ * count.
+ */
 const BLOCKED_CHECKS = 8;
 /** Each takes some MiB until its process goes on. At this number, nothing more is read. */
 const MAX_HUNG_THREADS = 16;
@@ -118,7 +124,10 @@ export function keepMemoryReader(): void {
   isKept = true;
 }
 
-/** Empty if the process is gone, hangs, is loading a program, or belongs to another user. `thread`: for a process whose main thread has exited. */
+/**
+ * Empty if the process is gone, hangs, is loading a program, or belongs to another user. `thread`: for a process whose
+ * main thread has exited.
+ */
 export async function readMemoryFile(pid: number, file: MemoryFile, thread = pid): Promise<string> {
   const bytes = await new Promise<string>((resolve) => submit({ pid, path: `${pid}/task/${thread}/${file}`, resolve }));
   return Buffer.from(bytes, "latin1").toString();

@@ -1,7 +1,8 @@
-// Reads process information from /proc. A process is identified by pid, start time and boot id together: pids are reused, so the wrong process could be taken
-// for alive, or killed.
+// Reads process information from /proc. A process is identified by pid, start time and boot id together: pids are
+// reused, so the wrong process could be taken for alive, or killed.
 //
-// Reads are synchronous: they take microseconds, less than a trip through the thread pool. The files that can block are read by memory-files.ts.
+// Reads are synchronous: they take microseconds, less than a trip through the thread pool. The files that can block are
+// read by memory-files.ts.
 
 import { closeSync, openSync, readdirSync, readlinkSync, readSync } from "node:fs";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
@@ -88,7 +89,10 @@ export function threadsOf(pid: number | "self"): number[] {
   }
 }
 
-/** The children of one thread. Those of the main thread include adopted orphans. Undefined if it is gone, or the kernel does not list children. */
+/**
+ * The children of one thread. Those of the main thread include adopted orphans. Undefined if it is gone, or the kernel
+ * does not list children.
+ */
 export function childrenOf(pid: number, thread = pid): number[] | undefined {
   return procText(`${pid}/task/${thread}/children`)?.split(" ").filter(Boolean).map(Number);
 }

@@ -1,4 +1,5 @@
-// Detects whether processes that were told to stop are saving data, from their open files and I/O counters in /proc. Source: proc(5).
+// Detects whether processes that were told to stop are saving data, from their open files and I/O counters in /proc.
+// Source: proc(5).
 //
 // The files themselves are never touched: their file system may hang.
 
@@ -63,8 +64,8 @@ function hasWritten(before: Sample | undefined, { writtenBytes = 0, files }: Sam
 export type SaveDetector = (pids: readonly number[]) => Promise<boolean>;
 
 /**
- * Call this before the signal. A process is saving if it writes to storage, waits for the disk, or holds a file that it has opened for writing since. One
- * that cannot be inspected is assumed to, and a suspended one is not.
+ * Call this before the signal. A process is saving if it writes to storage, waits for the disk, or holds a file that it
+ * has opened for writing since. One that cannot be inspected is assumed to, and a suspended one is not.
  */
 export async function detectSaving(pids: readonly number[]): Promise<SaveDetector> {
   let last = await sampleAll(pids);

@@ -1,5 +1,5 @@
-// Finds the processes of a service. This runs after each stop, and there may be thousands of services and processes, so concurrent searches share one scan, and
-// a scan caches what it has read.
+// Finds the processes of a service. This runs after each stop, and there may be thousands of services and processes, so
+// concurrent searches share one scan, and a scan caches what it has read.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
@@ -112,7 +112,8 @@ export async function findService(tags: ServiceTags): Promise<ProcessIdentity | 
 /** The remaining processes of a service whose leader has exited, found by token, mark, process group or session. */
 export async function findLeftBehind(leader: ProcessIdentity, tags: ServiceTags): Promise<ProcessIdentity[]> {
   if (leader.bootId !== bootId()) return [];
-  // The kernel does not reuse the id of a group or session that has members. So if another process has the pid now, nothing of the old group is left.
+  // The kernel does not reuse the id of a group or session that has members. So if another process has the pid now,
+  // nothing of the old group is left.
   const isRelated = ({ group, session }: ProcessFacts): boolean =>
     (group === leader.pid || session === leader.pid) &&
     (processFacts(leader.pid)?.startTicks ?? leader.startTicks) === leader.startTicks;

@@ -1,4 +1,5 @@
-// Starts one service or program in this process, with its mark, at ordinary priority and in a session of its own. The node and its spawner both use this.
+// Starts one service or program in this process, with its mark, at ordinary priority and in a session of its own. The
+// node and its spawner both use this.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -26,7 +27,10 @@ export type ChildRequest = ProgramStart & { readonly directory: string } & (
     | {
         readonly role: "service";
         readonly mark: Mark | undefined;
-        /** The descriptor of its log file, which must stay open until the start has settled. Or a path, which the process opens: see indirect-start.ts. */
+        /**
+         * The descriptor of its log file, which must stay open until the start has settled. Or a path, which the
+         * process opens: see indirect-start.ts.
+         */
         readonly output: number | string;
       }
   );

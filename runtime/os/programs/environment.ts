@@ -1,5 +1,5 @@
-// Builds the environment of child processes. It is minimal and equal on every node, so that a service behaves the same everywhere, and no variable leaks in
-// from whoever started Systole.
+// Builds the environment of child processes. It is minimal and equal on every node, so that a service behaves the same
+// everywhere, and no variable leaks in from whoever started Systole.
 
 const INHERITED = ["PATH", "HOME", "USER", "LOGNAME", "LANG", "TZ", "TMPDIR"];
 

@@ -1,5 +1,6 @@
-// Starts a program through a shell that changes the directory, opens the log file, and replaces itself with the program. A spawn blocks its thread until
-// the new process has loaded a program, so whatever may hang has to happen after that.
+// Starts a program through a shell that changes the directory, opens the log file, and replaces itself with the
+// program. A spawn blocks its thread until the new process has loaded a program, so whatever may hang has to happen
+// after that.
 
 import { resolve } from "node:path";
 import { readMemoryFile } from "../processes/memory-files.ts";
@@ -20,7 +21,10 @@ export function indirectStart(request: ChildRequest): ChildRequest {
   return { ...request, ...common, args: ["-c", `${REDIRECT}; ${ENTER}`, "sh", request.output, ...command] };
 }
 
-/** Whether the shell may still need the log file under that name. The command line is empty while a program is being loaded. */
+/**
+ * Whether the shell may still need the log file under that name. The command line is empty while a program is being
+ * loaded.
+ */
 export async function isStartingIndirectly(pid: number, output: string): Promise<boolean> {
   const command = await readMemoryFile(pid, "cmdline");
   return command === "" ? processFacts(pid)?.ended === false : command.includes(`\0${output}\0`);

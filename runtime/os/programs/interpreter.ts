@@ -1,4 +1,5 @@
-// Finds scripts whose first line keeps them from starting. Linux reports a missing interpreter as if the script were missing, and `env` only by an exit code.
+// Finds scripts whose first line keeps them from starting. Linux reports a missing interpreter as if the script were
+// missing, and `env` only by an exit code.
 //
 // Source: execve(2), "Interpreter scripts".
 
@@ -20,7 +21,10 @@ const SHELL = /^(?:ba|da|k|z)?sh$/;
 /** `env` with options or variables may find its program elsewhere. */
 const PLAIN_NAME = /^[\w/][\w./+-]*$/;
 
-/** Why the program is a script that cannot start, as sentences. Undefined otherwise, also if that cannot be found out: the start reports the rest. */
+/**
+ * Why the program is a script that cannot start, as sentences. Undefined otherwise, also if that cannot be found out:
+ * the start reports the rest.
+ */
 export async function interpreterProblem(search: ProgramSearch): Promise<string | undefined> {
   try {
     const script = await findProgram(search);

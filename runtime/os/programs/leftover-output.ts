@@ -1,4 +1,5 @@
-// Drains the output of processes that a program leaves running. They inherit its pipes, and would die of SIGPIPE if these were closed.
+// Drains the output of processes that a program leaves running. They inherit its pipes, and would die of SIGPIPE if
+// these were closed.
 
 import { Socket } from "node:net";
 import type { Readable } from "node:stream";

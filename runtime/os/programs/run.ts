@@ -71,8 +71,9 @@ export function lostError(program: string): AgentError {
 }
 
 /**
- * Starts a process. Those of resources are queued; all others, such as fence agents, start at once. The caller must check the signal afterwards.
- * Rejects with the signal's reason, or with an AgentError whose cause is the system's error.
+ * Starts a process. Those of resources are queued; all others, such as fence agents, start at once. The caller must
+ * check the signal afterwards. Rejects with the signal's reason, or with an AgentError whose cause is the system's
+ * error.
  */
 export async function startChild(
   program: string,

@@ -1,4 +1,5 @@
-// Runs programs as another user or group, and with resource limits. `prlimit` and `setpriv` each exec what follows, so the program keeps the pid and the mark.
+// Runs programs as another user or group, and with resource limits. `prlimit` and `setpriv` each exec what follows, so
+// the program keeps the pid and the mark.
 //
 // Source: setpriv(1) and prlimit(1) of util-linux; passwd(5), group(5).
 
@@ -47,8 +48,8 @@ export function findGroupId(name: string): number | undefined {
 export type Privileges = Pick<DaemonOptions, "user" | "group" | "limits">;
 
 /**
- * The command line that runs the program with these privileges. `environment` builds the environment from the user's variables.
- * `outcome` ends the error for an unknown user or group.
+ * The command line that runs the program with these privileges. `environment` builds the environment from the user's
+ * variables. `outcome` ends the error for an unknown user or group.
  * @throws AgentError
  */
 export function startWith(

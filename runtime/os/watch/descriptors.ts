@@ -1,4 +1,5 @@
-// Waits for descriptors that Node.js has no class for, in the event loop. Without koffi nothing is opened, and callers fall back to polling.
+// Waits for descriptors that Node.js has no class for, in the event loop. Without koffi nothing is opened, and callers
+// fall back to polling.
 //
 // Sources: pidfd_open(2), epoll(7), netlink(7), rtnetlink(7).
 
@@ -76,7 +77,9 @@ function pollAndClose(calls: Calls, descriptor: number, onReadable: () => void):
   };
 }
 
-/** Calls back once, when the process has exited. Undefined if there is no such process, or the kernel is older than 5.3. */
+/**
+ * Calls back once, when the process has exited. Undefined if there is no such process, or the kernel is older than 5.3.
+ */
 export function watchExit(pid: number, onExit: () => void): Cancel | undefined {
   const calls = systemCalls();
   const descriptor = calls?.pidDescriptor(SYS_PIDFD_OPEN, pid, 0) ?? -1;
@@ -90,8 +93,8 @@ export function watchExit(pid: number, onExit: () => void): Cancel | undefined {
 }
 
 /**
- * Calls back whenever the kernel wakes the descriptor's readers, and closes it when cancelled. The event loop cannot poll these descriptors itself: a mount
- * table is always readable, and it gives up on a socket that has overflowed.
+ * Calls back whenever the kernel wakes the descriptor's readers, and closes it when cancelled. The event loop cannot
+ * poll these descriptors itself: a mount table is always readable, and it gives up on a socket that has overflowed.
  */
 export function watchEdges(descriptor: number, onEdge: () => void): Cancel | undefined {
   const calls = systemCalls();

@@ -1,4 +1,5 @@
-// The carriers and addresses of the machine's network interfaces. A message of the kernel only wakes the reader, so a lost one does no harm.
+// The carriers and addresses of the machine's network interfaces. A message of the kernel only wakes the reader, so a
+// lost one does no harm.
 //
 // Source: rtnetlink(7).
 
@@ -30,7 +31,10 @@ export interface Network {
   reaches(address: string): boolean;
 }
 
-/** Asks the kernel, because Node.js omits an interface without an address, and /sys may belong to another network namespace. */
+/**
+ * Asks the kernel, because Node.js omits an interface without an address, and /sys may belong to another network
+ * namespace.
+ */
 function hasCarrier(device: string): boolean {
   const name = Buffer.from(device);
   if (name.length >= NAME_BYTES) return false;
@@ -41,7 +45,8 @@ function hasCarrier(device: string): boolean {
   if (calls === undefined || socket < 0) return true;
 
   const message = new Uint8Array(HEADER_BYTES + 4 + NAME_BYTES);
-  const [halves, words] = [new Uint16Array(message.buffer), new Uint32Array(message.buffer)];
+  const halves = new Uint16Array(message.buffer);
+  const words = new Uint32Array(message.buffer);
   words[0] = message.length;
   halves.set([RTM_GETLINK, NLM_F_REQUEST], 2);
   halves.set([4 + NAME_BYTES, IFLA_IFNAME], HEADER_BYTES / 2);

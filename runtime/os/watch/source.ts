@@ -1,4 +1,5 @@
-// A part of the machine's state that the kernel announces changes of. It is open only while somebody listens, and is read once for all listeners.
+// A part of the machine's state that the kernel announces changes of. It is open only while somebody listens, and is
+// read once for all listeners.
 
 export type Cancel = () => void;
 
@@ -10,7 +11,10 @@ export interface SourceSpec<State> {
   readonly delayMs: number;
 }
 
-/** Calls a listener with the state soon after it has subscribed, and after changes. It is never called on a system that does not announce them. */
+/**
+ * Calls a listener with the state soon after it has subscribed, and after changes. It is never called on a system that
+ * does not announce them.
+ */
 export type Source<State> = (listener: (state: State) => void) => Cancel;
 
 export function source<State>({ open, read, delayMs }: SourceSpec<State>): Source<State> {

@@ -1,5 +1,5 @@
-// The systemd units that are not stopped. systemd keeps a link `invocation:UNIT` for each, for its journal (observed with systemd 252). Watching these needs
-// no D-Bus client and no process.
+// The systemd units that are not stopped. systemd keeps a link `invocation:UNIT` for each, for its journal (observed
+// with systemd 252). Watching these needs no D-Bus client and no process.
 //
 // The links are no documented interface. Without them, units are polled.
 
@@ -23,5 +23,7 @@ function read(): ReadonlySet<string> {
   return new Set(readdirSync(DIRECTORY).flatMap((name) => (name.startsWith(PREFIX) ? name.slice(PREFIX.length) : [])));
 }
 
-/** The delay also hides the instant between the stop and the start of `systemctl restart`, which a package upgrade runs. */
+/**
+ * The delay also hides the instant between the stop and the start of `systemctl restart`, which a package upgrade runs.
+ */
 export const watchUnits = source({ open, read, delayMs: 50 });

@@ -1,4 +1,5 @@
-// Pacemaker's daemons, as far as front ends call them: `metadata` describes the options that Systole accepts, and `version` names the emulated release.
+// Pacemaker's daemons, as far as front ends call them: `metadata` describes the options that Systole accepts, and
+// `version` names the emulated release.
 
 import { FENCE_SETTINGS } from "../../model/validate/fence-settings.ts";
 import { type OptionDescription, PROPERTY_DESCRIPTIONS } from "../../model/validate/option-descriptions.ts";

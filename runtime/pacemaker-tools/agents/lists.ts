@@ -49,7 +49,10 @@ export function listProviders(context: ToolContext): string[] {
   return sorted([...ocfDirectories(context).flatMap((one) => entries(one, "directory")), OWN_PROVIDER]);
 }
 
-/** The providers that have this agent. crmsh asks this for each agent that it lists, so the node answers, and must not block. */
+/**
+ * The providers that have this agent. crmsh asks this for each agent that it lists, so the node answers, and must not
+ * block.
+ */
 export async function listAlternatives(type: string, context: ToolContext): Promise<string[]> {
   if (!/^[^./][^/]*$/.test(type)) return [];
   const found = (await pluginNames("resource-agent", context)).includes(type) ? [OWN_PROVIDER] : [];
@@ -112,8 +115,9 @@ export function unitFile(type: string): string | undefined {
 }
 
 /**
- * pcs expands a bare agent name by searching all lists without regard to case, and refuses one that it finds twice. So that
- * `pcs resource create fs Filesystem` keeps its meaning, it does not see a plugin with the name of an installed agent while it does that.
+ * pcs expands a bare agent name by searching all lists without regard to case, and refuses one that it finds twice. So
+ * that `pcs resource create fs Filesystem` keeps its meaning, it does not see a plugin with the name of an installed
+ * agent while it does that.
  */
 async function listedPlugins(context: ToolContext): Promise<string[]> {
   const names = await pluginNames("resource-agent", context);

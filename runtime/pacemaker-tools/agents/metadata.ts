@@ -22,7 +22,10 @@ import { describedByNode, findPlugin, optionalSession, type Plugin } from "./plu
 
 const DEFAULT_TIMEOUT = "20s";
 
-/** `name`: `ocf:heartbeat:IPaddr2`, `systemd:postfix`, `stonith:systole/ipmi`. @throws ToolError if there is no such agent */
+/**
+ * `name`: `ocf:heartbeat:IPaddr2`, `systemd:postfix`, `stonith:systole/ipmi`. @throws ToolError if there is no such
+ * agent
+ */
 export async function agentMetadata(name: string, context: ToolContext): Promise<string> {
   const [, provider, ocfType] = /^ocf:([^:]+):([^:]+)$/.exec(name) ?? [];
   const [, standard, type] = /^(?!ocf:)([^:]+):(.+)$/.exec(name) ?? [];

@@ -1,4 +1,5 @@
-// Derives the state of Pacemaker's controller, as `crmadmin --status` reports it, from the cluster's status and the scheduler's plan.
+// Derives the state of Pacemaker's controller, as `crmadmin --status` reports it, from the cluster's status and the
+// scheduler's plan.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Session } from "../../client/session.ts";
@@ -11,7 +12,10 @@ const STABLE_MS = 200;
 /** From this level on, `pending.complete` shows that a member has responded. */
 const LEVEL_OF_PENDING = 5;
 
-/** Undefined unless the node responds now. Membership is not enough: DRBD's handler takes a response as proof that its peer is alive. */
+/**
+ * Undefined unless the node responds now. Membership is not enough: DRBD's handler takes a response as proof that its
+ * peer is alive.
+ */
 export async function controllerState(
   session: Session,
   name: string,
@@ -25,7 +29,8 @@ export async function controllerState(
   if (!(await responds(session, report, name, signal))) return undefined;
   if (report.standing?.established !== true) return "S_ELECTION";
   if (report.standing.coordinator !== id) return "S_NOT_DC";
-  // The plan is computed here, so a change counts at once, also before the coordinator has planned it. The scheduler is large.
+  // The plan is computed here, so a change counts at once, also before the coordinator has planned it. The scheduler is
+  // large.
   const { pendingWork } = await import("../../client/wait/idle.ts");
   if (pendingWork(report).length > 0) return "S_TRANSITION_ENGINE";
   await sleep(STABLE_MS);
@@ -39,7 +44,8 @@ async function responds(session: Session, report: StatusReport, name: string, si
   const member = memberOf(report);
   if (member === undefined) return false;
   if (report.pending?.complete === true && member.featureLevel >= LEVEL_OF_PENDING) return true;
-  // Some member is silent or ahead. A search for events names the silent ones, and skips those that have left meanwhile.
+  // Some member is silent or ahead. A search for events names the silent ones, and skips those that have left
+  // meanwhile.
   const question = { sinceEpochMs: report.epochMs, untilEpochMs: report.epochMs, limit: 1 };
   const { silent } = await session.call("events", question, { signal });
   return !silent.includes(name) && memberOf(await session.call("status", {}, { signal })) !== undefined;

@@ -38,7 +38,10 @@ export function sharedParts(
   };
 }
 
-/** A value without quotes would be cut off. Agents have always been allowed that, and a failure could stop their service. */
+/**
+ * A value without quotes would be cut off. Agents have always been allowed that, and a failure could stop their
+ * service.
+ */
 export function refuseStrayArguments({ positional }: Given<never>, { resource }: ToolContext): void {
   const stray = positional.find((word) => word !== "");
   if (resource === undefined && stray !== undefined)

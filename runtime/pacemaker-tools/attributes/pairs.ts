@@ -1,4 +1,5 @@
-// Finds and edits the nvpairs that crm_attribute addresses, as they are written: rules are not evaluated. New ids are those of Pacemaker's tools.
+// Finds and edits the nvpairs that crm_attribute addresses, as they are written: rules are not evaluated. New ids are
+// those of Pacemaker's tools.
 
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { elementAt } from "../../kernel/cib/version.ts";

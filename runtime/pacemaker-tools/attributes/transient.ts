@@ -27,15 +27,20 @@ export function readTransient(cib: Element, local: LocalNode, node: AnyNode, nam
   return pending === undefined ? transientAttribute(cib, node.id, name) : (pending ?? undefined);
 }
 
-/** An operator's undampened write is in the CIB on return, also where a node of an earlier release has answered before the commit. */
+/**
+ * An operator's undampened write is in the CIB on return, also where a node of an earlier release has answered before
+ * the commit.
+ */
 export async function writeTransient(context: ToolContext, write: TransientWrite): Promise<void> {
   const { name, dampeningMs } = write;
-  const [local, cib] = [await context.localNode(), await context.cib.read()];
+  const local = await context.localNode();
+  const cib = await context.cib.read();
   const node = requireNode(cib, write.node);
   const before = readTransient(cib, local, node, name);
   const value = write.value === null ? null : expandIncrement(write.value, before);
   const isAgent = context.resource !== undefined;
-  // Agents repeat their values with each monitor. Any other repetition may have to cancel a pending write, or end its dampening.
+  // Agents repeat their values with each monitor. Any other repetition may have to cancel a pending write, or end its
+  // dampening.
   const isSettled = node.name === local.name && local.pendingAttribute(name) === undefined;
   if (isAgent && isSettled && value === (before ?? null)) return;
   await local.setAttribute(node.name, name, value, dampeningMs, incrementOf(write.value ?? ""));

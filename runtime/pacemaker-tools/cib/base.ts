@@ -1,5 +1,5 @@
-// Finds the version of the cluster's CIB from which an input was made, and checks what has changed since. A replacement cannot be merged with a
-// concurrent change, and Pacemaker silently undoes that.
+// Finds the version of the cluster's CIB from which an input was made, and checks what has changed since. A replacement
+// cannot be merged with a concurrent change, and Pacemaker silently undoes that.
 
 import { readDocument, readDocumentOfVersion, readHistory, readUndisturbedBase } from "../../client/cib/history.ts";
 import { queryCib, type Session } from "../../client/session.ts";
@@ -44,14 +44,20 @@ export async function findBase(session: Session, { origin, source }: CibRequest)
   return readDocument(session, only.number).catch(() => undefined);
 }
 
-/** True if the configuration has changed since `base`, but by no operator. The history knows that of every change, also of one that leaves no mark. */
+/**
+ * True if the configuration has changed since `base`, but by no operator. The history knows that of every change, also
+ * of one that leaves no mark.
+ */
 export async function isUndisturbed(session: Session, base: Element, stored: Element): Promise<boolean> {
   const version = versionOf(base);
   if (compareEpochs(version, versionOf(stored)) === 0) return false;
   return (await readUndisturbedBase(session, version, stored)) !== undefined;
 }
 
-/** The request's result with the changes since `base`; undefined if both write the same element. Both CIBs are as cibadmin shows them. */
+/**
+ * The request's result with the changes since `base`; undefined if both write the same element. Both CIBs are as
+ * cibadmin shows them.
+ */
 export function mergedResult(shown: Element, request: CibRequest, base: Element): Element | undefined {
   if (request.kind === "replace" && request.force) return transformed(shown, request);
 
@@ -60,7 +66,10 @@ export function mergedResult(shown: Element, request: CibRequest, base: Element)
   return "conflict" in rebased ? undefined : withConfiguration(wanted, rebased.configuration);
 }
 
-/** Returns a warning if the input may undo what operators have changed since `base`. @throws ToolError where that cannot be intended */
+/**
+ * Returns a warning if the input may undo what operators have changed since `base`. @throws ToolError where that cannot
+ * be intended
+ */
 export function checkOutdated(
   stored: Element,
   { origin, source, force }: CibRequest,
@@ -74,7 +83,8 @@ export function checkOutdated(
   if (origin?.isWhole) requireNotOlder(epochsOf(versionOf(origin.cib)), present);
   if (base === undefined || origin === undefined) return [];
   const text = `The input was made from version ${formatVersion(epochsOf(versionOf(base)))}`;
-  // That is how pcs returns the CIB that it has just read. A file is its documented way to restore an old configuration.
+  // That is how pcs returns the CIB that it has just read. A file is its documented way to restore an old
+  // configuration.
   if (origin.isPiped && compareEpochs(versionOf(origin.cib), versionOf(base)) === 0 && !force)
     throw callFailed(
       "old",
@@ -85,7 +95,8 @@ export function checkOutdated(
 }
 
 /**
- * A file that was edited offline is no backup, and its author cannot have meant to delete what did not exist yet. pcs would hide a warning.
+ * A file that was edited offline is no backup, and its author cannot have meant to delete what did not exist yet. pcs
+ * would hide a warning.
  * @throws ToolError
  */
 export function refuseUnseenDeletions(
@@ -113,7 +124,8 @@ function objectIds(cib: Element): string[] {
 function changesSince(base: Element, stored: Element): string | undefined {
   const comparable = (cib: Element): Element =>
     withoutEmptySets(childNamed(withoutRecords(cib), "configuration") ?? element("configuration"));
-  const [then, now] = [comparable(keepAgentValues(base, stored, base).cib), comparable(stored)];
+  const then = comparable(keepAgentValues(base, stored, base).cib);
+  const now = comparable(stored);
   const isReordering = ({ operation, path }: CibChange): boolean =>
     operation === "move" && ["nvpair", ...SETS].includes(path.at(-1)?.name ?? "");
   return diffElements(then, now).every(isReordering) ? undefined : summarize(then, now);

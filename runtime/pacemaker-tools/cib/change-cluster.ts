@@ -1,6 +1,7 @@
 // Carries out a request on the running cluster, through the client library.
 //
-// The request applies to the CIB as cibadmin shows it (presentation.ts), and is computed again if the configuration changes meanwhile.
+// The request applies to the CIB as cibadmin shows it (presentation.ts), and is computed again if the configuration
+// changes meanwhile.
 
 import { refuseRedacted } from "../../client/change/agent-check.ts";
 import { Change } from "../../client/change/change.ts";
@@ -98,7 +99,8 @@ function compute(stored: Element, facts: Facts, undisturbed: Element | undefined
     notes.push(`Kept as they are, because agents write them (--force overrides that): ${kept.join(", ")}.`);
 
   refuseUnseenDeletions(request, { base: facts.base, stored, wanted: next });
-  const [present, configuration] = [configurationOf(stored), configurationOf(next)];
+  const present = configurationOf(stored);
+  const configuration = configurationOf(next);
   const changes = diffElements(present, configuration);
   refuseRedacted(changes, "the input");
 
@@ -110,7 +112,8 @@ function compute(stored: Element, facts: Facts, undisturbed: Element | undefined
     parts.push(request.kind === "bump" ? "raise the epoch" : `set ${Object.keys(root).join(", ")}`);
   }
   if (changes.length > 0) {
-    // As a whole, which keeps the order of elements. The node then refuses only what cannot run, and not the unknown parameters that `pcs --force` allows.
+    // As a whole, which keeps the order of elements. The node then refuses only what cannot run, and not the unknown
+    // parameters that `pcs --force` allows.
     edits.push({ edit: "replace-configuration", element: configuration });
     parts.push(summarize(present, configuration));
   }
@@ -118,7 +121,9 @@ function compute(stored: Element, facts: Facts, undisturbed: Element | undefined
   return { ...plan(edits, parts.join(", "), notes), attributes };
 }
 
-/** Returns a warning if a replacement brings other records than the cluster has. @throws ToolError if an edit sets one */
+/**
+ * Returns a warning if a replacement brings other records than the cluster has. @throws ToolError if an edit sets one
+ */
 function checkRecords(stored: Element, wanted: Element, { kind }: CibRequest): string[] {
   const records = safetyChanges(stored, wanted).to;
   const names = [...new Set(records.map(recordName))].join(", ");
@@ -127,7 +132,10 @@ function checkRecords(stored: Element, wanted: Element, { kind }: CibRequest): s
   throw callFailed("insufficientPrivileges", `Only the cluster writes ${names}. Nothing was changed.`);
 }
 
-/** What agents and DRBD have written survives a replacement, unless the operator has evidently changed it. `kept` is what is in doubt. */
+/**
+ * What agents and DRBD have written survives a replacement, unless the operator has evidently changed it. `kept` is
+ * what is in doubt.
+ */
 function keepState(wanted: Element, stored: Element, { request, base }: Facts): KeptState {
   const values = keepAgentValues(wanted, stored, base);
   const doubtful = base === undefined ? values.kept : [];
@@ -160,7 +168,8 @@ function withMembers(wanted: Element, { request, members }: Facts): Element {
 function rootChanges(stored: Element, wanted: Element, { kind, origin, source }: CibRequest): Record<string, string> {
   // The coordinator overwrites this stamp, and raises the epoch for it.
   if (kind === "bump") return { "cib-last-written": "now" };
-  const [present, version] = [versionOf(stored), versionOf(wanted)];
+  const present = versionOf(stored);
+  const version = versionOf(wanted);
   if (origin === undefined && source === undefined) {
     requireNotOlder(epochsOf(version), epochsOf(present));
     if (version.epoch !== present.epoch)

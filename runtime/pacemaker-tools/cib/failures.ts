@@ -1,4 +1,5 @@
-// The failures of CIB operations. Each begins with the phrase that Pacemaker 2.1.5 prints for it, because scripts match that.
+// The failures of CIB operations. Each begins with the phrase that Pacemaker 2.1.5 prints for it, because scripts match
+// that.
 
 import { ToolError } from "../exit-codes.ts";
 

@@ -18,7 +18,8 @@ export type XmlSource = { readonly file: string } | { readonly text: string };
 export function inputSource<Name extends string>(
   options: Options<Name | keyof typeof INPUT_OPTIONS>,
 ): XmlSource | undefined {
-  const [file, text] = [options.get("xml-file"), options.get("xml-text")];
+  const file = options.get("xml-file");
+  const text = options.get("xml-text");
   if (file !== undefined) return { file };
   if (text !== undefined) return { text };
   return options.has("xml-pipe") ? { file: "-" } : undefined;

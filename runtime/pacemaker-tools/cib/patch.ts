@@ -1,4 +1,5 @@
-// Writes and applies patch sets as Pacemaker's tools exchange them: <diff format="2">. Source: the behaviour of crm_diff and cibadmin 2.1.5.
+// Writes and applies patch sets as Pacemaker's tools exchange them: <diff format="2">. Source: the behaviour of
+// crm_diff and cibadmin 2.1.5.
 //
 // Unlike the cluster's own (kernel/cib/patchset.ts), these may meet a document that has changed since they were made.
 
@@ -90,7 +91,10 @@ interface Placement {
   readonly child: Element;
 }
 
-/** Deletions and attribute changes come first, then creations and moves by position. Checks no version. @throws ToolError */
+/**
+ * Deletions and attribute changes come first, then creations and moves by position. Checks no version. @throws
+ * ToolError
+ */
 export function applyPatch(document: Element, patch: Element): Element {
   if (patch.name !== "diff" || patch.attributes["format"] !== "2")
     throw new ToolError("invalidData", 'The input is not a <diff format="2">. Create it with crm_diff.');

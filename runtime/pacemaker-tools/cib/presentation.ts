@@ -1,7 +1,8 @@
 // Converts between the stored CIB and the one that Pacemaker's tools see.
 //
-// Tools expect some properties that describe the cluster software. Storing them would add a change to the history at each upgrade. And front ends report
-// the cluster's own records (model/records/safety-state.ts) as unknown options, so cibadmin leaves those out.
+// Tools expect some properties that describe the cluster software. Storing them would add a change to the history at
+// each upgrade. And front ends report the cluster's own records (model/records/safety-state.ts) as unknown options, so
+// cibadmin leaves those out.
 
 import { childNamed, type Element, element, sameKey, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { withToolFeatureSet } from "../../kernel/cib/version.ts";
@@ -65,7 +66,10 @@ export function withoutRecords(cib: Element): Element {
   return updateSection(bare, "nodes", (nodes) => mapChildren(nodes, (node) => withoutPairs(node, isNodeRecord)));
 }
 
-/** Spells the types of Systole's fence devices as front ends accept them. The history must agree, or a simulation would restart the devices. */
+/**
+ * Spells the types of Systole's fence devices as front ends accept them. The history must agree, or a simulation would
+ * restart the devices.
+ */
 export function withFrontEndDeviceTypes(one: Element): Element {
   const { class: kind, type = "" } = one.attributes;
   const plugin = kind === "stonith" ? pluginOfDevice(type) : undefined;
@@ -73,7 +77,10 @@ export function withFrontEndDeviceTypes(one: Element): Element {
   return kind === undefined ? mapChildren(one, withFrontEndDeviceTypes) : one;
 }
 
-/** The reverse of the above: `wanted` with what `stored` hides, and without what was only shown. What is unchanged keeps its place. */
+/**
+ * The reverse of the above: `wanted` with what `stored` hides, and without what was only shown. What is unchanged keeps
+ * its place.
+ */
 export function toStored(wanted: Element, stored: Element, clusterName: string): Element {
   // Rules see only a stored name.
   const isNameUsed = findFirst(wanted, [], ({ attributes }) =>

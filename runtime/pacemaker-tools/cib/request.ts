@@ -1,4 +1,5 @@
-// A change of the whole CIB document, as cibadmin and crm_shadow make it, and the checks that it passes on a file and in the cluster alike.
+// A change of the whole CIB document, as cibadmin and crm_shadow make it, and the checks that it passes on a file and
+// in the cluster alike.
 
 import { withoutComments } from "../../kernel/cib/comment.ts";
 import type { Element } from "../../kernel/cib/element.ts";

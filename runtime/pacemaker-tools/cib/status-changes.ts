@@ -1,4 +1,5 @@
-// Translates an edit of the status section into requests. The cluster maintains that section, so only transient attributes and tickets can be set.
+// Translates an edit of the status section into requests. The cluster maintains that section, so only transient
+// attributes and tickets can be set.
 
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
@@ -74,7 +75,8 @@ function requireSameState(node: string, present: Element, wanted: Element | unde
 function changedValues(present: readonly Element[], wanted: readonly Element[]): [string, string | null][] {
   const valuesOf = (pairs: readonly Element[]) =>
     new Map(pairs.map(({ attributes: { name = "", value } }) => [name, value]));
-  const [before, after] = [valuesOf(present), valuesOf(wanted)];
+  const before = valuesOf(present);
+  const after = valuesOf(wanted);
   return [...new Set([...before.keys(), ...after.keys()])]
     .filter((name) => before.get(name) !== after.get(name))
     .map((name) => [name, after.get(name) ?? null]);
@@ -83,12 +85,15 @@ function changedValues(present: readonly Element[], wanted: readonly Element[]):
 /** One edit for each ticket, because a change of the status is not checked against concurrent ones. */
 function ticketEdits(before: Element, after: Element): CibEdit[] {
   const ticketsOf = (cib: Element): Element => childNamed(statusOf(cib), "tickets") ?? element("tickets");
-  const [present, wanted] = [ticketsOf(before), ticketsOf(after)];
+  const present = ticketsOf(before);
+  const wanted = ticketsOf(after);
   const parent = [{ name: "status" }, { name: "tickets" }];
   const counterpart = (tickets: Element, one: Element) => childNamed(tickets, one.name, one.attributes["id"]);
 
-  // A copy of the CIB has the records of its time. A ticket that still matches them was not edited, and must not be rolled back.
-  const [records, states] = [recordsIn(statusOf(after)), statesIn(statusOf(after))];
+  // A copy of the CIB has the records of its time. A ticket that still matches them was not edited, and must not be
+  // rolled back.
+  const records = recordsIn(statusOf(after));
+  const states = statesIn(statusOf(after));
   const isEdited = ({ attributes: { id = "" } }: Element) => {
     const record = records.find((candidate) => candidate.id === id);
     return records.length === 0 || !isSameState(record && shownState(record), states.get(id));

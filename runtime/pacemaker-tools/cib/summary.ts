@@ -1,4 +1,5 @@
-// Describes the difference of two configurations in one line, for the history. It names no value that could be a secret.
+// Describes the difference of two configurations in one line, for the history. It names no value that could be a
+// secret.
 
 import { diffElements } from "../../kernel/cib/diff.ts";
 import type { Element } from "../../kernel/cib/element.ts";

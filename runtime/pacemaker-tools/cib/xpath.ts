@@ -9,7 +9,8 @@ import type { Position } from "./tree.ts";
 
 /** Source of the numbers: the DOM standard. */
 const NODE_TYPE = { element: 1, attribute: 2, comment: 8, document: 9 } as const;
-const [PRECEDING, FOLLOWING] = [2, 4];
+const PRECEDING = 2;
+const FOLLOWING = 4;
 
 /** As much of a DOM node as the library reads. */
 class DomNode {

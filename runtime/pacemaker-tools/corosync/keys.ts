@@ -1,4 +1,5 @@
-// The keys of Corosync's configuration map that have a counterpart in Systole. The parameters of its token protocol have none.
+// The keys of Corosync's configuration map that have a counterpart in Systole. The parameters of its token protocol
+// have none.
 
 import { compareText } from "../../model/values/text.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";

@@ -1,4 +1,5 @@
-// Leaves a call to Corosync's own program wherever Corosync may be in charge. Agents find our programs first in their PATH.
+// Leaves a call to Corosync's own program wherever Corosync may be in charge. Agents find our programs first in their
+// PATH.
 
 import { spawn } from "node:child_process";
 import { closeSync, existsSync, openSync, readSync } from "node:fs";

@@ -20,7 +20,10 @@ function standingOf({ standing }: StatusReport): Standing {
   return standing;
 }
 
-/** Undefined without an arbiter. It backs a partition that has quorum, and half of the votes have that only with its vote. */
+/**
+ * Undefined without an arbiter. It backs a partition that has quorum, and half of the votes have that only with its
+ * vote.
+ */
 function arbiterOf(report: StatusReport): { readonly isAlive: boolean; readonly votes: number } | undefined {
   if (report.arbiter?.votes !== true) return undefined;
   const { quorate, votes, expectedVotes } = standingOf(report);

@@ -1,7 +1,9 @@
-// Answers a fence request of dlm_controld. DLM releases the locks of the failed node when this returns, so it returns only for an observed fence.
+// Answers a fence request of dlm_controld. DLM releases the locks of the failed node when this returns, so it returns
+// only for an observed fence.
 //
-// The cluster loses a node at the same moment as DLM, and fences it by itself, with the delays that decide a fence race. So this waits, and requests a
-// fence only if the cluster does not. It never gives up: after a failure, DLM would block its file systems until "dlm_tool fence_ack".
+// The cluster loses a node at the same moment as DLM, and fences it by itself, with the delays that decide a fence
+// race. So this waits, and requests a fence only if the cluster does not. It never gives up: after a failure, DLM would
+// block its file systems until "dlm_tool fence_ack".
 
 import type { CorosyncNode } from "../../../sdk/corosync.ts";
 import { sameText } from "../../model/values/text.ts";
@@ -19,7 +21,10 @@ const NOTICE_MS = 15_000;
 const LOST_MS = 60_000;
 /** Time for the cluster to start DLM on a machine that has rebooted by itself. dlm_controld then ends its request. */
 const REJOIN_MS = 120_000;
-/** Records have the coordinator's time. One that appears during the wait is allowed this much; an older one is history that this node has only now learned. */
+/**
+ * Records have the coordinator's time. One that appears during the wait is allowed this much; an older one is history
+ * that this node has only now learned.
+ */
 const MAX_CLOCK_SKEW_MS = 60_000;
 
 /** Corosync's ids need not be the cluster's. Like the backend, this matches by name, or else by address. */

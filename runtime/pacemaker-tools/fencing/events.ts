@@ -7,8 +7,8 @@ import { sameText } from "../../model/values/text.ts";
 import type { FenceRecord } from "../../services/fencer/types.ts";
 
 /**
- * An attribute of <status> that lists the records which a cleanup has hidden. The fencer keeps them: it needs them to finish a reboot after a takeover,
- * and each node would send its copy again.
+ * An attribute of <status> that lists the records which a cleanup has hidden. The fencer keeps them: it needs them to
+ * finish a reboot after a takeover, and each node would send its copy again.
  */
 const CLEARED = "systole-cleared-fences";
 /** Pacemaker's number for an operation that is being executed. */
@@ -53,7 +53,10 @@ function requesterOf({ cause, by }: FenceRecord): { readonly client: string; rea
 const ACTIONS = { off: "turning off", on: "unfencing", reboot: "reboot" } as const;
 const STATES = { done: "successful", failed: "failed", pending: "pending" } as const;
 
-/** The detailed form. `all` is the result of `fenceEvents` if the whole history is shown; without it the record is the last of its kind. */
+/**
+ * The detailed form. `all` is the result of `fenceEvents` if the whole history is shown; without it the record is the
+ * last of its kind.
+ */
 export function describeEvent(record: FenceRecord, all?: readonly FenceRecord[]): string {
   const { action, target, state, by } = record;
   const { client, origin } = requesterOf(record);

@@ -1,4 +1,5 @@
-// The edits of `stonith_admin --register-level` and `--deregister-level`. A target is NAME, @PATTERN or ATTRIBUTE=VALUE.
+// The edits of `stonith_admin --register-level` and `--deregister-level`. A target is NAME, @PATTERN or
+// ATTRIBUTE=VALUE.
 
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { configSection } from "../../model/cib/sections.ts";

@@ -1,7 +1,8 @@
 // Requests a fence, and reports success only when the fence history shows it.
 //
-// The response alone does not prove that. A request joins a fence that is under way, even one with another action. It ends without a fence if the target
-// has rebooted meanwhile. And the next coordinator carries it on if the target is the coordinator.
+// The response alone does not prove that. A request joins a fence that is under way, even one with another action. It
+// ends without a fence if the target has rebooted meanwhile. And the next coordinator carries it on if the target is
+// the coordinator.
 
 import { type FenceOptions, fence } from "../../client/fencing.ts";
 import { queryReport, type Session } from "../../client/session.ts";

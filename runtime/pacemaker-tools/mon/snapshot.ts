@@ -72,7 +72,10 @@ const RECORDED_AS: Partial<Record<NodeState, Readonly<Record<string, string>>>> 
   unclean: { ...ABSENT, expected: "member" },
 };
 
-/** Only a primary partition writes the CIB, so that of any other still has the lost nodes as online. Before its first view, a node has seen nobody. */
+/**
+ * Only a primary partition writes the CIB, so that of any other still has the lost nodes as online. Before its first
+ * view, a node has seen nobody.
+ */
 function withMembership({ cib, standing }: StatusReport, nodes: readonly NodeFacts[]): Element {
   const states = nodes.flatMap(({ id, name, type, state, nodeState }) => {
     const isUnseen = standing === undefined || (nodeState === undefined && state !== "pending");

@@ -1,4 +1,5 @@
-// The checkpoints of pcs. Checkpoint N is the configuration after change N of the history, which the node redacts for read-only users.
+// The checkpoints of pcs. Checkpoint N is the configuration after change N of the history, which the node redacts for
+// read-only users.
 
 import { join } from "node:path";
 import { readDocument, readHistory } from "../../client/cib/history.ts";

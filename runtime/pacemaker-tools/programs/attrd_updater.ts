@@ -68,9 +68,13 @@ function parseDelay(text: string | undefined, { resource }: ToolContext): number
   throw new ToolError("usage", `The --delay "${text}" is not a duration such as 5s.`);
 }
 
-/** Fails if no node has the attribute, and prints an empty value if only others do. Agents evaluate the line as shell code. */
+/**
+ * Fails if no node has the attribute, and prints an empty value if only others do. Agents evaluate the line as shell
+ * code.
+ */
 async function query(context: ToolContext, name: string, node: string | undefined, asXml: boolean): Promise<void> {
-  const [local, cib] = [await context.localNode(), await context.cib.read()];
+  const local = await context.localNode();
+  const cib = await context.cib.read();
   const wanted = node === undefined ? undefined : requireNode(cib, node).name;
   const values = allNodes(cib).flatMap(({ id, name: host }) => {
     const value = readTransient(cib, local, { id, name: host }, name);

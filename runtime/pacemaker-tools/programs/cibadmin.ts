@@ -62,7 +62,8 @@ export const tool = defineTool({
 });
 
 function placement(options: Given): Placement {
-  const [command, xpath] = [commandOf(options), options.get("xpath")];
+  const command = commandOf(options);
+  const xpath = options.get("xpath");
   if (command === "empty" || command === "features") return "node";
   if (command !== "query") return "process";
   if (xpath === undefined) return SMALL_SCOPES.includes(options.get("scope")) ? "node" : "node-if-small";
@@ -109,7 +110,8 @@ async function change(command: (typeof CHANGES)[number], options: Given, context
       `--${command} is considered dangerous, so the --force flag is required. Nothing was changed.`,
     );
 
-  const [xpath, source] = [options.get("xpath"), inputSource(options)];
+  const xpath = options.get("xpath");
+  const source = inputSource(options);
   const target =
     xpath === undefined
       ? { scope: scopePath(options.get("scope")), select: undefined }

@@ -52,7 +52,8 @@ export const tool = defineTool({
     if (name === "") throw new ToolError("usage", "The --name is empty.");
     if (name !== undefined && pattern !== undefined)
       throw new ToolError("usage", "Give --name or --pattern, not both.");
-    const [set, fallback] = [options.get("set-name") || undefined, options.get("default")];
+    const set = options.get("set-name") || undefined;
+    const fallback = options.get("default");
     const command = { ...sharedParts(options, context), scope, utilization, name, pattern, set, fallback };
     await runAttributeCommand(context, command);
     return "ok";

@@ -23,7 +23,8 @@ export const tool = defineTool({
   unsupported: { "--attr-id -i --lifetime -l": "It has no effect in Pacemaker either. Leave it out." },
   placement: (options) => (options.last("query", "delete", "attr-value") === "query" ? "node" : "process"),
   run: async (options, context) => {
-    const [command, resource] = [options.last("query", "delete", "attr-value"), options.get("resource")];
+    const command = options.last("query", "delete", "attr-value");
+    const resource = options.get("resource");
     if (command === undefined) throw new ToolError("usage", "Must specify a command: --query or --delete.");
     if (!resource) throw new ToolError("usage", "A resource name is required: --resource.");
     if ((options.get("attr-value") ?? "0") !== "0") throw new ToolError("usage", "A fail count can only be set to 0.");

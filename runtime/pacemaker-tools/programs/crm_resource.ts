@@ -1,4 +1,5 @@
-// crm_resource: chooses the command, and where it runs. Each command is loaded on demand, because the node runs some of them.
+// crm_resource: chooses the command, and where it runs. Each command is loaded on demand, because the node runs some of
+// them.
 
 import { ToolError } from "../exit-codes.ts";
 import {

@@ -83,7 +83,8 @@ function show(query: (typeof QUERIES)[number], options: Given, context: ToolCont
 
 /** booth grants a ticket and sets its attributes in one call: `-g -S owner -v 1 -S expires -v 2`. */
 function changesOf(options: Given): Changes {
-  const [names, values] = [options.all("set-attr"), options.all("attr-value")];
+  const names = options.all("set-attr");
+  const values = options.all("attr-value");
   if (names.length !== values.length) throw new ToolError("usage", "Give one --attr-value for each --set-attr.");
   const entries = options.given.flatMap(([option, value]): [string, string | null][] => {
     if (option === "set-attr") return [[value, values.shift() ?? ""]];

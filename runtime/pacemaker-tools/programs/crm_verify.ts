@@ -1,5 +1,5 @@
-// crm_verify: checks a CIB. crmsh runs it before each commit, reports each line, and refuses to commit unless it succeeds. So the advice that only
-// Systole gives is printed from -VVV on, and never fails the check.
+// crm_verify: checks a CIB. crmsh runs it before each commit, reports each line, and refuses to commit unless it
+// succeeds. So the advice that only Systole gives is printed from -VVV on, and never fails the check.
 
 import { scheduleNow } from "../../client/change/plan.ts";
 import { formatXml } from "../../formats/xml.ts";

@@ -1,4 +1,5 @@
-// dlm_stonith: the fence agent of dlm_controld, which finds it in the PATH that the agent ocf:pacemaker:controld has given it.
+// dlm_stonith: the fence agent of dlm_controld, which finds it in the PATH that the agent ocf:pacemaker:controld has
+// given it.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { thisUser } from "../../client/caller.ts";

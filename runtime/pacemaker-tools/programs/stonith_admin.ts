@@ -86,7 +86,8 @@ function durationMs(options: Given, name: "timeout" | "tolerance" | "delay"): nu
 
 async function runFence(action: FenceAction, node: string, options: Given, output: Output): Promise<void> {
   const timeoutMs = durationMs(options, "timeout") || DEFAULT_TIMEOUT_MS;
-  const [toleranceMs, delayMs] = [durationMs(options, "tolerance"), durationMs(options, "delay")];
+  const toleranceMs = durationMs(options, "tolerance");
+  const delayMs = durationMs(options, "delay");
   try {
     if (toleranceMs > 0 && (await isFencedRecently(output, node, action, toleranceMs))) return;
     await sleep(delayMs);
@@ -183,7 +184,8 @@ const RUN: Readonly<
   "list-targets": (device, _, output) => printTargets(output, device),
   query: (device, _, output) => checkDevice(output, device),
   "register-level": (target, options, { cib }) => {
-    const [index, devices] = [indexOf(options), options.all("device").flatMap((list) => list.split(","))];
+    const index = indexOf(options);
+    const devices = options.all("device").flatMap((list) => list.split(","));
     if (devices.length === 0) throw new ToolError("usage", "--register-level needs at least one --device.");
     return cib.change((current) => registerLevel(current, target, index, devices));
   },

@@ -1,4 +1,5 @@
-// systole-pcs: the commands for which pcs would use pcsd or Pacemaker's own files. Only run-pcs.py calls it, so it is not installed in /usr/sbin.
+// systole-pcs: the commands for which pcs would use pcsd or Pacemaker's own files. Only run-pcs.py calls it, so it is
+// not installed in /usr/sbin.
 
 import { ToolError } from "../exit-codes.ts";
 import { listCheckpoints, restoreCheckpoint, saveCheckpoints } from "../pcs/checkpoints.ts";
@@ -18,7 +19,8 @@ export const tool = defineTool({
   options: OPTIONS,
   positional: true,
   run: async (options, context) => {
-    const [directory, restored] = [options.get("save-checkpoints"), options.get("restore-checkpoint")];
+    const directory = options.get("save-checkpoints");
+    const restored = options.get("restore-checkpoint");
     if (options.has("sbd-status")) await showSbdStatus(context, options.has("full"));
     else if (options.has("list-checkpoints")) await listCheckpoints(context);
     else if (directory !== undefined) await saveCheckpoints(context, directory, options.positional);

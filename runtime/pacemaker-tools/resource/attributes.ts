@@ -166,7 +166,10 @@ function setPair(cib: Element, owner: ResourcePlace, selector: Selector, value: 
   return { edits: [edit], lines: [line(idOf(pair), setId)] };
 }
 
-/** Values that the operator configured stay in the configuration file, because a new cluster needs them. Utilization is measured. */
+/**
+ * Values that the operator configured stay in the configuration file, because a new cluster needs them. Utilization is
+ * measured.
+ */
 function agentEdits(cib: Element, owner: ResourcePlace, selector: Selector, value: string, { edits }: Step) {
   const { kind, name, setId, pairId } = selector;
   const isNew = pairsOf(owner, selector).length === 0;

@@ -120,7 +120,10 @@ export class ResourceCall {
     return place;
   }
 
-  /** For commands that would affect all instances although only one was named. An agent knows itself only by its instance. */
+  /**
+   * For commands that would affect all instances although only one was named. An agent knows itself only by its
+   * instance.
+   */
   wholeResourceId(cib: Element): string {
     const { id = "" } = this.place(cib).element.attributes;
     if (id === this.resourceId() || this.context.resource !== undefined) return id;

@@ -1,4 +1,5 @@
-// crm_resource --cleanup and --refresh. The cluster's cleanup request always probes again, so --cleanup sends it only for what has failed.
+// crm_resource --cleanup and --refresh. The cluster's cleanup request always probes again, so --cleanup sends it only
+// for what has failed.
 
 import { membersBelow, refuseOlderNodes } from "../../client/older-nodes.ts";
 import { skippedByText } from "../../client/older-texts.ts";

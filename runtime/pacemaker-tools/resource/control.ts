@@ -42,7 +42,8 @@ export const restart: Handler = async (call) => {
   const session = await call.liveSession("restart");
   const timeoutMs = call.timeoutMs() ?? WAIT_TIMEOUT_MS;
   const cib = await call.context.cib.read();
-  const [id, node] = [call.wholeResourceId(cib), call.node(cib)];
+  const id = call.wholeResourceId(cib);
+  const node = call.node(cib);
   if (!whereabouts(cib, id).active.some((name) => name === (node ?? name))) {
     const where = node === undefined ? "anywhere" : `on ${node}`;
     throw failure("noSuchObject", `Not restarted: ${id} does not run ${where}.`);

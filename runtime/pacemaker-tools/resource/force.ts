@@ -1,7 +1,8 @@
 // crm_resource --validate and --force-start, -stop and -check: one action of an agent on this node, with its output.
 //
-// Pacemaker starts a resource behind the cluster's back. Here a start is refused if a second copy could result at that time, and the cluster probes afterwards, so that
-// it knows what runs. A plugin keeps its state in the node, so only the cluster can start it.
+// Pacemaker starts a resource behind the cluster's back. Here a start is refused if a second copy could result at that
+// time, and the cluster probes afterwards, so that it knows what runs. A plugin keeps its state in the node, so only
+// the cluster can start it.
 
 import { cleanupResources } from "../../client/resources/control.ts";
 import { checkDebugStart } from "../../client/resources/debug.ts";
@@ -160,7 +161,9 @@ export const validate: Handler = async (call) => {
 
 function described(call: ResourceCall): Subject {
   const { options } = call;
-  const [kind, provider, type] = [options.get("class"), options.get("provider"), options.get("agent")];
+  const kind = options.get("class");
+  const provider = options.get("provider");
+  const type = options.get("agent");
   if (options.has("resource"))
     throw new ToolError("usage", "Name either a resource, or an agent with --class, --provider and --agent.");
   if (kind === undefined || type === undefined || (kind === "ocf") !== (provider !== undefined))

@@ -86,7 +86,8 @@ export const operations: Handler = async (call) => {
   const { options, context } = call;
   const cib = await context.cib.read();
   const cluster = clusterOf(cib);
-  const [id, name] = [options.get("resource"), call.node(cib)];
+  const id = options.get("resource");
+  const name = call.node(cib);
   if (id !== undefined) requireResource(cluster, id);
   const isAll = options.last("list-operations", "list-all-operations") === "list-all-operations";
   const found = recordedNodes(cluster).flatMap((node) => {

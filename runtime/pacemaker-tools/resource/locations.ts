@@ -1,4 +1,5 @@
-// crm_resource --move, --ban and --clear, with the constraints that Pacemaker writes. `systole resource clear` deletes them, too.
+// crm_resource --move, --ban and --clear, with the constraints that Pacemaker writes. `systole resource clear` deletes
+// them, too.
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
@@ -35,7 +36,8 @@ const nowEpochSeconds = (): number => Math.floor(Date.now() / 1_000);
 function endOfLifetime({ options }: ResourceCall): string | undefined {
   const text = options.get("lifetime");
   if (text === undefined) return undefined;
-  const [duration, epochSeconds] = [parseIsoDuration(text), nowEpochSeconds()];
+  const duration = parseIsoDuration(text);
+  const epochSeconds = nowEpochSeconds();
   const end = duration === undefined ? 0 : addDuration({ epochSeconds, zoneMinutes: 0 }, duration);
   if (end > epochSeconds && parseInstant(formatInstant(end)) === end) return formatInstant(end);
   throw new ToolError("usage", `"${text}" is not a lifetime. Give one in ISO 8601, such as PT30M or P1D.`);
@@ -112,7 +114,8 @@ async function apply(call: ResourceCall, summary: string, stepFor: (cib: Element
 export const moveOrBan: Handler = async (call) => {
   const { options } = call;
   const command = options.last("move", "ban");
-  const [promoted, until] = [options.has("promoted"), endOfLifetime(call)];
+  const promoted = options.has("promoted");
+  const until = endOfLifetime(call);
   const state = command === "ban" && options.has("node") ? undefined : await import("./state.ts");
   return apply(call, `${command} ${call.resourceId()}`, (cib) => {
     const request = { resource: call.wholeResourceId(cib), promoted, until };
@@ -127,7 +130,8 @@ export const clear: Handler = (call) => {
   const { options } = call;
   if (options.has("expired")) return apply(call, "clear expired moves", (cib) => clearExpired(cib, call));
   return apply(call, `clear ${call.resourceId()}`, (cib) => {
-    const [resource, node] = [call.wholeResourceId(cib), call.node(cib)];
+    const resource = call.wholeResourceId(cib);
+    const node = call.node(cib);
     const forNode = new Set(orThrow(clearEdits(cib, resource, node)).edits.map(deletedId));
     const edits = orThrow(clearEdits(cib, resource)).edits.filter(
       (edit) => forNode.has(deletedId(edit)) || (options.has("force") && isPreference(edit)),
@@ -137,7 +141,8 @@ export const clear: Handler = (call) => {
 };
 
 function clearExpired(cib: Element, call: ResourceCall): Step {
-  const [resource, node] = [call.options.has("resource") ? call.wholeResourceId(cib) : undefined, call.node(cib)];
+  const resource = call.options.has("resource") ? call.wholeResourceId(cib) : undefined;
+  const node = call.node(cib);
   const edits = childrenNamed(configSection(cib, "constraints"), "rsc_location").flatMap((location): CibEdit[] => {
     const rule = childNamed(location, "rule");
     const { id = "", rsc, role = rule?.attributes["role"] ?? "" } = location.attributes;

@@ -27,8 +27,8 @@ function isClone(resource: Element | undefined): resource is Element {
 }
 
 /**
- * A value on a member overrides that of its group or clone, so members that have one are changed. A clone and its content are one service, whose new
- * values go to the clone.
+ * A value on a member overrides that of its group or clone, so members that have one are changed. A clone and its
+ * content are one service, whose new values go to the clone.
  */
 export function ownersOf(cib: Element, place: ResourcePlace, hasValue: (place: ResourcePlace) => boolean): Owners {
   const { element, parents } = place;

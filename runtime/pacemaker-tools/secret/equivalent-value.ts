@@ -1,4 +1,5 @@
-// Replaces a parameter's value by one that means the same, such as a password by the reference to it, without a restart.
+// Replaces a parameter's value by one that means the same, such as a password by the reference to it, without a
+// restart.
 //
 // The same change gives the operation history the digests of the new value. See docs/internals/replicated-state.md.
 
@@ -34,10 +35,14 @@ function edited(cib: Element, edits: readonly CibEdit[]): Element {
   return result.cib;
 }
 
-/** An entry that was outdated before keeps its digests, and so its restart. Monitors are rescheduled, which disturbs nothing. */
+/**
+ * An entry that was outdated before keeps its digests, and so its restart. Monitors are rescheduled, which disturbs
+ * nothing.
+ */
 function digestEdits(before: Element, after: Element): CibEdit[] {
   const options = { nowEpochSeconds: Math.floor(Date.now() / 1000), md5Hex, timeZoneOffsetMinutes: localZone };
-  const [old, next] = [define(before, options), define(after, options)];
+  const old = define(before, options);
+  const next = define(after, options);
   const nodes = new Map(observe(old).nodes.map((node) => [node.name, node]));
   const [oldPrimitives, nextPrimitives] = [old, next].map(
     ({ primitives }) => new Map(primitives.map((one) => [one.id, one])),
@@ -45,7 +50,9 @@ function digestEdits(before: Element, after: Element): CibEdit[] {
 
   return histories(before).flatMap(({ nodeName, history, path }) => {
     const id = baseId(history.attributes["id"] ?? "");
-    const [node, was, is] = [nodes.get(nodeName), oldPrimitives?.get(id), nextPrimitives?.get(id)];
+    const node = nodes.get(nodeName);
+    const was = oldPrimitives?.get(id);
+    const is = nextPrimitives?.get(id);
     if (node === undefined || was === undefined || is === undefined) return [];
 
     return history.children

@@ -1,4 +1,5 @@
-// Runs esbuild for every bundle in dist/, and records which files went in, so that no package is bundled without its licence.
+// Runs esbuild for every bundle in dist/, and records which files went in, so that no package is bundled without its
+// licence.
 
 import { resolve } from "node:path";
 import * as esbuild from "esbuild";

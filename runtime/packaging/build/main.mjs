@@ -1,5 +1,5 @@
-// Builds dist/: the program, its worker threads, the libraries and the bundled plugins. Everything but esbuild is bundled.
-// If no source is newer than the last build, it only updates the commit in dist/version.
+// Builds dist/: the program, its worker threads, the libraries and the bundled plugins. Everything but esbuild is
+// bundled. If no source is newer than the last build, it only updates the commit in dist/version.
 
 import {
   chmodSync,
@@ -79,7 +79,9 @@ const SHORT = { minifyWhitespace: true, minifySyntax: true, lineLimit: 200 };
 /** Plugins and the sandbox guest import only modules without I/O (`node:crypto`). */
 const CLOSED = { ...OPTIONS, platform: "neutral", banner: {}, external: ["node:*"] };
 
-/** These are bundled into users' code, which must run in the sandbox: see runtime/plugin-host/package/release-module.ts. */
+/**
+ * These are bundled into users' code, which must run in the sandbox: see runtime/plugin-host/package/release-module.ts.
+ */
 const MODULE_OPTIONS = {
   entryPoints: {
     sdk: "sdk/mod.ts",

@@ -34,8 +34,8 @@ export async function precompiledResponses() {
 }
 
 /**
- * esbuild would export through getters, which are slow to load and to call. No export changes later (test/tidy.test.ts), so an object will do.
- * A chunk has at most one `export`, its last statement.
+ * esbuild would export through getters, which are slow to load and to call. No export changes later
+ * (test/tidy.test.ts), so an object will do. A chunk has at most one `export`, its last statement.
  */
 function withPlainExports(text) {
   return text.replace(/\bexport\s*\{([^}]*)\};\s*$/, (_, list) => {

@@ -1,5 +1,6 @@
-// Writes the types of the sandbox into the directory named by the argument: a copy of @types/node in which only what works there has a value.
-// Every type stays, because the declarations of libraries refer to them. New projects check their plugin against these.
+// Writes the types of the sandbox into the directory named by the argument: a copy of @types/node in which only what
+// works there has a value. Every type stays, because the declarations of libraries refer to them. New projects check
+// their plugin against these.
 
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";

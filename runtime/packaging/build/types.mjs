@@ -33,7 +33,10 @@ export function findCompiler() {
   }
 }
 
-/** Half the CPU time of the defaults, with which each thread infers the same types again and the compiler's Go runtime collects garbage often. */
+/**
+ * Half the CPU time of the defaults, with which each thread infers the same types again and the compiler's Go runtime
+ * collects garbage often.
+ */
 function compile(compiler, root, options) {
   const settings = { cwd: root, env: { ...process.env, GOGC: "400" }, stdio: ["ignore", "inherit", "inherit"] };
   execFileSync(process.execPath, [compiler, "--singleThreaded", ...options], settings);

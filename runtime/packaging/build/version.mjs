@@ -34,7 +34,9 @@ export function versionOf(root, sources) {
   return `${version}+${commitOf(root, sources)}`;
 }
 
-/** The version is in no bundle, so a commit that changes no source needs no new build. runtime/os/version.ts reads it. */
+/**
+ * The version is in no bundle, so a commit that changes no source needs no new build. runtime/os/version.ts reads it.
+ */
 export function writeVersion(directory, version) {
   const file = join(directory, "version");
   if (existsSync(file) && readFileSync(file, "utf8").trim() === version) return;

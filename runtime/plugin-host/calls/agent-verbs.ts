@@ -1,4 +1,5 @@
-// Maps verbs to an agent's functions, and their return values to executor outcomes. Shared by the node and `testCluster`.
+// Maps verbs to an agent's functions, and their return values to executor outcomes. Shared by the node and
+// `testCluster`.
 
 import { actionPath } from "../../../sdk/agent-traits.ts";
 import type { FailoverReport } from "../../../sdk/failover-report.ts";
@@ -133,7 +134,10 @@ export function exclusiveRefusal(manifest: Manifest, call: AgentCall): AgentOutc
   return { outcome: "error", code: "not-configured", reason };
 }
 
-/** Rejects as the agent does. A missing function is `unimplemented`, except for notify, the vetoes, and a reload that only has to take the new values. */
+/**
+ * Rejects as the agent does. A missing function is `unimplemented`, except for notify, the vetoes, and a reload that
+ * only has to take the new values.
+ */
 export async function performVerb(agent: CallableAgent, call: AgentCall): Promise<VerbResult> {
   const { verb } = call;
   const { name, functions, reloadable } = agent.manifest;

@@ -1,5 +1,5 @@
-// Performs the calls of resource agents. The dispatcher (services/start-records/) decides what to invoke; this file resolves the secrets of each invocation,
-// and hands it to a plugin or a script.
+// Performs the calls of resource agents. The dispatcher (services/start-records/) decides what to invoke; this file
+// resolves the secrets of each invocation, and hands it to a plugin or a script.
 
 import { AgentError } from "../../../sdk/mod.ts";
 import { parseWatches, type Watch } from "../../../sdk/watch.ts";
@@ -52,7 +52,10 @@ export class AgentCalls {
   /** The missing secret that was last reported as an event, by resource. */
   readonly #warnings = new Map<string, string>();
   readonly #warnedOfWatch = new Set<string>();
-  /** The plugin that was last invoked for each resource that may run. Its record may lack that name, or be missing on the disk. */
+  /**
+   * The plugin that was last invoked for each resource that may run. Its record may lack that name, or be missing on
+   * the disk.
+   */
   readonly #invoked = new Map<string, string>();
 
   constructor(plugins: AgentSource, deps: InstanceDeps, scripts?: ScriptRunner, watches?: Watches) {

@@ -1,4 +1,5 @@
-// Delivers an alert to a plugin or a program, or checks that it could. Queues, backoff and dropping are in runtime/services/alerts/.
+// Delivers an alert to a plugin or a program, or checks that it could. Queues, backoff and dropping are in
+// runtime/services/alerts/.
 
 import * as Type from "typebox";
 import { Compile } from "typebox/compile";

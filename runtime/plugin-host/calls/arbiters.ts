@@ -1,4 +1,5 @@
-// Calls the arbiter plugin with this node's parameters. Any unclear result is an error, which the kernel treats as "possibly applied".
+// Calls the arbiter plugin with this node's parameters. Any unclear result is an error, which the kernel treats as
+// "possibly applied".
 
 import type { ArbiterCall, ArbiterOutcome } from "../../kernel/messages.ts";
 import { given, isRecord } from "../../kernel/objects.ts";

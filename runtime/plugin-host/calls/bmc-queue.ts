@@ -1,7 +1,8 @@
-// Serializes calls per BMC across this node's fence devices. Many BMCs refuse a second session, or confuse it with the first.
+// Serializes calls per BMC across this node's fence devices. Many BMCs refuse a second session, or confuse it with the
+// first.
 //
-// A more urgent call preempts a less urgent one, which is queued again: a fence never waits for a monitor, nor an "off" for an "on". Monitors also avoid the
-// BMCs that a fence on another node has reserved.
+// A more urgent call preempts a less urgent one, which is queued again: a fence never waits for a monitor, nor an "off"
+// for an "on". Monitors also avoid the BMCs that a fence on another node has reserved.
 
 import { Lifetime } from "../lifetime.ts";
 
@@ -11,7 +12,10 @@ export type Urgency = (typeof URGENCIES)[number];
 
 /** An aborted call that does not return holds its BMC no longer than this. */
 export const ABORT_GRACE_MS = 500;
-/** A monitor that had to wait is skipped after this share of its timeout, so that the wait never shows as a failure of the device. */
+/**
+ * A monitor that had to wait is skipped after this share of its timeout, so that the wait never shows as a failure of
+ * the device.
+ */
 const MONITOR_SHARE = 0.9;
 
 /** The monitor did not complete, because other calls needed the BMC. */

@@ -1,4 +1,5 @@
-// Finds the BMCs that a device call uses, and queues it for them (bmc-queue.ts). Plugins declare their BMC; fence agents have it in `ip`.
+// Finds the BMCs that a device call uses, and queues it for them (bmc-queue.ts). Plugins declare their BMC; fence
+// agents have it in `ip`.
 
 import { renamesOf } from "../../../sdk/parameters.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";

@@ -1,5 +1,6 @@
-// Tracks plugin calls and enforces their deadlines. At the deadline or on abort, the outcome is reported at once; the plugin's `ctx` is revoked, so it can have
-// no further effect. A call whose plugin still does not return is listed as hung.
+// Tracks plugin calls and enforces their deadlines. At the deadline or on abort, the outcome is reported at once; the
+// plugin's `ctx` is revoked, so it can have no further effect. A call whose plugin still does not return is listed as
+// hung.
 
 import { KINDS } from "../../model/plugin-kinds.ts";
 import { runClock } from "../../os/clock.ts";
@@ -12,8 +13,8 @@ import type { CallInFlight } from "../types.ts";
 /** A plugin that has not returned this long after the outcome of its call is reported as hung. */
 const HANG_REPORT_MS = 2_000;
 /**
- * With this many hung calls of a resource, the next waits for one to return. It is not refused, because a failed stop gets the node fenced, and
- * sandbox/session.ts kills a process with hung calls, which makes them return.
+ * With this many hung calls of a resource, the next waits for one to return. It is not refused, because a failed stop
+ * gets the node fenced, and sandbox/session.ts kills a process with hung calls, which makes them return.
  */
 const MAXIMUM_HUNG_CALLS = 8;
 /** The limit of `setTimeout`. */
@@ -47,7 +48,9 @@ export type Planners = {
 
 /** The calls in flight. */
 export interface Calls {
-  /** Never rejects, and resolves at the deadline at the latest, unless an aborted start of a process is still under way. */
+  /**
+   * Never rejects, and resolves at the deadline at the latest, unless an aborted start of a process is still under way.
+   */
   make<Kind extends CalledKind>(
     kind: Kind,
     call: PluginCalls[Kind]["call"],

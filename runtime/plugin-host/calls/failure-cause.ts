@@ -41,7 +41,10 @@ function joined(reason: string | undefined, cause: string): string {
   return reason ? `${reason.replace(/\.$/, "")}; ${cause}` : cause;
 }
 
-/** "stopped" counts, because only the executor knows whether it is a failure. `endsMs`: the deadline, by `performance.now()`. */
+/**
+ * "stopped" counts, because only the executor knows whether it is a failure. `endsMs`: the deadline, by
+ * `performance.now()`.
+ */
 export async function withCause(
   { verb }: AgentCall,
   outcome: AgentOutcome,

@@ -84,7 +84,10 @@ export function promotionAttribute(resource: string): string {
   return `master-${baseId(resource)}`;
 }
 
-/** Sets attributes of this node. Monitors repeat themselves, so an unchanged value is skipped and does not count against the limit. */
+/**
+ * Sets attributes of this node. Monitors repeat themselves, so an unchanged value is skipped and does not count against
+ * the limit.
+ */
 function attributeSetter(deps: InstanceDeps, limits: InstanceLimits): InstanceDeps["onAttribute"] {
   const lastSet = new Map<string, string | null>();
   return (name, value, dampeningMs) => {
@@ -132,7 +135,10 @@ function throttleDenials(notify: (text: string, code: PluginError["code"]) => vo
   };
 }
 
-/** `more`: built-in placeholders besides node and resource. Throws PluginError `plugin-parameters`, and AgentError for a missing secret. */
+/**
+ * `more`: built-in placeholders besides node and resource. Throws PluginError `plugin-parameters`, and AgentError for a
+ * missing secret.
+ */
 export async function createInstance(
   plugin: Manifest,
   resource: string,

@@ -1,5 +1,5 @@
-// Updates the start records when a value moves into a secret of the cluster, or out of one. Otherwise a service would be monitored and stopped with a
-// password that no rotation reaches, or with a secret that was deleted.
+// Updates the start records when a value moves into a secret of the cluster, or out of one. Otherwise a service would
+// be monitored and stopped with a password that no rotation reaches, or with a secret that was deleted.
 
 import { referencedSecret } from "../../model/records/cluster-secrets.ts";
 import type { StartRecords } from "../../services/start-records/records.ts";

@@ -96,7 +96,10 @@ export class PreflightCalls {
   readonly #plugins: AgentSource;
   readonly #deps: InstanceDeps;
   readonly #scripts: ScriptChecker | undefined;
-  /** Calls that have outlived their deadline, with their agents. Several would get the agent's process restarted, under the operations in it. */
+  /**
+   * Calls that have outlived their deadline, with their agents. Several would get the agent's process restarted, under
+   * the operations in it.
+   */
   readonly #hung = new Map<Promise<unknown>, string>();
 
   constructor(plugins: AgentSource, deps: InstanceDeps, scripts?: ScriptChecker) {

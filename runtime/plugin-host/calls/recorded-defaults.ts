@@ -1,4 +1,5 @@
-// The defaults in a start record. A service is monitored and stopped with those of its start, also by a version of its agent that has others.
+// The defaults in a start record. A service is monitored and stopped with those of its start, also by a version of its
+// agent that has others.
 
 import type { TObject } from "typebox";
 import { renamesOf, withFormerNames } from "../../../sdk/parameters.ts";

@@ -1,4 +1,5 @@
-// Records plugin calls with their capability calls and log lines for `systole dev`. Nothing is recorded unless a client has polled recently.
+// Records plugin calls with their capability calls and log lines for `systole dev`. Nothing is recorded unless a client
+// has polled recently.
 
 import { KINDS, referenceOf, type SandboxedKind } from "../../model/plugin-kinds.ts";
 import { type CapabilityCall, formatValue } from "../capabilities/call-trace.ts";

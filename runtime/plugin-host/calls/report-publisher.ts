@@ -1,5 +1,6 @@
-// Puts the latest report of each resource into its node attribute. Every change is replicated to all nodes, and a monitor may run ten times a
-// second: so changes are coalesced here, and do not count against the agent's own limit on attributes.
+// Puts the latest report of each resource into its node attribute. Every change is replicated to all nodes, and a
+// monitor may run ten times a second: so changes are coalesced here, and do not count against the agent's own limit on
+// attributes.
 
 import { given } from "../../kernel/objects.ts";
 import { type Report, reportAttribute, reportText } from "../../model/records/resource-report.ts";
@@ -37,7 +38,10 @@ function publishable(report: Report): Report {
   };
 }
 
-/** Bad news does not wait: the availability record would count the monitor as passed, and a prediction would count on a replica that is gone. */
+/**
+ * Bad news does not wait: the availability record would count the monitor as passed, and a prediction would count on a
+ * replica that is gone.
+ */
 function isWorse(report: Report, written: Report): boolean {
   const lacks = (nodesOf: (one: Report) => readonly string[] | undefined): boolean =>
     nodesOf(written)?.some((node) => !nodesOf(report)?.includes(node)) === true;
@@ -86,7 +90,10 @@ export class ReportPublisher {
     }
   }
 
-  /** An attribute survives a restart that keeps the services. Checked once for each sweep: most monitors never report, and must not pay for a lookup. */
+  /**
+   * An attribute survives a restart that keeps the services. Checked once for each sweep: most monitors never report,
+   * and must not pay for a lookup.
+   */
   #isLeftOver(name: string): boolean {
     if (this.#checked.has(name)) return false;
     this.#checked.add(name);

@@ -15,7 +15,10 @@ export function startedParameters(states: StateStore): ReadonlyMap<string, Agent
   return new Map(records.resources().map(({ id }) => [id, records.of(id)?.parameters ?? {}]));
 }
 
-/** What earlier processes of the node have started in this boot, and not seen stopped. Must be read before the plugin host opens. */
+/**
+ * What earlier processes of the node have started in this boot, and not seen stopped. Must be read before the plugin
+ * host opens.
+ */
 export function recordedResources(stateDirectory: string): ResourceIdentity[] {
   return openStartRecords(openStateStore(join(stateDirectory, "plugins", "state"))).resources();
 }

@@ -1,5 +1,5 @@
-// Keeps a sandbox's startup time out of an operation's timeout. A call whose plugin is still starting is reported as not begun; the executor then extends the
-// deadline and retries (services/executor/run.ts).
+// Keeps a sandbox's startup time out of an operation's timeout. A call whose plugin is still starting is reported as
+// not begun; the executor then extends the deadline and retries (services/executor/run.ts).
 
 import type { AgentCall, AgentOutcome, DeviceCall, DeviceOutcome, StillStarting } from "../../services/calls.ts";
 import type { PluginPool } from "../sandbox/plugin-pool.ts";

@@ -1,4 +1,5 @@
-// Turns events of the machine into early monitors. An event decides nothing: only the monitor says whether a service has failed.
+// Turns events of the machine into early monitors. An event decides nothing: only the monitor says whether a service
+// has failed.
 //
 // The events of a resource back off while they keep coming, so a crash loop or a flapping link degrades to polling.
 

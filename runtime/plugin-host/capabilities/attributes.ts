@@ -1,4 +1,5 @@
-// `ctx.attributes`: reads node attributes of any node, and sets those of this one. Attributes that control the cluster are refused.
+// `ctx.attributes`: reads node attributes of any node, and sets those of this one. Attributes that control the cluster
+// are refused.
 
 import { AgentError, type Attributes } from "../../../sdk/mod.ts";
 import { plainText } from "../../model/one-line.ts";

@@ -1,5 +1,6 @@
-// The audit log: one JSON line per permission check and per control request, allowed or not. Also derives the smallest manifest that allows what was logged.
-// Parameters appear as placeholders, so that the proposal fits other instances too. Secrets are never written.
+// The audit log: one JSON line per permission check and per control request, allowed or not. Also derives the smallest
+// manifest that allows what was logged. Parameters appear as placeholders, so that the proposal fits other instances
+// too. Secrets are never written.
 
 import { createWriteStream, type WriteStream } from "node:fs";
 import { finished } from "node:stream/promises";
@@ -162,7 +163,10 @@ export interface Proposal {
   readonly permissions: Permissions;
 }
 
-/** The smallest permissions per plugin that allow all logged requests, including denied ones. `unreadable` counts invalid lines. */
+/**
+ * The smallest permissions per plugin that allow all logged requests, including denied ones. `unreadable` counts
+ * invalid lines.
+ */
 export function proposePermissions(text: string): {
   readonly proposals: readonly Proposal[];
   readonly unreadable: number;

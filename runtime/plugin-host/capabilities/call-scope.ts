@@ -1,4 +1,5 @@
-// Tracks a call's open programs, connections and listeners. Each counts against the instance's limits, and is closed when the call ends.
+// Tracks a call's open programs, connections and listeners. Each counts against the instance's limits, and is closed
+// when the call ends.
 
 import type { Lifetime } from "../lifetime.ts";
 import type { Concurrent, InstanceLimits } from "./limits.ts";
@@ -17,7 +18,10 @@ export class CallScope {
     });
   }
 
-  /** Registers something before it is opened, and returns an idempotent release function. Throws if the call has ended, and PluginError at the limit. */
+  /**
+   * Registers something before it is opened, and returns an idempotent release function. Throws if the call has ended,
+   * and PluginError at the limit.
+   */
   add(kind: Concurrent, close: (reason: unknown) => void): () => void {
     this.lifetime.throwIfOver();
     const release = this.#limits.acquire(kind);

@@ -1,5 +1,5 @@
-// Builds the `ctx` of one call. It has only the declared capabilities; each checks the grants first, and is revoked at the deadline. Sandboxed plugins reach it
-// through sandbox/host-calls.ts, and transports get it directly.
+// Builds the `ctx` of one call. It has only the declared capabilities; each checks the grants first, and is revoked at
+// the deadline. Sandboxed plugins reach it through sandbox/host-calls.ts, and transports get it directly.
 
 import { setTimeout as wait } from "node:timers/promises";
 import { commandTimeout } from "../../../sdk/errors.ts";

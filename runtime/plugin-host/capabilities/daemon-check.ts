@@ -23,7 +23,10 @@ function privilegeProblem(program: string, options: DaemonOptions): string | und
   }
 }
 
-/** A program is executed before the node's privileges end, but an interpreter opens its script afterwards. The kernel decides, so ACLs count too. */
+/**
+ * A program is executed before the node's privileges end, but an interpreter opens its script afterwards. The kernel
+ * decides, so ACLs count too.
+ */
 async function checkScriptAccess(
   file: string,
   { user, group }: DaemonOptions,

@@ -1,7 +1,9 @@
-// Opens and bounds the log files of daemons. Output goes to files so that it needs no reader. A file that grows too long is truncated to its tail, which is
-// safe because the daemon only appends. Its first line then tells how much was dropped, so a position in the output stays valid.
+// Opens and bounds the log files of daemons. Output goes to files so that it needs no reader. A file that grows too
+// long is truncated to its tail, which is safe because the daemon only appends. Its first line then tells how much was
+// dropped, so a position in the output stays valid.
 //
-// A file is watched while idle, and polled while it grows. A renamed or deleted file is found through the daemon's descriptors.
+// A file is watched while idle, and polled while it grows. A renamed or deleted file is found through the daemon's
+// descriptors.
 
 import { constants, type FSWatcher } from "node:fs";
 import { AgentError } from "../../../sdk/mod.ts";
@@ -24,7 +26,10 @@ import { isStartingIndirectly } from "../../os/programs/indirect-start.ts";
 const MEBIBYTE = 1024 * 1024;
 /** Limit of a file that the host manages. */
 export const MAX_MANAGED_BYTES = MEBIBYTE;
-/** A file that the operator chose is truncated only above this size, and when less than `FREE_SHARE` of the disk is free. */
+/**
+ * A file that the operator chose is truncated only above this size, and when less than `FREE_SHARE` of the disk is
+ * free.
+ */
 const MAX_CUSTOM_BYTES = 64 * MEBIBYTE;
 const FREE_SHARE = 0.1;
 const KEPT_BYTES = 256 * 1024;
@@ -55,7 +60,10 @@ export function ignoreSystemError(error: unknown): undefined {
   return undefined;
 }
 
-/** Positions count the bytes that were ever written. `first` is the earliest that the file still has, and `shift` turns an offset into a position. */
+/**
+ * Positions count the bytes that were ever written. `first` is the earliest that the file still has, and `shift` turns
+ * an offset into a position.
+ */
 async function positionsIn({ path }: OpenFile): Promise<{ readonly first: number; readonly shift: number }> {
   const head = await fileCall("readRange", path, 0, MAX_NOTE_BYTES);
   const [note = "", dropped = 0] = CUT_NOTE.exec(head.toString("latin1")) ?? [];
@@ -79,7 +87,10 @@ async function separate(file: OpenFile, size: number, separator: string | undefi
   return size + added + (positions?.shift ?? 0);
 }
 
-/** Opens in append mode, so that the file can be truncated while the daemon writes. `separator`: a line to put after earlier output. */
+/**
+ * Opens in append mode, so that the file can be truncated while the daemon writes. `separator`: a line to put after
+ * earlier output.
+ */
 export async function openOutput(path: string, separator?: string): Promise<Output> {
   let file: OpenFile | undefined;
   try {
@@ -98,7 +109,9 @@ export async function openOutput(path: string, separator?: string): Promise<Outp
   }
 }
 
-/** Closes the file once the daemon, if there is one, has it: a file of the helper is opened by the new process itself. */
+/**
+ * Closes the file once the daemon, if there is one, has it: a file of the helper is opened by the new process itself.
+ */
 export async function closeOutput({ file }: Output, daemon?: Child): Promise<void> {
   if (daemon !== undefined && file.descriptor === undefined) {
     const hasFile = async () => daemon.hasExited || !(await isStartingIndirectly(daemon.pid, file.path));
@@ -157,7 +170,10 @@ async function inTurn<Result>(path: string, work: () => Promise<Result>): Promis
   }
 }
 
-/** Opens the log file and no other, whatever its name refers to by now. Undefined if it is gone. Never settles while its file system hangs. */
+/**
+ * Opens the log file and no other, whatever its name refers to by now. Undefined if it is gone. Never settles while its
+ * file system hangs.
+ */
 export function withLogFile<Result>(
   logFile: LogFile,
   use: (log: OpenLog) => Promise<Result>,
@@ -208,7 +224,10 @@ async function cut({ file, first, end, read }: OpenLog): Promise<number> {
   return kept.length;
 }
 
-/** Polls one file while it grows, and watches it otherwise. Its checks do not overlap, so a file system that hangs holds at most one. */
+/**
+ * Polls one file while it grows, and watches it otherwise. Its checks do not overlap, so a file system that hangs holds
+ * at most one.
+ */
 class GuardedFile {
   readonly #logFile: LogFile;
   #watcher: FSWatcher | undefined;

@@ -1,8 +1,9 @@
 // `ctx.daemon`: starts, adopts and stops the long-lived service processes of instances.
 //
-// A daemon outlives Systole: it has its own session and writes to a file. After a restart it is found by the recorded identity, verified against the live
-// process. Its descendants are found by SYSTOLE_DAEMON=TOKEN in the environment, by a mark that they cannot lose (os/processes/marks.ts) and by the process
-// group. Token and mark are recorded before the start, so that a node that crashes meanwhile does not start the service twice.
+// A daemon outlives Systole: it has its own session and writes to a file. After a restart it is found by the recorded
+// identity, verified against the live process. Its descendants are found by SYSTOLE_DAEMON=TOKEN in the environment, by
+// a mark that they cannot lose (os/processes/marks.ts) and by the process group. Token and mark are recorded before the
+// start, so that a node that crashes meanwhile does not start the service twice.
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as wait } from "node:timers/promises";
@@ -100,7 +101,10 @@ export interface Daemons {
   of(instance: string, lifetime: Lifetime, redact?: Redact, forResource?: string): HostDaemon;
   /** Whether this instance has a daemon that was started and not stopped. */
   has(instance: string): boolean;
-  /** For the report of a failure: how the daemon has ended, or what a running one has printed last. Undefined if there is nothing to tell. */
+  /**
+   * For the report of a failure: how the daemon has ended, or what a running one has printed last. Undefined if there
+   * is nothing to tell.
+   */
   describe(instance: string): Promise<string | undefined>;
   readonly output: DaemonOutput;
   stopAll(signal: AbortSignal): Promise<void>;
@@ -125,7 +129,10 @@ const EXIT_EVENT_DELAY_MS = 500;
 /** The report of an exit does not wait longer for the last output. */
 const QUOTE_TIMEOUT_MS = 1_000;
 
-/** The last output of daemons that have ended, not yet redacted. Cached, because the monitor and the stop that recovers a service both ask. */
+/**
+ * The last output of daemons that have ended, not yet redacted. Cached, because the monitor and the stop that recovers
+ * a service both ask.
+ */
 const lastWords = new WeakMap<DaemonRecord, Promise<string>>();
 
 /** Starts that are queued or under way. They never reject. Until one has settled, a search would miss its process. */

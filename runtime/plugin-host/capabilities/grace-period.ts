@@ -1,6 +1,8 @@
-// Decides when a stopping daemon is killed. A grace period that the plugin has set is exact. The default one is renewed while the daemon saves data.
+// Decides when a stopping daemon is killed. A grace period that the plugin has set is exact. The default one is renewed
+// while the daemon saves data.
 //
-// Both end before the call's deadline: a stop that times out gets the node fenced, which would end the save as well, and every other service with it.
+// Both end before the call's deadline: a stop that times out gets the node fenced, which would end the save as well,
+// and every other service with it.
 
 import type { Log } from "../../../sdk/mod.ts";
 import { detectSaving } from "../../os/processes/saving.ts";

@@ -1,4 +1,5 @@
-// Permission checks for plugins. Every capability calls `check` before it acts, and no other code decides. The matcher is in sdk/grants/.
+// Permission checks for plugins. Every capability calls `check` before it acts, and no other code decides. The matcher
+// is in sdk/grants/.
 
 import { findGrant, grantedLiteralPrefix, isParameterHost, placeholders } from "../../../sdk/grants/matcher.ts";
 import type { ResolvedNames } from "../../../sdk/grants/names.ts";
@@ -16,7 +17,10 @@ import { PluginError } from "../plugin-error.ts";
 
 /** The permissions of one instance. */
 export interface Grants {
-  /** Throws PluginError `permission-denied` with the manifest line that would allow it, or `permission-withheld` if the operator withheld that line. */
+  /**
+   * Throws PluginError `permission-denied` with the manifest line that would allow it, or `permission-withheld` if the
+   * operator withheld that line.
+   */
   check(request: GrantRequest): void;
   /** The decision of `check`, without an event or a line in the audit log. */
   allows(request: GrantRequest): boolean;
@@ -25,12 +29,18 @@ export interface Grants {
 }
 
 export interface PathGrants extends Grants {
-  /** The longest prefix of a granted path that the manifest or a parameter names literally. Links in it are intended; links under a wildcard are not. */
+  /**
+   * The longest prefix of a granted path that the manifest or a parameter names literally. Links in it are intended;
+   * links under a wildcard are not.
+   */
   literalPrefix(request: PathRequest): string;
 }
 
 export interface InstanceGrants extends PathGrants {
-  /** Throws if nothing of this kind is granted: `permission-withheld` if the manifest requests it, else `permission-denied` with a line for `example`. */
+  /**
+   * Throws if nothing of this kind is granted: `permission-withheld` if the manifest requests it, else
+   * `permission-denied` with a line for `example`.
+   */
   checkKind(kind: keyof Permissions, example?: string): void;
 }
 
@@ -48,8 +58,8 @@ function formatPatterns(patterns: readonly string[]): string {
 }
 
 /**
- * `plugin` and `resource` begin a denial's message. `values`: parameters and built-in placeholders. `asked`: what the manifest requests, of which
- * `permissions` may be a subset. `onUse` receives every check.
+ * `plugin` and `resource` begin a denial's message. `values`: parameters and built-in placeholders. `asked`: what the
+ * manifest requests, of which `permissions` may be a subset. `onUse` receives every check.
  */
 export function createGrants(
   plugin: string,

@@ -1,4 +1,5 @@
-// The `ctx` of a plugin that runs in the host's own process: a transport, or an exported agent. Its files and streams fail as they do in the sandbox.
+// The `ctx` of a plugin that runs in the host's own process: a transport, or an exported agent. Its files and streams
+// fail as they do in the sandbox.
 
 import { AgentError } from "../../../sdk/errors.ts";
 import { PluginError } from "../plugin-error.ts";

@@ -72,7 +72,8 @@ export function grantedIo(
     request: async (url, options) =>
       (await import("./network/http-request.ts")).requestHttp(grants, scope, url, options),
   };
-  const [tcp, unix] = [grantedTcp(grants, scope), grantedUnix(grants, scope)];
+  const tcp = grantedTcp(grants, scope);
+  const unix = grantedUnix(grants, scope);
   const dns = grantedDns(grants, scope, resolved);
   return guardedIo({ fs: grantedFiles(grants), spawn, shell, http, tcp, unix, dns }, lifetimeGuard(lifetime));
 }

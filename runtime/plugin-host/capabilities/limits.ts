@@ -1,5 +1,5 @@
-// Rate and concurrency limits per plugin instance. Work for the cluster (attribute changes are replicated) or for the main thread is rate-limited; programs and
-// requests are limited in concurrency. Excess is refused, and reported once.
+// Rate and concurrency limits per plugin instance. Work for the cluster (attribute changes are replicated) or for the
+// main thread is rate-limited; programs and requests are limited in concurrency. Excess is refused, and reported once.
 
 import { setBounded } from "../bounded-map.ts";
 import { PluginError } from "../plugin-error.ts";

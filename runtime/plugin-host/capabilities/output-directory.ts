@@ -1,4 +1,5 @@
-// The directory in which the host keeps the output of daemons: names its files, remembers those that operators have chosen, and deletes those that have expired.
+// The directory in which the host keeps the output of daemons: names its files, remembers those that operators have
+// chosen, and deletes those that have expired.
 
 import { constants } from "node:fs";
 import { dirname, join } from "node:path";
@@ -25,7 +26,10 @@ const EXPIRY_MS = 7 * 24 * 60 * 60_000;
 const SUFFIX = ".log";
 /** Beside a file in this directory that an operator has named, and that is therefore never deleted. */
 const KEEP_SUFFIX = ".keep";
-/** Tells where the output is if the last start had a `logFile`. It outlasts the record of the daemon, which a stop removes. */
+/**
+ * Tells where the output is if the last start had a `logFile`. It outlasts the record of the daemon, which a stop
+ * removes.
+ */
 const POINTER_SUFFIX = ".named";
 const MAX_POINTER_BYTES = 32_768;
 
@@ -57,7 +61,8 @@ export async function numberedInstances(directory: string, resource: string): Pr
 }
 
 async function openManaged(directory: string, instance: string): Promise<Output> {
-  const [path, pointer] = [managedOutput(directory, instance), pointerOf(directory, instance)];
+  const path = managedOutput(directory, instance);
+  const pointer = pointerOf(directory, instance);
   if (ownFacts(pointer) !== undefined) await fileCall("unlink", pointer).catch(ignoreSystemError);
   // Nobody guards the file of an exported agent, nor any while the node is down.
   if ((ownFacts(path)?.size ?? 0) > MAX_MANAGED_BYTES)
@@ -77,7 +82,10 @@ async function openNamed(directory: string, instance: string, path: string): Pro
   return output;
 }
 
-/** Opens the file that the operator has `named`, or else the host's. Rejects when the signal aborts, even if the file system hangs. */
+/**
+ * Opens the file that the operator has `named`, or else the host's. Rejects when the signal aborts, even if the file
+ * system hangs.
+ */
 export async function prepareOutput(
   directory: string,
   instance: string,
@@ -108,7 +116,10 @@ function instanceOf(name: string): string | undefined {
   }
 }
 
-/** Deletes the files that nobody has written for a week, unless their instance is in use. What fails is left for the next time. */
+/**
+ * Deletes the files that nobody has written for a week, unless their instance is in use. What fails is left for the
+ * next time.
+ */
 export async function expireOutput(directory: string, isInUse: (instance: string) => boolean): Promise<void> {
   const entries = await fileCall("list", directory, Number.POSITIVE_INFINITY).catch(() => []);
   const names = new Set(entries.map(({ name }) => name));

@@ -1,4 +1,5 @@
-// Reads the log files of daemons: the end for the report of a failure, and pages of lines for `systole resource logs`. Every read is bounded in size and time.
+// Reads the log files of daemons: the end for the report of a failure, and pages of lines for `systole resource logs`.
+// Every read is bounded in size and time.
 
 import { withoutColours } from "../../../sdk/quoted-output.ts";
 import { plainText } from "../../model/one-line.ts";

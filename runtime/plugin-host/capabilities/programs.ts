@@ -99,7 +99,10 @@ function watch(
   };
 }
 
-/** With the node's environment, or with that of the options alone. The program is looked up in the node's PATH either way. */
+/**
+ * With the node's environment, or with that of the options alone. The program is looked up in the node's PATH either
+ * way.
+ */
 async function commandLine(
   { childEnvironment }: ProgramDeps,
   program: string,
@@ -131,7 +134,8 @@ async function start(
   const { directory = "/", awaitedOutput = [] } = options;
   const { found = program, ...started } = await commandLine(parts, program, args, options);
 
-  const [stdout, stderr] = [new StreamReader(), new StreamReader()];
+  const stdout = new StreamReader();
+  const stderr = new StreamReader();
   let child: Child | undefined;
   const close = (reason: unknown): void => {
     for (const reader of [stdout, stderr]) reader.abort(reason);

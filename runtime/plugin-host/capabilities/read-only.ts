@@ -1,4 +1,5 @@
-// Restricts a `ctx` for `preflight`: it refuses every change that the host itself would make. What a program or a server does on request is the agent's duty.
+// Restricts a `ctx` for `preflight`: it refuses every change that the host itself would make. What a program or a
+// server does on request is the agent's duty.
 
 import { AgentError } from "../../../sdk/errors.ts";
 import type { FileWriter } from "../../../sdk/mod.ts";
@@ -23,7 +24,8 @@ export function readOnlyContext(context: HostContext): HostContext {
     chown: write,
     removeExisting: write,
   };
-  const [control, set] = [refused("ctx.daemon to start, signal or stop"), refused("ctx.attributes to write")];
+  const control = refused("ctx.daemon to start, signal or stop");
+  const set = refused("ctx.attributes to write");
 
   return {
     ...context,

@@ -1,6 +1,7 @@
-// Persistent per-instance state on this node: one small JSON file each, written atomically. The host's keys need no fsync, because a crash of the machine ends
-// what they describe. A plugin's keys may describe its data, so they are synced, but in the background: a hung disk must not delay a failover.
-// Only a change is written, and a lazy one only with the next other change, so an idle cluster leaves the disk alone.
+// Persistent per-instance state on this node: one small JSON file each, written atomically. The host's keys need no
+// fsync, because a crash of the machine ends what they describe. A plugin's keys may describe its data, so they are
+// synced, but in the background: a hung disk must not delay a failover. Only a change is written, and a lazy one only
+// with the next other change, so an idle cluster leaves the disk alone.
 
 import {
   close,
@@ -28,7 +29,10 @@ const STATE_LIMIT_BYTES = 64 * 1024;
 /** The plugin's values, and the host's under `host:` keys. */
 export interface InstanceState {
   get(key: string): string | undefined;
-  /** Throws AgentError `generic` when the plugin would hold too much, or the file cannot be written. `more` is written with it. */
+  /**
+   * Throws AgentError `generic` when the plugin would hold too much, or the file cannot be written. `more` is written
+   * with it.
+   */
   set(key: string, value: string, more?: Readonly<Record<string, string>>): void;
   /** Like `set`, but the value may stay in memory. Absent if all values are written at once. */
   setLazily?(key: string, value: string): void;
@@ -82,7 +86,10 @@ function syncSoon(path: string): void {
 let pendingCloses = 0;
 const MAX_PENDING_CLOSES = 256;
 
-/** Unlinks at once, and closes in the background: the file system frees blocks at the last close, which may wait for the disk. */
+/**
+ * Unlinks at once, and closes in the background: the file system frees blocks at the last close, which may wait for the
+ * disk.
+ */
 function removeFile(file: string): void {
   let descriptor: number | undefined;
   try {
@@ -107,7 +114,10 @@ function serialize(record: Iterable<readonly [string, string]>): string {
   return JSON.stringify(Object.fromEntries([...record].sort(([a], [b]) => (a < b ? -1 : 1))));
 }
 
-/** Scopes the state to one plugin. After a change of agent, the former one's keys are hidden and dropped. State without an owner goes to the first writer. */
+/**
+ * Scopes the state to one plugin. After a change of agent, the former one's keys are hidden and dropped. State without
+ * an owner goes to the first writer.
+ */
 export function ownedState(state: InstanceState, plugin: string): InstanceState {
   const isForeign = (): boolean => (state.get(OWNER_KEY) ?? plugin) !== plugin;
   const take = (): void => {
@@ -133,7 +143,10 @@ export function ownedState(state: InstanceState, plugin: string): InstanceState 
 /** A process exit cannot tear a write of this size. */
 const PAGE_BYTES = 4_096;
 
-/** Overwrites a short file in place, padded with spaces. False on failure. After a rename, ext4 would flush the file, and the next change would block. */
+/**
+ * Overwrites a short file in place, padded with spaces. False on failure. After a rename, ext4 would flush the file,
+ * and the next change would block.
+ */
 function overwrite(file: string, text: string): boolean {
   let descriptor: number | undefined;
   try {

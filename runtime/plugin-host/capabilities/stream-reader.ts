@@ -23,7 +23,10 @@ export class StreamReader implements ByteReader {
     return this.#bufferedBytes;
   }
 
-  /** Takes its bytes from this stream. `describe` turns the stream's error into that of a read. Returns what detaches it. */
+  /**
+   * Takes its bytes from this stream. `describe` turns the stream's error into that of a read. Returns what detaches
+   * it.
+   */
   attach(stream: Readable, describe: (error: unknown) => unknown): () => void {
     const onData = (chunk: Buffer): void => {
       if (this.#end !== undefined) return;

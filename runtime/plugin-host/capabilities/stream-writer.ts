@@ -6,7 +6,9 @@ import { AgentError } from "../../../sdk/errors.ts";
 /** Beyond this backlog, writes fail. Only a plugin that does not await them gets there. */
 const BACKLOG_LIMIT_BYTES = 16 * 1024 * 1024;
 
-/** Resolves when the system has taken the bytes. Rejects with the system's error, or with an AgentError about `name`. */
+/**
+ * Resolves when the system has taken the bytes. Rejects with the system's error, or with an AgentError about `name`.
+ */
 export function writeTo(stream: Writable, bytes: Uint8Array, name: string): Promise<void> {
   return new Promise((resolve, reject) => {
     const closed = (): unknown =>

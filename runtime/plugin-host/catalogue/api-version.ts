@@ -1,4 +1,5 @@
-// Supported plugin API versions: the current and the previous one, so that plugins and cluster can be upgraded separately. All checks use this list.
+// Supported plugin API versions: the current and the previous one, so that plugins and cluster can be upgraded
+// separately. All checks use this list.
 
 import { API_VERSION } from "../../../sdk/mod.ts";
 import { oneLine } from "../../model/one-line.ts";

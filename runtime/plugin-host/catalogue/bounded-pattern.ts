@@ -1,7 +1,7 @@
 // Matches JavaScript regular expressions (flag `u`) in a bounded number of steps.
 //
-// V8 backtracks, which can take exponential time. This engine computes, for each part of the pattern, the set of end positions from the set of start positions.
-// It counts steps, not time, so the result is deterministic.
+// V8 backtracks, which can take exponential time. This engine computes, for each part of the pattern, the set of end
+// positions from the set of start positions. It counts steps, not time, so the result is deterministic.
 
 import { type AST, RegExpParser } from "@eslint-community/regexpp";
 
@@ -188,7 +188,10 @@ function testOf(element: Single): (character: string) => boolean {
   return (character) => expression.test(character);
 }
 
-/** Compiles a pattern, or throws SyntaxError. The result searches a whole text, and throws `StepLimitExceeded` at the limit. */
+/**
+ * Compiles a pattern, or throws SyntaxError. The result searches a whole text, and throws `StepLimitExceeded` at the
+ * limit.
+ */
 export function boundedPattern(source: string): (text: string) => boolean {
   const parser = new RegExpParser({ ecmaVersion: 2024 });
   const pattern = parser.parsePattern(source, 0, source.length, { unicode: true });

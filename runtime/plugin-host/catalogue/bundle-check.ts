@@ -1,4 +1,5 @@
-// Finds the bundles that cannot run: those of another engine than Podman, those that cannot be reached, and those whose agents are not installed.
+// Finds the bundles that cannot run: those of another engine than Podman, those that cannot be reached, and those whose
+// agents are not installed.
 
 import { childNamed } from "../../kernel/cib/element.ts";
 import type { Problems } from "../../model/validate/problem.ts";

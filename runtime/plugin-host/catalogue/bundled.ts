@@ -1,4 +1,5 @@
-// Finds the bundled plugins and reads their manifests without a node. They are part of this program, so they need no sandbox.
+// Finds the bundled plugins and reads their manifests without a node. They are part of this program, so they need no
+// sandbox.
 
 import { existsSync, readdirSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
@@ -40,7 +41,9 @@ export async function bundledManifest({ kind, name }: PluginReference): Promise<
   return checkManifest(await bundledSummary(file), `plugins/${KINDS[kind].folder}/${name}`);
 }
 
-/** The definition of a bundled plugin as data. The build stores it beside the plugin, so that no code has to run for it. */
+/**
+ * The definition of a bundled plugin as data. The build stores it beside the plugin, so that no code has to run for it.
+ */
 export async function bundledSummary(file: string): Promise<Summary> {
   return FROM_SOURCE ? await importSummary(file) : JSON.parse(await readFile(summaryFile(file), "utf8"));
 }

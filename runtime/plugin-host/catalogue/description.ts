@@ -20,8 +20,9 @@ export interface ParameterDescription {
 }
 
 /**
- * A plugin's isolation. Transports run inside the node. Others have their own process: Deno without permissions, or unconfined Node.js where there is no
- * Deno. Full trust, which only the node's configuration file grants, gives all of Node.js and the node's privileges.
+ * A plugin's isolation. Transports run inside the node. Others have their own process: Deno without permissions, or
+ * unconfined Node.js where there is no Deno. Full trust, which only the node's configuration file grants, gives all of
+ * Node.js and the node's privileges.
  */
 export type Trust = "in-process, trusted" | "sandboxed" | "not sandboxed" | "full trust";
 
@@ -32,7 +33,10 @@ export interface PluginDescription extends AgentTraits {
   readonly reference: string;
   readonly summary: string;
   readonly file: string;
-  /** bundled: with the release; configured: in this node's configuration; agreed: in the cluster's lock; installed: an OCF or fence agent. */
+  /**
+   * bundled: with the release; configured: in this node's configuration; agreed: in the cluster's lock; installed: an
+   * OCF or fence agent.
+   */
   readonly origin: "bundled" | "configured" | "agreed" | "installed";
   readonly trust: Trust;
   readonly api?: number;

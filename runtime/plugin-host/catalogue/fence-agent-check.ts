@@ -1,4 +1,5 @@
-// Checks the devices of a configuration that are `fence_*` agents: whether the agent can prove a fence, its parameters, and its plug.
+// Checks the devices of a configuration that are `fence_*` agents: whether the agent can prove a fence, its parameters,
+// and its plug.
 
 import type { AgentParameter } from "../../formats/agent-metadata.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -73,7 +74,10 @@ class ServedNodes {
     this.#pace = pace;
   }
 
-  /** Names two served nodes. Undefined if there is at most one. If the file lists no nodes, the device's host lists are used. */
+  /**
+   * Names two served nodes. Undefined if there is at most one. If the file lists no nodes, the device's host lists are
+   * used.
+   */
   async several(device: FenceDevice): Promise<string | undefined> {
     const { pcmk_host_list: list = "", pcmk_host_map: map = "" } = device.settings;
     const listed = [...list.split(/[\s,;]+/), ...readHostMap(map).plugs.keys()].filter((name) => name !== "");
@@ -94,7 +98,10 @@ class ServedNodes {
   }
 }
 
-/** As with OCF agents, all findings are warnings: an agent ignores what it does not know. `plug`: the names that the cluster fills in. */
+/**
+ * As with OCF agents, all findings are warnings: an agent ignores what it does not know. `plug`: the names that the
+ * cluster fills in.
+ */
 function usedAgent({ type, metadata: { parameters } }: FenceAgent, plug: readonly string[] = []): DeclaredParameters {
   // The library of fence-agents takes - and _ for the same.
   const plain = (name: string): string => name.replaceAll("-", "_");

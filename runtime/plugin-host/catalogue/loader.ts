@@ -1,7 +1,7 @@
 // Finds plugins, evaluates each on first use, and caches the result or the error.
 //
-// Bundled plugins are named by their files, and load lazily. Configured ones must be evaluated to learn their names. Evaluation runs the module, so it happens
-// in the sandbox. Only transports are then imported into this process.
+// Bundled plugins are named by their files, and load lazily. Configured ones must be evaluated to learn their names.
+// Evaluation runs the module, so it happens in the sandbox. Only transports are then imported into this process.
 
 import { existsSync, realpathSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -40,7 +40,10 @@ export interface FoundPlugin {
   readonly problem?: PluginError;
 }
 
-/** Runs a plugin in the sandbox to get its manifest. With the `summary` of a bundled plugin, it need not. Rejects with PluginError. */
+/**
+ * Runs a plugin in the sandbox to get its manifest. With the `summary` of a bundled plugin, it need not. Rejects with
+ * PluginError.
+ */
 export type Evaluate = (
   source: PluginSource,
   summary?: Summary,
@@ -76,10 +79,16 @@ export type PluginFilter = (plugin: Pick<FoundPlugin, "kind" | "name">) => boole
 export interface Loader {
   /** Throws PluginError: `plugin-not-found`, or the plugin's own problem. */
   find(kind: PluginKind, name: string): Promise<UsablePlugin>;
-  /** Every plugin, usable or refused, by kind and name. Of the release's plugins, only those that are `wanted` are loaded. */
+  /**
+   * Every plugin, usable or refused, by kind and name. Of the release's plugins, only those that are `wanted` are
+   * loaded.
+   */
   all(wanted?: PluginFilter): Promise<readonly FoundPlugin[]>;
   configured(): Promise<readonly FoundPlugin[]>;
-  /** Reloads the `trustedPlugins` entry for this path. Throws PluginError, and keeps the old version, if there is none or the new files are unusable. */
+  /**
+   * Reloads the `trustedPlugins` entry for this path. Throws PluginError, and keeps the old version, if there is none
+   * or the new files are unusable.
+   */
   reload(path: string): Promise<Reloaded>;
 }
 

@@ -86,7 +86,9 @@ function timeoutProblem(timeouts: unknown): string | undefined {
   return undefined;
 }
 
-/** A message about a timeout for a function that does not exist. It is harmless, so only new plugins are refused for it. */
+/**
+ * A message about a timeout for a function that does not exist. It is harmless, so only new plugins are refused for it.
+ */
 export function strayTimeout({ kind, name, timeouts }: Manifest): string | undefined {
   const { required, optional, groups } = KINDS[kind];
   const grouped = Object.entries(groups).flatMap(([group, names]) => (group === "migration" ? ["migrate"] : names));
@@ -211,7 +213,10 @@ function readDeviceTraits(spec: Record<string, unknown>, parameters: TObject): D
   return { settleMs: durationMs("settleTime"), minOffMs: durationMs("minOffTime"), ...given({ bmcParameter }) };
 }
 
-/** Validates the summary of a module's default export. `file` begins each message. Throws PluginError `plugin-kind`, `plugin-api` or `plugin-manifest`. */
+/**
+ * Validates the summary of a module's default export. `file` begins each message. Throws PluginError `plugin-kind`,
+ * `plugin-api` or `plugin-manifest`.
+ */
 export function checkManifest(summary: Summary, file: string, apis: readonly number[] = API_VERSIONS): Manifest {
   if (!summary.branded) throw new PluginError("plugin-kind", `${file} has no plugin as its default export.`);
   const { kind, api, spec } = summary;

@@ -33,7 +33,10 @@ export function ownersOf(found: Found, template: Element | undefined, survey: Su
   return inherited === undefined ? [found] : [found, inherited];
 }
 
-/** Sets can be shared and selected by rules. So each value is checked alone, and a parameter is missing only if no set has it. */
+/**
+ * Sets can be shared and selected by rules. So each value is checked alone, and a parameter is missing only if no set
+ * has it.
+ */
 export async function checkParameters(
   { place }: Found,
   owners: readonly Found[],

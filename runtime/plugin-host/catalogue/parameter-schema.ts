@@ -1,4 +1,5 @@
-// Rebuilds a plugin's parameter schema as TypeBox objects from plain data. Accepts only what the SDK's builders produce, bounded in depth and size.
+// Rebuilds a plugin's parameter schema as TypeBox objects from plain data. Accepts only what the SDK's builders
+// produce, bounded in depth and size.
 
 import * as Type from "typebox";
 import { isRecord } from "../../kernel/objects.ts";

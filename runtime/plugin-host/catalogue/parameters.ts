@@ -1,4 +1,5 @@
-// Parses CIB strings into a plugin's typed parameters, applies defaults and validates them. One error names all invalid parameters.
+// Parses CIB strings into a plugin's typed parameters, applies defaults and validates them. One error names all invalid
+// parameters.
 
 import { Partial as PartialType, type TObject, type TSchema } from "typebox";
 import { Value } from "typebox/value";
@@ -51,7 +52,10 @@ function formatDuration(durationMs: number): string {
   return durationMs % 1_000 === 0 ? `${durationMs / 1_000}s` : `${durationMs}ms`;
 }
 
-/** Splits at blanks; '...' and "..." keep blanks, a backslash (not within '...') keeps the next character. Undefined if a quote is open. */
+/**
+ * Splits at blanks; '...' and "..." keep blanks, a backslash (not within '...') keeps the next character. Undefined if
+ * a quote is open.
+ */
 export function splitArguments(written: string): string[] | undefined {
   const words: string[] = [];
   let word: string | undefined;
@@ -151,8 +155,8 @@ function allowedValues(schema: TSchema): readonly string[] | undefined {
 }
 
 /**
- * `who` begins the error message: `web (ocf:systole:process)`. Non-strings, as in a transport's JSON, are not parsed. Throws PluginError
- * `plugin-parameters`.
+ * `who` begins the error message: `web (ocf:systole:process)`. Non-strings, as in a transport's JSON, are not parsed.
+ * Throws PluginError `plugin-parameters`.
  */
 export function readParameters(
   schema: TObject,
@@ -266,7 +270,8 @@ function describeParameter(name: string, property: TSchema, isRequired: boolean)
   const preset = member(property, "default");
   const type =
     allowedValues(property)?.join("|") ?? (text(member(property, "systole")) || text(member(property, "type")));
-  const [description, deprecated] = [text(member(property, "description")), text(member(property, "deprecated"))];
+  const description = text(member(property, "description"));
+  const deprecated = text(member(property, "deprecated"));
   return {
     name,
     description: deprecated === "" ? description : `${description} (Deprecated: ${deprecated})`.trimStart(),

@@ -1,4 +1,5 @@
-// Protects the node from catastrophic backtracking in a plugin's parameter patterns, by matching them with bounded-pattern.ts.
+// Protects the node from catastrophic backtracking in a plugin's parameter patterns, by matching them with
+// bounded-pattern.ts.
 
 import { Refine, type TSchema } from "typebox";
 import { boundedPattern, StepLimitExceeded } from "./bounded-pattern.ts";

@@ -7,7 +7,9 @@ import { BLOT, isDistinctive } from "../../model/secrets.ts";
 /** Shorter pieces of a Base64 text could be anything. */
 const MIN_PIECE_LENGTH = 6;
 
-/** The Base64 characters that encode the secret alone, at each alignment. Usually a user name and a colon precede it. */
+/**
+ * The Base64 characters that encode the secret alone, at each alignment. Usually a user name and a colon precede it.
+ */
 function base64Pieces(secret: string): string[] {
   const bytes = Buffer.from(secret, "utf8");
   return [0, 1, 2].map((before) => {
@@ -53,7 +55,10 @@ function shellEncodings(secret: string): string[] {
   return [quoted, JSON.stringify(quoted).slice(1, -1)];
 }
 
-/** A longer secret is a file, such as a private key. It does not occur in URLs, and all its encodings would take twenty times its size. */
+/**
+ * A longer secret is a file, such as a private key. It does not occur in URLs, and all its encodings would take twenty
+ * times its size.
+ */
 const MAX_ENCODED_LENGTH = 4_096;
 
 /** As `console.log` prints it within an object. */
@@ -91,7 +96,10 @@ function variableValues(secret: string): string[] {
   return values.map((value) => value.replace(/^(["'])(.*)\1$/, "$2")).filter(isDistinctive);
 }
 
-/** Long forms are searched in pieces of this length. That bounds the work per position, and also finds a truncated secret. */
+/**
+ * Long forms are searched in pieces of this length. That bounds the work per position, and also finds a truncated
+ * secret.
+ */
 const PIECE = 32;
 /** Length of the prefix by which pieces are indexed. */
 const PREFIX = 4;

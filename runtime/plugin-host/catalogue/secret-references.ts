@@ -1,5 +1,5 @@
-// Resolves the parameter values `secret:cluster:NAME`, `secret:file:PATH`, `secret:env:NAME` and Pacemaker's `lrm://` on this node. They are read for each
-// call, so rotation needs no restart.
+// Resolves the parameter values `secret:cluster:NAME`, `secret:file:PATH`, `secret:env:NAME` and Pacemaker's `lrm://`
+// on this node. They are read for each call, so rotation needs no restart.
 
 import { createHash } from "node:crypto";
 import { isAbsolute, join } from "node:path";
@@ -15,7 +15,10 @@ import { fileCall, isForeign, ownFacts, readOwnFile, visibleFacts } from "../../
 /** Also accepts a path without `file:`, a likely typo. */
 const REFERENCE = /^secret:(?:(file|env):|(?=\/))(.+)$/;
 const MAX_SECRET_BYTES = 65_536;
-/** A secret on a share that hangs counts as missing after this. Far less than the usual timeout of a stop, which must still happen. */
+/**
+ * A secret on a share that hangs counts as missing after this. Far less than the usual timeout of a stop, which must
+ * still happen.
+ */
 const FOREIGN_TIMEOUT_MS = 5_000;
 /** Where `cibsecret` keeps the values: RESOURCE/PARAMETER, and its MD5 sum in RESOURCE/PARAMETER.sign. */
 export const PACEMAKER_SECRETS_DIRECTORY = "/var/lib/pacemaker/lrm/secrets";
@@ -42,8 +45,8 @@ interface MissingSecret {
 }
 
 /**
- * `who` begins the error message; without it, unresolvable parameters are omitted. `owner` is the id of the resource or device, if `who` is not. Throws
- * AgentError `not-installed`: another node may have the secret.
+ * `who` begins the error message; without it, unresolvable parameters are omitted. `owner` is the id of the resource or
+ * device, if `who` is not. Throws AgentError `not-installed`: another node may have the secret.
  */
 export async function resolveSecrets<Value>(
   given: Readonly<Record<string, Value>>,
@@ -60,10 +63,16 @@ export async function resolveSecrets<Value>(
   });
 }
 
-/** Resolves the secrets of running resources. It keeps their last values, in memory only, so that a service can still be stopped when one is gone. */
+/**
+ * Resolves the secrets of running resources. It keeps their last values, in memory only, so that a service can still be
+ * stopped when one is gone.
+ */
 export class ResourceSecrets {
   readonly #sources: Sources;
-  /** By resource, then by parameter and reference: the last value, and the one before it, which the service may still print. */
+  /**
+   * By resource, then by parameter and reference: the last value, and the one before it, which the service may still
+   * print.
+   */
   readonly #values = new Map<string, Map<string, readonly string[]>>();
 
   constructor(readSecret?: ReadSecret, pacemakerDirectory = PACEMAKER_SECRETS_DIRECTORY) {
@@ -71,8 +80,8 @@ export class ResourceSecrets {
   }
 
   /**
-   * `missing` describes the first secret that could not be read, and `missingFile` is its file. Such a parameter has its
-   * last value, or is omitted from `given`.
+   * `missing` describes the first secret that could not be read, and `missingFile` is its file. Such a parameter has
+   * its last value, or is omitted from `given`.
    */
   async resolve(
     resource: string,

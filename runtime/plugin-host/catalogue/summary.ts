@@ -1,4 +1,5 @@
-// Converts a plugin's export to plain data: its specification and the paths of its functions. Used by the guest, and by the host for transports.
+// Converts a plugin's export to plain data: its specification and the paths of its functions. Used by the guest, and by
+// the host for transports.
 
 import { isRecord } from "../../kernel/objects.ts";
 import type { Summary } from "../sandbox/wire.ts";

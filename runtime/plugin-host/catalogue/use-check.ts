@@ -1,4 +1,5 @@
-// Checks a configuration against the available agents before it is applied. A resource with a misspelt parameter would stop and start nowhere.
+// Checks a configuration against the available agents before it is applied. A resource with a misspelt parameter would
+// stop and start nowhere.
 
 import { renamesOf } from "../../../sdk/parameters.ts";
 import type { AgentMetadata } from "../../formats/agent-metadata.ts";
@@ -167,7 +168,9 @@ function checkWatchdog({ element, place }: Found, cib: Element, problems: Proble
   }
 }
 
-/** Missing meta attributes are a warning, because configurations from before the agent declared them must still apply. */
+/**
+ * Missing meta attributes are a warning, because configurations from before the agent declared them must still apply.
+ */
 function checkClone({ element, place }: Found, cib: Element, manifest: Manifest, problems: Problems): void {
   const { cloneMeta, exclusive } = manifest;
   if (cloneMeta === undefined && exclusive === undefined) return;
@@ -197,7 +200,10 @@ function checkClone({ element, place }: Found, cib: Element, manifest: Manifest,
   if (refusal !== undefined) problems.add("error", "exclusive-cloned", place, refusal);
 }
 
-/** Checks an installed OCF agent. All findings are warnings: such agents may do without "required" parameters, and ignore unknown ones. */
+/**
+ * Checks an installed OCF agent. All findings are warnings: such agents may do without "required" parameters, and
+ * ignore unknown ones.
+ */
 async function checkInstalled(
   found: Found,
   owners: readonly Found[],
@@ -256,7 +262,10 @@ function usedPlugin(kind: SandboxedKind, { name: own, parameters }: Manifest): D
   };
 }
 
-/** An unknown operation fails at its first run, and the resource with it. `own`: the extra actions of an installed agent. */
+/**
+ * An unknown operation fails at its first run, and the resource with it. `own`: the extra actions of an installed
+ * agent.
+ */
 async function checkOperations(
   { element, place }: Found,
   agent: string,

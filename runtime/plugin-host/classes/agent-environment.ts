@@ -1,5 +1,6 @@
-// The variables that all installed agents of a kind get. They were written for Pacemaker, and change their behaviour with its variables.
-// Source: the environment of agents under Pacemaker 2.1.5; test/interop/agent-environment.test.ts compares the two.
+// The variables that all installed agents of a kind get. They were written for Pacemaker, and change their behaviour
+// with its variables. Source: the environment of agents under Pacemaker 2.1.5; test/interop/agent-environment.test.ts
+// compares the two.
 
 import { environmentFor } from "../../os/programs/environment.ts";
 import { toolVariables } from "./cluster-tools.ts";
@@ -16,7 +17,10 @@ export interface AgentEnvironmentOptions {
 /** Programs differ in the case that they read. */
 const PROXY_VARIABLE = /^(https?|ftp|all|no)_proxy$/i;
 
-/** Pacemaker's variables for its log destinations are left out: with them, the messages of a shell agent would bypass the node's log. */
+/**
+ * Pacemaker's variables for its log destinations are left out: with them, the messages of a shell agent would bypass
+ * the node's log.
+ */
 const CLUSTER_VARIABLES = {
   HA_cluster_type: "corosync",
   HA_debug: "0",
@@ -32,7 +36,8 @@ const CLUSTER_VARIABLES = {
 const CALLER_VARIABLES = {
   resource: { PCMK_service: "pacemaker-execd", OCF_OUTPUT_FORMAT: "text" },
   alert: { PCMK_service: "pacemaker-execd", OCF_OUTPUT_FORMAT: "text" },
-  // For this caller, a fence agent disables its own short timeouts, such as 5 s for a login, and leaves the limit to the cluster.
+  // For this caller, a fence agent disables its own short timeouts, such as 5 s for a login, and leaves the limit to
+  // the cluster.
   fence: { PCMK_service: "pacemaker-fenced", OCF_OUTPUT_FORMAT: "log" },
 };
 

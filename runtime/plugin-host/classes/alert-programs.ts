@@ -1,5 +1,5 @@
-// Runs Pacemaker alert agents. They get the alert and their instance attributes as environment variables, no arguments, and an unprivileged user.
-// Source: Pacemaker Administration, "Alert Agents".
+// Runs Pacemaker alert agents. They get the alert and their instance attributes as environment variables, no arguments,
+// and an unprivileged user. Source: Pacemaker Administration, "Alert Agents".
 
 import { type Alert, OCF_EXIT_CODES } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/objects.ts";

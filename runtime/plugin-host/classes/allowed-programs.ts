@@ -1,5 +1,5 @@
-// Decides whether the node may run an installed agent or alert program. It must be in a directory that the node's configuration allows, and nothing in the CIB
-// may choose the code that it runs.
+// Decides whether the node may run an installed agent or alert program. It must be in a directory that the node's
+// configuration allows, and nothing in the CIB may choose the code that it runs.
 
 import { isAbsolute, sep } from "node:path";
 import { codeLoadingVariables } from "../../../sdk/grants/environment.ts";

@@ -1,4 +1,5 @@
-// Points installed agents to Systole's versions of crm_attribute, crm_master, crm_node and similar tools (runtime/pacemaker-tools/).
+// Points installed agents to Systole's versions of crm_attribute, crm_master, crm_node and similar tools
+// (runtime/pacemaker-tools/).
 
 import { delimiter } from "node:path";
 import { releaseFile } from "../package/release-file.ts";

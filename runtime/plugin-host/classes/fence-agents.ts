@@ -1,7 +1,8 @@
-// The agent class `stonith`: runs installed `fence_NAME` agents as Pacemaker does, with options on stdin and the result as exit code.
+// The agent class `stonith`: runs installed `fence_NAME` agents as Pacemaker does, with options on stdin and the result
+// as exit code.
 //
-// Storage fencing agents can report a false "off" when the storage has lost its registrations: all nodes then read as cut off, yet all can write. So their
-// "off" counts only if this node reads as "on".
+// Storage fencing agents can report a false "off" when the storage has lost its registrations: all nodes then read as
+// cut off, yet all can write. So their "off" counts only if this node reads as "on".
 // Source: fence-agents, FenceAgentAPI.md; Pacemaker Explained, "Fencing".
 
 import { AgentError, type RunResult } from "../../../sdk/mod.ts";
@@ -123,7 +124,10 @@ function actionOf({ device, verb, want = "off" }: DeviceCall): string {
   return device.parameters[`pcmk_${usual}_action`] ?? usual;
 }
 
-/** An interpreter that cannot read its script also exits with 2, which would start a running node's services elsewhere. So "off" must be printed too. */
+/**
+ * An interpreter that cannot read its script also exits with 2, which would start a running node's services elsewhere.
+ * So "off" must be printed too.
+ */
 function isOff({ code, stdout }: RunResult): boolean {
   return code === IS_OFF && /\boff\b/i.test(stdout);
 }

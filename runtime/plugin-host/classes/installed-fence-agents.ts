@@ -1,4 +1,5 @@
-// Finds installed fence agents such as /usr/sbin/fence_ipmilan, reads their metadata, and refuses those that cannot confirm a fence.
+// Finds installed fence agents such as /usr/sbin/fence_ipmilan, reads their metadata, and refuses those that cannot
+// confirm a fence.
 
 import { join } from "node:path";
 import { AgentError } from "../../../sdk/errors.ts";

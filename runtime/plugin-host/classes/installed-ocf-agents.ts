@@ -1,4 +1,5 @@
-// Finds installed OCF agents such as /usr/lib/ocf/resource.d/heartbeat/IPaddr2, and caches their metadata until their file changes.
+// Finds installed OCF agents such as /usr/lib/ocf/resource.d/heartbeat/IPaddr2, and caches their metadata until their
+// file changes.
 
 import { basename, dirname, join } from "node:path";
 import { AgentError, isAgentError } from "../../../sdk/errors.ts";

@@ -1,4 +1,5 @@
-// The metadata of `ocf:pacemaker:remote`. The node implements this agent itself, so it needs no file, and ignores one of that name.
+// The metadata of `ocf:pacemaker:remote`. The node implements this agent itself, so it needs no file, and ignores one
+// of that name.
 
 import type { AgentMetadata, AgentParameter } from "../../formats/agent-metadata.ts";
 import { DEFAULT_REMOTE_PORT } from "../../model/cib/remote-nodes.ts";

@@ -47,7 +47,10 @@ export interface ScriptCheck {
 
 /** A built-in class of resource agents, such as `ocf` or `systemd`. */
 export interface AgentClass {
-  /** Prepares the call, using `run` if needed. Returns a result directly if nothing has to run. Rejects with AgentError if the agent cannot run here. */
+  /**
+   * Prepares the call, using `run` if needed. Returns a result directly if nothing has to run. Rejects with AgentError
+   * if the agent cannot run here.
+   */
   command(call: AgentCall, run: RunProgram, warn: (text: string) => void): Promise<ScriptCommand | ScriptResult>;
   interpret(result: RunResult, call: AgentCall): ScriptResult;
   /** Whether a start could succeed on this node. Changes nothing. Rejects like `command`. */
@@ -218,7 +221,10 @@ async function explanationOf(
   );
 }
 
-/** Few agents declare their secrets, and many print the command that failed. A mere flag such as `passive=1` is left readable. */
+/**
+ * Few agents declare their secrets, and many print the command that failed. A mere flag such as `passive=1` is left
+ * readable.
+ */
 function secretValues(parameters: AgentCall["parameters"], notes: ParameterNotes | undefined): string[] {
   const declared = new Set(notes?.secret);
   return Object.entries(parameters).flatMap(([name, value]) =>

@@ -1,5 +1,5 @@
-// The agent classes `lsb` (init scripts) and `service`, which means `systemd` where that runs and `lsb` elsewhere, as in Pacemaker.
-// Source: Linux Standard Base, "Init Script Actions".
+// The agent classes `lsb` (init scripts) and `service`, which means `systemd` where that runs and `lsb` elsewhere, as
+// in Pacemaker. Source: Linux Standard Base, "Init Script Actions".
 
 import { join } from "node:path";
 import { AgentError } from "../../../sdk/mod.ts";
@@ -28,7 +28,8 @@ export function systemServices(
   paths: SystemPaths = SYSTEM_PATHS,
   environment: Readonly<Record<string, string>> = {},
 ): Record<"lsb" | "systemd" | "service", AgentClass> {
-  const [lsb, systemd] = [initScripts(paths, environment), systemdUnits(paths)];
+  const lsb = initScripts(paths, environment);
+  const systemd = systemdUnits(paths);
   const present = () => (ownFacts(paths.runtimeDirectory) === undefined ? lsb : systemd);
   const service: AgentClass = {
     command: (call, run, warn) => present().command(call, run, warn),

@@ -100,7 +100,8 @@ function hasFailed(shown: RunResult): boolean {
 }
 
 function monitorResult(result: RunResult, unit: string): ScriptResult {
-  const [state, detail] = [unitProperty(result, "ActiveState"), unitProperty(result, "SubState")];
+  const state = unitProperty(result, "ActiveState");
+  const detail = unitProperty(result, "SubState");
   switch (state) {
     case "active":
     case "reloading":

@@ -1,4 +1,5 @@
-// Client of the local Corosync daemon. It never blocks: libuv polls the connections, and blocking calls run in the thread pool.
+// Client of the local Corosync daemon. It never blocks: libuv polls the connections, and blocking calls run in the
+// thread pool.
 //
 // A group membership ends with the daemon. After a restart of the daemon, members must join again.
 

@@ -1,4 +1,5 @@
-// Cuts the connections to a hung Corosync daemon. Its libraries block without a timeout, which would keep this process from exiting.
+// Cuts the connections to a hung Corosync daemon. Its libraries block without a timeout, which would keep this process
+// from exiting.
 
 import { readdirSync } from "node:fs";
 import { loadKoffi } from "../../os/native.ts";

@@ -1,4 +1,5 @@
-// Typed koffi bindings of the Corosync 3 client libraries. Types and constants follow corosync/corotypes.h, cpg.h, quorum.h, votequorum.h and cmap.h.
+// Typed koffi bindings of the Corosync 3 client libraries. Types and constants follow corosync/corotypes.h, cpg.h,
+// quorum.h, votequorum.h and cmap.h.
 
 import { errorText } from "../../os/errors.ts";
 import { loadKoffi } from "../../os/native.ts";
@@ -13,7 +14,8 @@ export type Handle = bigint;
 
 /**
  * A blocking function. `async` runs it in libuv's thread pool.
- * koffi does not keep the arguments alive: the caller must hold every array until the callback, or the library writes to freed memory.
+ * koffi does not keep the arguments alive: the caller must hold every array until the callback, or the library writes
+ * to freed memory.
  */
 export interface BlockingCall<Arguments extends unknown[]> {
   async(...values: [...Arguments, (error: unknown, result: number) => void]): void;
@@ -61,7 +63,10 @@ export interface Libraries {
     readonly close: BlockingCall<[Handle]>;
   };
   readonly address: (bytes: Uint8Array) => bigint;
-  /** Whether a send would return. Each message leaves a byte in the socket; if that is full, as with a hung daemon, the library spins. */
+  /**
+   * Whether a send would return. Each message leaves a byte in the socket; if that is full, as with a hung daemon, the
+   * library spins.
+   */
   readonly hasRoom: (descriptor: number) => boolean;
   /** Calls `onReady` on input or disconnect, until the returned function is called. */
   readonly watch: (descriptor: number, onReady: () => void) => () => void;
@@ -90,7 +95,8 @@ function load(): Libraries | { readonly problem: string } {
       address: (bytes) => koffi.address(bytes),
       hasRoom: bindRoom(koffi),
       watch: (descriptor, onReady) => {
-        // A thread in poll(2) would keep the process from exiting. koffi does not document `poll`, so its version is pinned.
+        // A thread in poll(2) would keep the process from exiting. koffi does not document `poll`, so its version is
+        // pinned.
         const handle = koffi.node.poll(descriptor, { readable: true, disconnect: true }, onReady);
         return () => handle.close();
       },

@@ -71,7 +71,8 @@ export function nodesOf(values: ReadonlyMap<string, string | number>): CorosyncN
   const nodes: CorosyncNode[] = [];
   for (const position of positions) {
     const at = (key: string) => values.get(`nodelist.node.${position}.${key}`);
-    const [id, name] = [at("nodeid"), at("name")];
+    const id = at("nodeid");
+    const name = at("name");
     if (typeof id !== "number") continue;
     const addresses: string[] = [];
     for (let link = 0; link < MAX_LINKS; link += 1) {

@@ -1,5 +1,5 @@
-// Merges the daemon's membership and ring events. When a node joins or leaves, the members change before the ring does, and would otherwise be attributed to
-// the old ring.
+// Merges the daemon's membership and ring events. When a node joins or leaves, the members change before the ring does,
+// and would otherwise be attributed to the old ring.
 
 import type { CorosyncEvent, CorosyncProcess } from "../../../sdk/mod.ts";
 import { REASON } from "./libraries.ts";

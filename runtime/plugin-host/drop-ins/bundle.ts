@@ -1,4 +1,5 @@
-// Bundles a drop-in by running `systole plugin bundle`. That never blocks the node, and gives the same bytes as `plugin add` and `plugin sign`.
+// Bundles a drop-in by running `systole plugin bundle`. That never blocks the node, and gives the same bytes as
+// `plugin add` and `plugin sign`.
 
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -45,7 +46,10 @@ export class DropInRefusal extends Error {
   }
 }
 
-/** `scratch`: a directory of the node that is made and removed here. Rejects with DropInRefusal, or an error of the system. */
+/**
+ * `scratch`: a directory of the node that is made and removed here. Rejects with DropInRefusal, or an error of the
+ * system.
+ */
 export async function bundleDropIn(path: string, scratch: string, signal: AbortSignal): Promise<DropInBundle> {
   const digest = await digestOfFiles(path, signal);
   const beside = await readSignatures(signatureFile(path));

@@ -1,5 +1,6 @@
-// Discovers plugins in this node's drop-in directory, and offers them for approval. Only `systole plugin approve` writes to the CIB. So a file needs no quorum,
-// nodes with different files do not overwrite each other, and changing or removing a file affects nothing that runs.
+// Discovers plugins in this node's drop-in directory, and offers them for approval. Only `systole plugin approve`
+// writes to the CIB. So a file needs no quorum, nodes with different files do not overwrite each other, and changing or
+// removing a file affects nothing that runs.
 //
 // The directory is polled: inotify misses the targets of links and network file systems, and its limits may be used up.
 

@@ -1,4 +1,5 @@
-// Lists the drop-in directory, from metadata alone. It runs every few seconds, so it reads no file and does not enter node_modules.
+// Lists the drop-in directory, from metadata alone. It runs every few seconds, so it reads no file and does not enter
+// node_modules.
 
 import type { Stats } from "node:fs";
 import { readdir, stat } from "node:fs/promises";

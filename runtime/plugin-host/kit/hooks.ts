@@ -1,4 +1,5 @@
-// Node.js module hooks that give a test the bundle of a plugin file that it imports. Registered by sdk/testing/conformance/hooks.ts.
+// Node.js module hooks that give a test the bundle of a plugin file that it imports. Registered by
+// sdk/testing/conformance/hooks.ts.
 
 import type { LoadHook } from "node:module";
 import { fileURLToPath } from "node:url";

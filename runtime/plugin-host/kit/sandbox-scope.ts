@@ -1,7 +1,7 @@
 // Rewrites a bundle so that it has the sandbox's globals and node:crypto inside a test process.
 //
-// The bundle stays in the test's realm, so its errors, arrays and objects are the test's own. Each global that the sandbox lacks is looked up in a scope where
-// it is missing (scope/mod.ts).
+// The bundle stays in the test's realm, so its errors, arrays and objects are the test's own. Each global that the
+// sandbox lacks is looked up in a scope where it is missing (scope/mod.ts).
 
 import crypto from "node:crypto";
 import { pathToFileURL } from "node:url";

@@ -25,7 +25,10 @@ async function packageOf(file: string): Promise<PackageSource> {
     : await openPackage(file, "/", shown);
 }
 
-/** Undefined for a plugin with full trust, which a node does not bundle either. Throws the PluginError of a node that refuses the plugin. */
+/**
+ * Undefined for a plugin with full trust, which a node does not bundle either. Throws the PluginError of a node that
+ * refuses the plugin.
+ */
 export async function testModuleOf(file: string): Promise<string | undefined> {
   const source = withWorkspace(await packageOf(file));
   if (source.asksFullTrust === true) return undefined;

@@ -1,4 +1,5 @@
-// Allow-list of the Node.js modules that a bundle may import. None of them reaches files, sockets, processes or threads.
+// Allow-list of the Node.js modules that a bundle may import. None of them reaches files, sockets, processes or
+// threads.
 
 /** Names without `node:`. */
 export const ALLOWED_MODULES: ReadonlySet<string> = new Set([

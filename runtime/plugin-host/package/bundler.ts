@@ -1,5 +1,5 @@
-// Bundles a plugin package into one closed ES module. The output is reproducible: it contains no absolute path, and no setting outside the package affects it.
-// The standard APIs are added only if the package uses them.
+// Bundles a plugin package into one closed ES module. The output is reproducible: it contains no absolute path, and no
+// setting outside the package affects it. The standard APIs are added only if the package uses them.
 
 import { createHash } from "node:crypto";
 import { basename, join } from "node:path";
@@ -33,7 +33,10 @@ export interface BundleOptions {
   readonly allExports?: boolean;
   /** Keeps the node's real globals, for a transport. */
   readonly realGlobals?: boolean;
-  /** Gets the files that went into the bundle, relative to the package. Those that Systole provides begin with `systole:`. */
+  /**
+   * Gets the files that went into the bundle, relative to the package. Those that Systole provides begin with
+   * `systole:`.
+   */
   readonly onInputs?: (files: readonly string[]) => void;
 }
 
@@ -71,8 +74,8 @@ export function digestOf(bytes: Uint8Array): string {
 
 /**
  * Bundles a package. `forDebugger`: with a source map, and with a stop when it is loaded.
- * Throws PluginError: `plugin-outside` (an input outside of the package's directory), `plugin-closed` (it could load something),
- * `plugin-syntax`, `plugin-unreadable`.
+ * Throws PluginError: `plugin-outside` (an input outside of the package's directory), `plugin-closed` (it could load
+ * something), `plugin-syntax`, `plugin-unreadable`.
  */
 export async function bundlePackage(
   source: PackageSource,

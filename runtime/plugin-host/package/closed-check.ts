@@ -1,5 +1,5 @@
-// Checks that a bundle is closed without stalling the caller's thread. Parsing a cloud SDK takes seconds on a busy machine, and a node
-// whose main thread is silent for that long is fenced.
+// Checks that a bundle is closed without stalling the caller's thread. Parsing a cloud SDK takes seconds on a busy
+// machine, and a node whose main thread is silent for that long is fenced.
 
 import { once } from "node:events";
 import { isMainThread } from "node:worker_threads";

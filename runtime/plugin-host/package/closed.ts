@@ -1,7 +1,8 @@
-// Verifies that a bundle is closed: it may only import allow-listed modules, statically. Deno resolves static and literal imports without a permission check,
-// so a bundle that imports a file could read it despite the sandbox.
+// Verifies that a bundle is closed: it may only import allow-listed modules, statically. Deno resolves static and
+// literal imports without a permission check, so a bundle that imports a file could read it despite the sandbox.
 //
-// The check parses the bytes, because strings and templates can fool pattern matching. Results are cached by digest. Nodes call it through closed-check.ts.
+// The check parses the bytes, because strings and templates can fool pattern matching. Results are cached by digest.
+// Nodes call it through closed-check.ts.
 
 import { oneLine } from "../../model/one-line.ts";
 import { errorText } from "../../os/errors.ts";
@@ -18,7 +19,10 @@ const MAX_DEPTH = 2_000;
 const LOADING_COMMENT =
   /^\/\s*<|@deno-types|@ts-types|@ts-self-types|@jsx|sourceMappingURL|sourceURL|\bimport\s*\(|@import\b/;
 
-/** Throws PluginError `plugin-syntax` (no ES module, too large) or `plugin-closed` (it could load something). `shown` begins the message. */
+/**
+ * Throws PluginError `plugin-syntax` (no ES module, too large) or `plugin-closed` (it could load something). `shown`
+ * begins the message.
+ */
 export function refuseOpenBundle(bytes: Uint8Array, shown: string): void {
   if (bytes.length > MAX_BUNDLE_BYTES) {
     throw new PluginError(

@@ -43,7 +43,10 @@ export function jsrEquivalent(specifier: string): string {
   return `Install it into the plugin's directory with \`npx jsr add ${full}\`, and import "${full}"`;
 }
 
-/** A clause that begins with the line, or undefined. A file that tests for Deno before it uses it is portable, and passes. */
+/**
+ * A clause that begins with the line, or undefined. A file that tests for Deno before it uses it is portable, and
+ * passes.
+ */
 export async function denoUse(text: string, loader: Loader): Promise<string | undefined> {
   if (!/\bDeno\s*\./.test(text)) return undefined;
   const esbuild = await import("esbuild");

@@ -1,4 +1,5 @@
-// The digests of the bundles that are known to be closed. Apart from closed.ts, so that a node with only such plugins never loads the parser.
+// The digests of the bundles that are known to be closed. Apart from closed.ts, so that a node with only such plugins
+// never loads the parser.
 
 import { createHash } from "node:crypto";
 import { setBounded } from "../bounded-map.ts";
@@ -10,7 +11,10 @@ function digestOf(bytes: Uint8Array): string {
   return createHash("sha512").update(bytes).digest("base64");
 }
 
-/** Skips the check for bytes that were checked already, such as the release's own: whoever could change those could also change this code. */
+/**
+ * Skips the check for bytes that were checked already, such as the release's own: whoever could change those could also
+ * change this code.
+ */
 export function markClosed(bytes: Uint8Array): void {
   setBounded(closed, digestOf(bytes), true, MAX_CACHED_DIGESTS);
 }

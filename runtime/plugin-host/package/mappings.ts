@@ -1,6 +1,10 @@
-// Encodes and decodes the source map in a bundle's last line (ECMA-426). Shared by the bundler, the guest and the test kit.
+// Encodes and decodes the source map in a bundle's last line (ECMA-426). Shared by the bundler, the guest and the test
+// kit.
 
-/** Begins the comment. It is no `sourceMappingURL`: no runtime reads it, and a node that does not know it sees a comment. */
+/**
+ * Begins the comment. It is no `sourceMappingURL`: no runtime reads it, and a node that does not know it sees a
+ * comment.
+ */
 const MARK = "\n//# systole-map=";
 
 /** The name of all code that is neither the plugin's nor a library's. */
@@ -55,7 +59,11 @@ function encodeNumber(number: number): string {
 
 /** In the order of the bundle. Segments without a source are skipped. */
 export function* decodeMappings(mappings: string): Generator<Mapping> {
-  let [line, column, source, sourceLine, sourceColumn] = [0, 0, 0, 0, 0];
+  let line = 0;
+  let column = 0;
+  let source = 0;
+  let sourceLine = 0;
+  let sourceColumn = 0;
   for (const [segment] of mappings.matchAll(/;|[^,;]+/g)) {
     if (segment === ";") {
       line += 1;

@@ -1,4 +1,5 @@
-// Reads the input files of a bundle: only code and data whose real path is inside the package. Also extracts esbuild's errors.
+// Reads the input files of a bundle: only code and data whose real path is inside the package. Also extracts esbuild's
+// errors.
 
 import { isUtf8 } from "node:buffer";
 import { readFileSync, realpathSync, statSync } from "node:fs";

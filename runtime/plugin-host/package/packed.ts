@@ -1,4 +1,5 @@
-// The layout of a packed plugin: its finished bundle in place of the source, so that digest and signatures are the same with every release.
+// The layout of a packed plugin: its finished bundle in place of the source, so that digest and signatures are the same
+// with every release.
 
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
-// Resolves and loads the modules that Systole adds to a bundle: the SDK, the standard APIs, zx and stubs. Their names do not depend on the installation path,
-// so bundles are reproducible.
+// Resolves and loads the modules that Systole adds to a bundle: the SDK, the standard APIs, zx and stubs. Their names
+// do not depend on the installation path, so bundles are reproducible.
 
 import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";

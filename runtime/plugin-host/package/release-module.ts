@@ -1,4 +1,5 @@
-// Provides this release's modules as single texts for plugin bundles. They are prebuilt, or built here when Systole runs from source.
+// Provides this release's modules as single texts for plugin bundles. They are prebuilt, or built here when Systole
+// runs from source.
 
 import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";

@@ -37,7 +37,10 @@ export class Resolver {
   readonly #providedAreExternal: boolean;
   readonly #addsLegacyCiphers: boolean;
 
-  /** `providedAreExternal`: only the package's own code is wanted. `addsLegacyCiphers`: its `node:crypto` gets those that Deno lacks. */
+  /**
+   * `providedAreExternal`: only the package's own code is wanted. `addsLegacyCiphers`: its `node:crypto` gets those
+   * that Deno lacks.
+   */
   constructor(source: PackageSource, providedAreExternal: boolean, addsLegacyCiphers = false) {
     this.#source = source;
     this.#providedAreExternal = providedAreExternal;

@@ -1,6 +1,8 @@
-// Adds a reduced source map to a bundle, so that errors name the author's file and line on a node that has only the bundle.
+// Adds a reduced source map to a bundle, so that errors name the author's file and line on a node that has only the
+// bundle.
 //
-// The plugin's own files keep their text and every position, libraries keep file and line, and Systole's code keeps nothing.
+// The plugin's own files keep their text and every position, libraries keep file and line, and Systole's code keeps
+// nothing.
 
 import { isAbsolute, relative } from "node:path";
 import { MAX_BUNDLE_BYTES } from "./limits.ts";
@@ -66,7 +68,10 @@ export function withSourceMap(code: string, map: string, directory: string): str
   return code;
 }
 
-/** Returns a function that tells whether an offset of the bundle is in code that Systole has added. Without a map, none is. */
+/**
+ * Returns a function that tells whether an offset of the bundle is in code that Systole has added. Without a map, none
+ * is.
+ */
 export function systoleCodeTest(bundle: string): (offset: number) => boolean {
   const { code, map: json } = splitMap(bundle);
   const map = json === undefined ? undefined : parseMap(json.toString());

@@ -1,5 +1,5 @@
-// Opens a plugin package from a file, directory, tarball or npm name, and finds its entry file. Archives are unpacked into a temporary directory. No code of
-// the package runs.
+// Opens a plugin package from a file, directory, tarball or npm name, and finds its entry file. Archives are unpacked
+// into a temporary directory. No code of the package runs.
 
 import { execFile } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
@@ -43,7 +43,10 @@ const NPM_OUTPUT_BYTES = 4 * 1024 * 1024;
 const MAXIMUM_SETTINGS_BYTES = 1024 * 1024;
 const TARBALL = /\.(tgz|tar\.gz)$/;
 
-/** The caller must dispose of the result. `shown`: its name in messages. Throws PluginError `plugin-unreadable` (missing) or `plugin-package` (invalid). */
+/**
+ * The caller must dispose of the result. `shown`: its name in messages. Throws PluginError `plugin-unreadable`
+ * (missing) or `plugin-package` (invalid).
+ */
 export async function openPackage(spec: string, base: string, shown = spec): Promise<PackageSource> {
   const path = resolve(base, spec);
   const isPath = isAbsolute(spec) || spec.startsWith("./") || spec.startsWith("../") || existsSync(path);

@@ -1,4 +1,5 @@
-// Provides the self-contained script that every exported agent begins with. It is prebuilt, or built here when Systole runs from source.
+// Provides the self-contained script that every exported agent begins with. It is prebuilt, or built here when Systole
+// runs from source.
 
 import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";

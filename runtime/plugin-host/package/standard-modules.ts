@@ -1,4 +1,5 @@
-// Maps a plugin's import of a Node.js module to the module itself, a layer over `ctx` (sdk/standard/node/), or a stub that throws on use.
+// Maps a plugin's import of a Node.js module to the module itself, a layer over `ctx` (sdk/standard/node/), or a stub
+// that throws on use.
 
 import { existsSync } from "node:fs";
 import { builtinModules } from "node:module";

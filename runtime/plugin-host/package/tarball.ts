@@ -1,5 +1,5 @@
-// Unpacks a .tgz from `npm pack`. The archive is untrusted, so every entry is validated before anything is written: only regular files and
-// directories below the root, bounded in number and size.
+// Unpacks a .tgz from `npm pack`. The archive is untrusted, so every entry is validated before anything is written:
+// only regular files and directories below the root, bounded in number and size.
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -22,7 +22,10 @@ interface Entry {
   readonly bytes: Uint8Array | undefined;
 }
 
-/** Unpacks into an empty directory. Throws PluginError `plugin-package`, and has then written nothing unless the disk failed. */
+/**
+ * Unpacks into an empty directory. Throws PluginError `plugin-package`, and has then written nothing unless the disk
+ * failed.
+ */
 export async function unpackTarball(file: string, directory: string): Promise<void> {
   const entries = await readTar(unzipped(file), file);
   try {

@@ -1,5 +1,5 @@
-// Compiles a plugin with full trust into one module. Only its own files and the SDK go in. Modules of Node.js, packages and native addons
-// stay where they are, and Node.js loads them as it would for any program.
+// Compiles a plugin with full trust into one module. Only its own files and the SDK go in. Modules of Node.js, packages
+// and native addons stay where they are, and Node.js loads them as it would for any program.
 
 import { statSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -127,7 +127,8 @@ async function resolved(
 
 /** A file keeps its own `import.meta.url` and `__dirname`: addons are found by them. */
 async function loadWithOwnLocation({ esbuild }: PluginBuild, path: string): Promise<OnLoadResult> {
-  const [file, directory] = [JSON.stringify(path), JSON.stringify(dirname(path))];
+  const file = JSON.stringify(path);
+  const directory = JSON.stringify(dirname(path));
   const { code } = await esbuild.transform(await readFile(path), {
     loader: path.endsWith("ts") ? "ts" : "js",
     sourcefile: path,

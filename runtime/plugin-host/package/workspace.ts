@@ -21,7 +21,10 @@ export function withWorkspace(source: PackageSource): PackageSource {
   return source;
 }
 
-/** `npm install` links each member into the root's node_modules. Another user could do the same in a shared directory such as /tmp. */
+/**
+ * `npm install` links each member into the root's node_modules. Another user could do the same in a shared directory
+ * such as /tmp.
+ */
 function isWorkspaceOf(root: string, member: string, name: string): boolean {
   if (settingsIn(root)["workspaces"] === undefined) return false;
 

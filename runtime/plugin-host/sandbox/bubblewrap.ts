@@ -1,4 +1,5 @@
-// Wraps a guest in bubblewrap as a second layer against bugs in Deno: its own namespaces, no network, and only the executable and its libraries.
+// Wraps a guest in bubblewrap as a second layer against bugs in Deno: its own namespaces, no network, and only the
+// executable and its libraries.
 //
 // It is probed once, because containers often forbid it. Guests then run without it, and the log says why.
 

@@ -1,7 +1,8 @@
-// Limits the memory and threads of each plugin process with cgroup v2, where that is available. Polling memory from outside is always a little late.
+// Limits the memory and threads of each plugin process with cgroup v2, where that is available. Polling memory from
+// outside is always a little late.
 //
-// The groups are below the node's own, which systemd must have delegated. A group that limits its children may hold no process itself, so the node and its
-// services move into a child:
+// The groups are below the node's own, which systemd must have delegated. A group that limits its children may hold no
+// process itself, so the node and its services move into a child:
 //
 //   systole.service/node             systole.service/systole-PID-1  ...
 
@@ -70,7 +71,10 @@ function removeLeftovers(parent: string): void {
   for (const name of readdirSync(parent)) if (SANDBOX_GROUP.test(name)) removeNow(join(parent, name));
 }
 
-/** Enables the controllers if the node's group is delegated, and removes stale groups. Call it before the first sandbox. On failure, memory is only polled. */
+/**
+ * Enables the controllers if the node's group is delegated, and removes stale groups. Call it before the first sandbox.
+ * On failure, memory is only polled.
+ */
 export async function prepareControlGroups(isDelegated: () => Promise<boolean>, own = ownGroup()): Promise<void> {
   // Earlier releases made their groups at the root.
   for (const parent of [ROOT, own]) removeLeftovers(parent);

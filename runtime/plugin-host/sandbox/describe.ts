@@ -1,4 +1,5 @@
-// Reads a plugin's manifest by running it once in the sandbox without permissions. A plugin with full trust runs unconfined.
+// Reads a plugin's manifest by running it once in the sandbox without permissions. A plugin with full trust runs
+// unconfined.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,4 +1,5 @@
-// The host's table of a guest's open streams, by handles that the guest chooses. Each call has its own table, so calls cannot share a handle.
+// The host's table of a guest's open streams, by handles that the guest chooses. Each call has its own table, so calls
+// cannot share a handle.
 
 import {
   AgentError,

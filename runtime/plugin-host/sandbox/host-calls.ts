@@ -1,4 +1,5 @@
-// Table of the host methods that a guest can call, with their argument schemas. The capabilities check the permissions (capabilities/context.ts).
+// Table of the host methods that a guest can call, with their argument schemas. The capabilities check the permissions
+// (capabilities/context.ts).
 
 import * as Type from "typebox";
 import { AgentError, type Permissions } from "../../../sdk/mod.ts";

@@ -1,4 +1,5 @@
-// Decides when the process of an agent that has nothing to do exits. Each use postpones that, so a flapping link keeps it running instead of restarting it.
+// Decides when the process of an agent that has nothing to do exits. Each use postpones that, so a flapping link keeps
+// it running instead of restarting it.
 
 import type { Timers } from "../../kernel/driver.ts";
 

@@ -1,4 +1,5 @@
-// Retries a plugin start that failed because the machine was busy, until the call's deadline. A refusal would mean that the plugin is not installed.
+// Retries a plugin start that failed because the machine was busy, until the call's deadline. A refusal would mean that
+// the plugin is not installed.
 
 import { PluginError } from "../plugin-error.ts";
 import { GuestGone } from "./session.ts";

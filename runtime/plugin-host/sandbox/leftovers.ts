@@ -1,4 +1,5 @@
-// Kills guests that a crashed node left behind. Usually they exit with their input or their parent, but not in an endless loop without a parent-death signal.
+// Kills guests that a crashed node left behind. Usually they exit with their input or their parent, but not in an
+// endless loop without a parent-death signal.
 
 import { readdirSync, readFileSync, readlinkSync, realpathSync } from "node:fs";
 
@@ -16,7 +17,10 @@ function isGuestIn(directory: string, pid: string): boolean {
   }
 }
 
-/** Kills all guests with this working directory, which belongs to this node alone. Call it before starting the first guest. */
+/**
+ * Kills all guests with this working directory, which belongs to this node alone. Call it before starting the first
+ * guest.
+ */
 export function killLeftovers(directory: string): void {
   if (process.platform !== "linux") return;
   const real = realpathSync(directory);

@@ -1,4 +1,5 @@
-// Evaluates a module once in the sandbox, without permissions, and returns its export as data. Used for configuration files.
+// Evaluates a module once in the sandbox, without permissions, and returns its export as data. Used for configuration
+// files.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -24,7 +25,9 @@ export interface LoadOnceOptions {
   readonly log: (text: string) => void;
 }
 
-/** Resolves to the exported `spec`. Rejects with GuestFailure (the module's fault) or GuestGone (time or memory limit). */
+/**
+ * Resolves to the exported `spec`. Rejects with GuestFailure (the module's fault) or GuestGone (time or memory limit).
+ */
 export async function loadOnce(
   module: LoadOnceOptions,
 ): Promise<{ readonly spec: unknown; readonly held: Confinement }> {

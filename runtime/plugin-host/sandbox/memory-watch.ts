@@ -1,4 +1,5 @@
-// Polls a guest's memory use: often while it is busy or growing, rarely while idle. All polls are aligned, so more plugins cause no more wakeups.
+// Polls a guest's memory use: often while it is busy or growing, rarely while idle. All polls are aligned, so more
+// plugins cause no more wakeups.
 
 export const BUSY_POLL_MS = 100;
 /** An idle guest that starts to allocate is noticed within this time. */

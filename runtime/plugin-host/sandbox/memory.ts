@@ -1,4 +1,5 @@
-// Reads a guest's private memory from /proc, and has it return what is free. Under bubblewrap, the guest is a grandchild.
+// Reads a guest's private memory from /proc, and has it return what is free. Under bubblewrap, the guest is a
+// grandchild.
 
 import { constants } from "node:os";
 import { procText } from "../../os/processes/proc.ts";
@@ -24,7 +25,10 @@ export function privateBytes(pids: readonly number[]): number {
   return pages * PAGE_BYTES;
 }
 
-/** At SIGUSR2, Deno returns the memory with which it has parsed the plugin. A runtime without a handler would die, and is left alone. */
+/**
+ * At SIGUSR2, Deno returns the memory with which it has parsed the plugin. A runtime without a handler would die, and
+ * is left alone.
+ */
 function trimMemory(pid: number): void {
   const caught = /^SigCgt:\s+([\da-f]+)$/m.exec(procText(`${pid}/status`) ?? "")?.[1] ?? "0";
   if (((BigInt(`0x${caught}`) >> BigInt(constants.signals.SIGUSR2 - 1)) & 1n) === 0n) return;

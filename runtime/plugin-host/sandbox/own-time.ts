@@ -1,5 +1,5 @@
-// Timeouts that exclude the time a guest waits for a CPU or the disk, so that a busy machine does not make it look hung. They count only its CPU time and its
-// idle time.
+// Timeouts that exclude the time a guest waits for a CPU or the disk, so that a busy machine does not make it look
+// hung. They count only its CPU time and its idle time.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { processTree } from "./memory.ts";
@@ -10,7 +10,10 @@ const POLL_MS = 100;
 const MAX_WALL_CLOCK_MS = 60_000;
 /** Linux reports CPU time in hundredths of a second (USER_HZ). */
 const TICK_MS = 10;
-/** CPU time of a sandbox's start on the slowest machine for which the limits are not scaled. A server needs a third of it. */
+/**
+ * CPU time of a sandbox's start on the slowest machine for which the limits are not scaled. A server needs a third of
+ * it.
+ */
 const REFERENCE_START_MS = 100;
 
 export interface GuestActivity {
@@ -46,7 +49,10 @@ function threadsOf(pid: number): string[] {
   }
 }
 
-/** How many times slower than the reference this machine is, by the CPU time that a guest has used before it is given any plugin. */
+/**
+ * How many times slower than the reference this machine is, by the CPU time that a guest has used before it is given
+ * any plugin.
+ */
 export function slowdownOf(atStart: GuestActivity | undefined): number {
   return Math.max(1, Math.floor((atStart?.usedMs ?? 0) / REFERENCE_START_MS));
 }

@@ -1,5 +1,6 @@
-// The pool of a node's plugin processes, one per plugin in use. A process starts when the CIB names its plugin or on the first call, and is then kept, except
-// for that of an idle agent. An unused plugin is started only briefly, to read its manifest.
+// The pool of a node's plugin processes, one per plugin in use. A process starts when the CIB names its plugin or on
+// the first call, and is then kept, except for that of an idle agent. An unused plugin is started only briefly, to read
+// its manifest.
 
 import { mkdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
@@ -37,7 +38,10 @@ export interface RunningPlugin {
 }
 
 export interface PluginPool {
-  /** Throws PluginError: `plugin-not-found`, or the plugin's own problem. With a lifetime, a start on a busy machine is retried until that ends. */
+  /**
+   * Throws PluginError: `plugin-not-found`, or the plugin's own problem. With a lifetime, a start on a busy machine is
+   * retried until that ends.
+   */
   load(kind: SandboxedKind, name: string, lifetime?: Lifetime): Promise<RunningPlugin>;
   /** Starts these plugins in the background. A failure is reported when the plugin is called. */
   keepReady(used: readonly PluginReference[]): void;

@@ -1,7 +1,8 @@
-// Supervises one plugin's process. After an unexpected exit it starts another (restarts.ts), and retries the calls that had not begun or are idempotent. A
-// process gets no calls while a ping is unanswered.
+// Supervises one plugin's process. After an unexpected exit it starts another (restarts.ts), and retries the calls that
+// had not begun or are idempotent. A process gets no calls while a ping is unanswered.
 //
-// The first process defines the manifest. A later one with a different manifest is refused. An agent's process may also exit because it is idle (residency.ts).
+// The first process defines the manifest. A later one with a different manifest is refused. An agent's process may also
+// exit because it is idle (residency.ts).
 
 import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -28,7 +29,10 @@ import type { LoadResponse } from "./wire.ts";
 /** Shared, because creating an error captures a stack trace and every attempt ends. */
 const ATTEMPT_ENDED = new Error("The call has ended, or its process has exited.");
 
-/** Read-only or idempotent functions, which are retried after a crash. Others are retried only if they certainly had not begun. */
+/**
+ * Read-only or idempotent functions, which are retried after a crash. Others are retried only if they certainly had not
+ * begun.
+ */
 const IDEMPOTENT: ReadonlySet<string> = new Set([
   "monitor",
   "preflight",
@@ -143,7 +147,10 @@ export class PluginProcess {
     this.#idleExit.keepFor(KEEP_MS);
   }
 
-  /** Ends or postpones an idle exit. Rejects with PluginError, as if the plugin were not installed; the next call then tries again. */
+  /**
+   * Ends or postpones an idle exit. Rejects with PluginError, as if the plugin were not installed; the next call then
+   * tries again.
+   */
   resume(keepMs = KEEP_MS): Promise<void> {
     if (this.#closed) return Promise.resolve();
     this.#idleExit?.keepFor(keepMs);
@@ -186,7 +193,10 @@ export class PluginProcess {
     return this.#manifest;
   }
 
-  /** Runs a plugin function (see GuestSession.call). Waits for an available process until the call ends, and retries in a new one where that is safe. */
+  /**
+   * Runs a plugin function (see GuestSession.call). Waits for an available process until the call ends, and retries in
+   * a new one where that is safe.
+   */
   async call(member: string, args: readonly unknown[], contextAt: number, caller: Caller): Promise<unknown> {
     const { lifetime } = caller;
     const announce = !IDEMPOTENT.has(member);

@@ -1,4 +1,5 @@
-// Drops a guest's privileges. `setpriv` does that and sets a parent-death signal, which older versions cannot. Without it, Node.js only changes the user.
+// Drops a guest's privileges. `setpriv` does that and sets a parent-death signal, which older versions cannot. Without
+// it, Node.js only changes the user.
 //
 // The available method is probed once, and shown in status and log.
 

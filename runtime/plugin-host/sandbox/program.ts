@@ -1,6 +1,8 @@
-// Builds a guest's command line: Deno without permissions or, where there is no Deno, Node.js, which is reported as "not sandboxed".
+// Builds a guest's command line: Deno without permissions or, where there is no Deno, Node.js, which is reported as
+// "not sandboxed".
 //
-// The guest's source is passed as a `data:` URL and the executable as a descriptor, so the unprivileged user needs no access to the installation.
+// The guest's source is passed as a `data:` URL and the executable as a descriptor, so the unprivileged user needs no
+// access to the installation.
 
 import { existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -61,7 +63,10 @@ export const DENO_ENVIRONMENT = {
   DENO_USR2_MEMORY_TRIM: "1",
 };
 
-/** V8's options for a heap. Without the second, a busy plugin keeps some 60 MiB of garbage, which counts against its memory limit. */
+/**
+ * V8's options for a heap. Without the second, a busy plugin keeps some 60 MiB of garbage, which counts against its
+ * memory limit.
+ */
 export function heapOptions(heapMiB: number): string[] {
   return [`--max-old-space-size=${heapMiB}`, "--optimize-for-size"];
 }

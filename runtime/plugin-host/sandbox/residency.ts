@@ -1,5 +1,5 @@
-// Which sandboxes of a node may be absent. An agent's exits while the node runs none of its resources, and starts again when a resource may come.
-// See docs/internals/optimisations.md.
+// Which sandboxes of a node may be absent. An agent's exits while the node runs none of its resources, and starts again
+// when a resource may come. See docs/internals/optimisations.md.
 //
 // That is when a peer's heartbeats are late, the view or the configuration changes, or a node shuts down or loses a
 // carrier (runtime/node/plugin-demand.ts). An operation waits for the process before its start record is written, so if

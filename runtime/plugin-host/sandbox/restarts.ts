@@ -1,4 +1,5 @@
-// Restart backoff for a plugin's process. The delay is capped while a call waits, because that may be a stop whose failure gets the node fenced.
+// Restart backoff for a plugin's process. The delay is capped while a call waits, because that may be a stop whose
+// failure gets the node fenced.
 
 import { backoff } from "../../kernel/backoff.ts";
 

@@ -1,7 +1,8 @@
-// The protocol session with one guest: handshake, one plugin, then calls, during which the guest makes requests. The guest is untrusted, and any protocol
-// violation gets it killed.
+// The protocol session with one guest: handshake, one plugin, then calls, during which the guest makes requests. The
+// guest is untrusted, and any protocol violation gets it killed.
 //
-// Each call needs exactly one response, even if cancelled. Request ids must increase, and each request must belong to a call of this host.
+// Each call needs exactly one response, even if cancelled. Request ids must increase, and each request must belong to a
+// call of this host.
 
 import { isAgentError, type UdpSocket } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/objects.ts";
@@ -19,7 +20,10 @@ import type { GuestProgram } from "./program.ts";
 import { WAITING_METHODS } from "./stream-calls.ts";
 import { APPLICATION_ERROR, type CallRequest, type LoadRequest, type WireError } from "./wire.ts";
 
-/** In the guest's own time (own-time.ts), from process start to handshake. No plugin runs yet, so this only catches a broken sandbox. */
+/**
+ * In the guest's own time (own-time.ts), from process start to handshake. No plugin runs yet, so this only catches a
+ * broken sandbox.
+ */
 const START_LIMIT_MS = 60_000;
 /** Likewise, for loading the plugin. This and the next limit grow on a slow machine (`slowdownOf`). */
 const LOAD_LIMIT_MS = 2_000;
@@ -27,7 +31,10 @@ const LOAD_LIMIT_MS = 2_000;
 const PING_TIMEOUT_MS = 1_000;
 /** A call that runs this long triggers a ping. */
 const LONG_CALL_MS = 2_000;
-/** This many cancelled calls that do not return within a second get the guest restarted. Below the limit in calls.ts, at which a stop would block. */
+/**
+ * This many cancelled calls that do not return within a second get the guest restarted. Below the limit in calls.ts, at
+ * which a stop would block.
+ */
 const MAXIMUM_HUNG_CALLS = 6;
 /** Beyond this many pending requests, reading from the guest pauses. */
 const MAX_PENDING_REQUESTS = 1_024;

@@ -218,12 +218,15 @@ const NETWORK_METHODS: readonly HostMethod[] = [
       openConnection(Handles.of(lifetime), id, Handles.of(lifetime).get(listener, "listener").accept),
     { args: () => [] },
   ),
-  // A short body comes with the request. Any other is `true` here, and is written to the handle while the request is under way.
+  // A short body comes with the request. Any other is `true` here, and is written to the handle while the request is
+  // under way.
   method(
     "http.request",
     Form({ id, url: Text(), options: httpOptions, body: Optional(Type.Union([Text(), Type.Literal(true)])) }),
     async ({ io, lifetime }, { id, url, options, body }) => {
-      const [handles, input, closing] = [Handles.of(lifetime), new RequestBody(), new AbortController()];
+      const handles = Handles.of(lifetime);
+      const input = new RequestBody();
+      const closing = new AbortController();
       const close = async (): Promise<void> => {
         closing.abort(new AgentError("generic", "The request was closed.", { systemCode: "ECANCELED" }));
         input.close();
@@ -291,7 +294,10 @@ const STREAM_METHODS: readonly HostMethod[] = [
   method("stream.close", Form({ id }), ({ lifetime }, { id }) => Handles.of(lifetime).close(id), "hidden"),
 ];
 
-/** These only wait for a stream. They cost the host nothing meanwhile, and may depend on later requests, so they are not counted as pending. */
+/**
+ * These only wait for a stream. They cost the host nothing meanwhile, and may depend on later requests, so they are not
+ * counted as pending.
+ */
 export const WAITING_METHODS: ReadonlySet<string> = new Set(["stream.read", "subprocess.wait", "listener.accept"]);
 
 export const IO_METHODS: readonly HostMethod[] = [

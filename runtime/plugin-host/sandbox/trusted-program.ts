@@ -1,4 +1,5 @@
-// Builds the command line for a plugin with full trust: unconfined Node.js with the node's privileges. A separate process still contains native crashes.
+// Builds the command line for a plugin with full trust: unconfined Node.js with the node's privileges. A separate
+// process still contains native crashes.
 
 import { dirname } from "node:path";
 import { given } from "../../kernel/objects.ts";

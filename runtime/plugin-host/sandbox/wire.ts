@@ -1,5 +1,6 @@
-// The protocol between host and guest: JSON-RPC 2.0, one message per line, on the guest's standard input and output. The guest sends `ready`, gets one plugin
-// (`load`), then performs calls. During a call it sends a request, tagged with the call's id, for each side effect.
+// The protocol between host and guest: JSON-RPC 2.0, one message per line, on the guest's standard input and output.
+// The guest sends `ready`, gets one plugin (`load`), then performs calls. During a call it sends a request, tagged with
+// the call's id, for each side effect.
 //
 // Both sides import this file, so it imports nothing.
 
@@ -57,7 +58,9 @@ export interface CallRequest {
   readonly resource: string;
   /** Until the call's deadline; absent where there is none. */
   readonly remainingMs?: number | undefined;
-  /** The guest sends `begun` right before it runs the function, so that the host knows which calls are safe to retry. */
+  /**
+   * The guest sends `begun` right before it runs the function, so that the host knows which calls are safe to retry.
+   */
   readonly announce?: boolean;
 }
 

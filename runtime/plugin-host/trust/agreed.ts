@@ -1,8 +1,8 @@
-// Reconciles this node with the cluster's plugin lock: fetches and verifies bundles, starts those in use, and stops removed ones. A plugin is in use once it is
-// called or the CIB names it, since a failover may need it on any node.
+// Reconciles this node with the cluster's plugin lock: fetches and verifies bundles, starts those in use, and stops
+// removed ones. A plugin is in use once it is called or the CIB names it, since a failover may need it on any node.
 //
-// A new version gets calls only after it has observed the same as the current one. If it cannot be activated, the previous version stays while the lock names
-// it: an update may fail, but it stops no resource.
+// A new version gets calls only after it has observed the same as the current one. If it cannot be activated, the
+// previous version stays while the lock names it: an update may fail, but it stops no resource.
 
 import type { PluginKind } from "../../../sdk/mod.ts";
 import type { Element } from "../../kernel/cib/element.ts";

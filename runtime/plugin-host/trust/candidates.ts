@@ -1,4 +1,5 @@
-// Fetches, evaluates and tests plugin versions before they are activated. Each process started for that is closed again.
+// Fetches, evaluates and tests plugin versions before they are activated. Each process started for that is closed
+// again.
 
 import type { PluginVersion } from "../../model/records/plugin-lock.ts";
 import { setBounded } from "../bounded-map.ts";

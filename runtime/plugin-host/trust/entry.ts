@@ -1,4 +1,5 @@
-// Helpers for plugin lock entries: formats them, checks a manifest against one, and restricts the manifest to the granted permissions.
+// Helpers for plugin lock entries: formats them, checks a manifest against one, and restricts the manifest to the
+// granted permissions.
 
 import { PERMISSION_FLAGS, PERMISSION_KINDS } from "../../../sdk/permissions.ts";
 import { isPluginKind, referenceOf } from "../../model/plugin-kinds.ts";

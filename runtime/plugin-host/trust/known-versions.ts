@@ -1,4 +1,5 @@
-// Warns when the lock names a version that this node has not tested, because it joined late or was offline. The node tests it before it runs it.
+// Warns when the lock names a version that this node has not tested, because it joined late or was offline. The node
+// tests it before it runs it.
 
 import type { PluginVersion } from "../../model/records/plugin-lock.ts";
 import { setBounded } from "../bounded-map.ts";

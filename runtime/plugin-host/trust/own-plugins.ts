@@ -1,5 +1,5 @@
-// Resolves name conflicts between the lock and the node's configuration file. A local plugin with full trust keeps its name. Any other is replaced as in an
-// update, once the cluster's version has passed the comparison.
+// Resolves name conflicts between the lock and the node's configuration file. A local plugin with full trust keeps its
+// name. Any other is replaced as in an update, once the cluster's version has passed the comparison.
 
 import type { FoundPlugin } from "../catalogue/loader.ts";
 import { PluginError } from "../plugin-error.ts";

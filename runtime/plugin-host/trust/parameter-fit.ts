@@ -1,5 +1,5 @@
-// Checks that a plugin version accepts all parameters in use. A monitor cannot show that, because running resources are monitored and stopped with only the
-// valid parameters, and a stop that lacks one may fail and get the node fenced.
+// Checks that a plugin version accepts all parameters in use. A monitor cannot show that, because running resources are
+// monitored and stopped with only the valid parameters, and a stop that lacks one may fail and get the node fenced.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { readSets } from "../../model/cib/attribute-sets.ts";

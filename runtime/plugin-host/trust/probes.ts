@@ -1,5 +1,6 @@
-// Compares two versions of a plugin. The new one must accept the parameters in use (parameter-fit.ts). Then both monitor each recently monitored resource, or
-// read the power state of each target of a device, and must agree. State and attribute changes of these calls are discarded.
+// Compares two versions of a plugin. The new one must accept the parameters in use (parameter-fit.ts). Then both
+// monitor each recently monitored resource, or read the power state of each target of a device, and must agree. State
+// and attribute changes of these calls are discarded.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -84,7 +85,10 @@ export class Probes {
       setBounded(this.#monitors, id, call, MAX_ENTRIES);
   }
 
-  /** Refuses a version that does not accept the parameters in use. Configured parameters that `present` refuses too are ignored. */
+  /**
+   * Refuses a version that does not accept the parameters in use. Configured parameters that `present` refuses too are
+   * ignored.
+   */
   async refusal(present: Manifest | undefined, candidate: Manifest): Promise<PluginProof | undefined> {
     const { arbiter, deps } = this.#options;
     const uses = configuredUses(this.#cib, candidate);
@@ -117,7 +121,10 @@ export class Probes {
     }
   }
 
-  /** An agent's start records. Those of resources that were deleted while this node was down are skipped, since nothing monitors them. */
+  /**
+   * An agent's start records. Those of resources that were deleted while this node was down are skipped, since nothing
+   * monitors them.
+   */
   #started(name: string, configured: readonly Use[]): Use[] {
     const { states } = this.#options.deps;
     const records = openStartRecords(states);
@@ -215,7 +222,10 @@ export class Probes {
   }
 }
 
-/** A new version is tested with its own defaults. If it does not find the service with those, the next start would be that of another service. */
+/**
+ * A new version is tested with its own defaults. If it does not find the service with those, the next start would be
+ * that of another service.
+ */
 function dropRecordedDefaults(states: StateStore, resource: string): void {
   const records = openStartRecords(states);
   const record = records.of(resource);
@@ -224,7 +234,9 @@ function dropRecordedDefaults(states: StateStore, resource: string): void {
 
 const idOf = ({ id }: { readonly id: string }): string => baseId(id);
 
-/** For each device that `self` may use: a power reading per target, and its check. Each node begins with its successor. */
+/**
+ * For each device that `self` may use: a power reading per target, and its check. Each node begins with its successor.
+ */
 function deviceProbes(cib: Element, name: string, self: string, hasCheck: boolean): Probe[][] {
   const nodes = nodeNames(cib);
   const own = nodes.indexOf(self);

@@ -1,5 +1,5 @@
-// Signs and verifies plugins: Ed25519 over the bundle's digest. Trusted keys and policy are in each node's configuration file, so that write access to the CIB
-// cannot disable them.
+// Signs and verifies plugins: Ed25519 over the bundle's digest. Trusted keys and policy are in each node's
+// configuration file, so that write access to the CIB cannot disable them.
 
 import { createHash, createPublicKey, type KeyObject, sign, verify } from "node:crypto";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../os/bounded-read.ts";

@@ -58,8 +58,9 @@ export interface ProofRequest {
   readonly signatures: readonly string[];
   readonly shadowMs: number;
   /**
-   * Default: an update. `add` compares only with a same-named plugin in the node's file. `rollback` tests only parameters, as the current version may be
-   * wrong. `active` tests nothing, and tells whether the node has switched to this version.
+   * Default: an update. `add` compares only with a same-named plugin in the node's file. `rollback` tests only
+   * parameters, as the current version may be wrong. `active` tests nothing, and tells whether the node has switched to
+   * this version.
    */
   readonly purpose?: "add" | "rollback" | "active";
 }
@@ -87,8 +88,8 @@ export interface PluginTrust {
   /** Verifies every plugin of the lock. */
   verify(): Promise<readonly PluginVerification[]>;
   /**
-   * Runs a bundle beside the current version and compares their observations, once or for `shadowMs`. Activates nothing. Throws PluginError if it cannot
-   * run.
+   * Runs a bundle beside the current version and compares their observations, once or for `shadowMs`. Activates
+   * nothing. Throws PluginError if it cannot run.
    */
   prove(request: ProofRequest): Promise<PluginProof>;
 }

@@ -1,5 +1,5 @@
-// Rules for refusing a change that adds or alters a resource, fence device or alert so that it cannot run. The node enforces them
-// (api/change-check.ts); clients apply the same rules for previews and for older nodes.
+// Rules for refusing a change that adds or alters a resource, fence device or alert so that it cannot run. The node
+// enforces them (api/change-check.ts); clients apply the same rules for previews and for older nodes.
 
 import type { Problem } from "../../model/validate/problem.ts";
 import type { ApiParams, Hello } from "./schema.ts";
@@ -21,8 +21,8 @@ export interface CheckScope {
 }
 
 /**
- * Whether a problem that a change introduces makes it fail. In a targeted change, some warnings are most likely typos. A whole
- * configuration may have worked with them elsewhere, and the plugin of a new resource may be installed later.
+ * Whether a problem that a change introduces makes it fail. In a targeted change, some warnings are most likely typos.
+ * A whole configuration may have worked with them elsewhere, and the plugin of a new resource may be installed later.
  */
 export function isBlocking(
   { severity, code, id = "" }: Problem<string>,

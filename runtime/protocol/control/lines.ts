@@ -9,8 +9,8 @@ const NEWLINE = 0x0a;
 const FIRST_ROOM_BYTES = 64 * 1024;
 
 /**
- * Assembles lines from chunks. An incomplete line is kept in one resizable buffer, because only that frees its memory at once: thousands of chunks would
- * wait for the garbage collector and fragment the heap for good.
+ * Assembles lines from chunks. An incomplete line is kept in one resizable buffer, because only that frees its memory
+ * at once: thousands of chunks would wait for the garbage collector and fragment the heap for good.
  */
 export class LineReader {
   readonly #maxBytes: number;
@@ -26,7 +26,9 @@ export class LineReader {
     return this.#bytes;
   }
 
-  /** The lines that this chunk completes, without newlines. Undefined if a line exceeds the limit; stop reading then. */
+  /**
+   * The lines that this chunk completes, without newlines. Undefined if a line exceeds the limit; stop reading then.
+   */
   push(piece: Buffer): string[] | undefined {
     const lines: string[] = [];
     let start = 0;

@@ -72,7 +72,9 @@ export const MEMBER_METHODS = {
     params: Type.Object({ who: text, node: id }, closed),
     result: Type.Object(changedNodes, closed),
   },
-  /** Rotates the cluster key. With `fingerprint`, uses the key file that each node already has beside the current one. */
+  /**
+   * Rotates the cluster key. With `fingerprint`, uses the key file that each node already has beside the current one.
+   */
   "key-change": {
     params: Type.Object({ who: text, fingerprint: Type.Optional(Type.String({ pattern: "^[0-9a-f]{12}$" })) }, closed),
     result: Type.Object({ fingerprint: Type.String(), nodes: Type.Array(Type.String()) }, closed),

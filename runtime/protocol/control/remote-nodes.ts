@@ -9,14 +9,18 @@ const closed = { additionalProperties: false } as const;
 
 export const REMOTE_METHODS = {
   /**
-   * Issues a token with which the machine of a configured remote or guest node gets a key of its own, or replaces it. Revokes the node's previous token.
-   * The connection of a remote node without a key is disabled until the machine has joined.
+   * Issues a token with which the machine of a configured remote or guest node gets a key of its own, or replaces it.
+   * Revokes the node's previous token. The connection of a remote node without a key is disabled until the machine has
+   * joined.
    */
   "remote-invite": {
     params: Type.Object({ who: text, node: secretNameSchema, forMs: invitationMsSchema }, closed),
     result: invitationSchema,
   },
-  /** Erases the key and the invitation of a remote or guest node. Fails with `needed` unless the node is known to run nothing. */
+  /**
+   * Erases the key and the invitation of a remote or guest node. Fails with `needed` unless the node is known to run
+   * nothing.
+   */
   "remote-revoke": {
     params: Type.Object({ who: text, node: secretNameSchema }, closed),
     result: Type.Object({ changed: Type.Boolean() }, closed),

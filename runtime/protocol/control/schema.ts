@@ -1,9 +1,11 @@
 // Schema of the control API: every method with its parameters and result. Shared by the server and clients.
 //
-// The protocol is JSON lines on a Unix socket that its owner and the groups of access.ts may open. The server sends `hello` first. Each line from a client is a
-// request, and gets one response line with the same id. A subscribed client also gets pushes.
+// The protocol is JSON lines on a Unix socket that its owner and the groups of access.ts may open. The server sends
+// `hello` first. Each line from a client is a request, and gets one response line with the same id. A subscribed client
+// also gets pushes.
 //
-// A response may gain optional members: clients ignore unknown ones, and older clients never get them (client-level.ts).
+// A response may gain optional members: clients ignore unknown ones, and older clients never get them
+// (client-level.ts).
 
 import type { Static, TSchema } from "typebox";
 import * as Type from "typebox";
@@ -123,13 +125,16 @@ const recordedEventSchema = Type.Object(
 
 export const API = {
   /**
-   * Returns this node's raw status, including the CIB. With `pending`, it first asks all members for their pending operations.
-   * In the first 2 s of a change of members, it waits until quorum is known.
+   * Returns this node's raw status, including the CIB. With `pending`, it first asks all members for their pending
+   * operations. In the first 2 s of a change of members, it waits until quorum is known.
    */
   status: { params: Type.Object({ pending: Type.Optional(Type.Boolean()) }, closed), result: statusSchema },
   /** Returns the cluster status that is derived from `status`, without the CIB. */
   overview: { params: empty, result: ClusterStatusSchema },
-  /** Returns this node's name, the members and whether they have quorum. ACLs demand no role for it. Since feature level 6. */
+  /**
+   * Returns this node's name, the members and whether they have quorum. ACLs demand no role for it. Since feature level
+   * 6.
+   */
   membership: {
     params: empty,
     result: Type.Object(
@@ -154,7 +159,10 @@ export const API = {
     params: Type.Object({ limit: Type.Integer({ minimum: 1, maximum: MESSAGE_LIMITS.pastChanges }) }, closed),
     result: Type.Object({ changes: Type.Array(pastChangeSchema) }, closed),
   },
-  /** Returns the CIB, without its status section, as it was after that change. Fails with `not-found` beyond the history. */
+  /**
+   * Returns the CIB, without its status section, as it was after that change. Fails with `not-found` beyond the
+   * history.
+   */
   "cib-document": {
     params: Type.Object({ number: count }, closed),
     result: Type.Object({ version: versionSchema, element: elementSchema }, closed),
@@ -165,10 +173,11 @@ export const API = {
     result: Type.Object({ cluster: Type.String(), primary: Type.Boolean(), snapshot: logSnapshotSchema }, closed),
   },
   /**
-   * Changes the CIB, and responds when the cluster has decided. A repeated request id is never applied twice. A change that adds or alters
-   * a resource, fence device or alert so that it cannot run is refused, unless `force` is true. `force` needs `checksChanges` in the hello. It
-   * defaults to true for a client that states no feature level. With `base`, it is refused as `stale` after any other change, except those that it `tolerates`
-   * (feature level 6) if they touch other elements: the changes of agents, or those of all writers.
+   * Changes the CIB, and responds when the cluster has decided. A repeated request id is never applied twice. A change
+   * that adds or alters a resource, fence device or alert so that it cannot run is refused, unless `force` is true.
+   * `force` needs `checksChanges` in the hello. It defaults to true for a client that states no feature level. With
+   * `base`, it is refused as `stale` after any other change, except those that it `tolerates` (feature level 6) if they
+   * touch other elements: the changes of agents, or those of all writers.
    */
   "cib-change": {
     params: Type.Object({ change: changeRequestSchema, force: Type.Optional(Type.Boolean()) }, closed),
@@ -192,8 +201,9 @@ export const API = {
     result: Type.Object({ problems: Type.Array(problemSchema) }, closed),
   },
   /**
-   * Runs one of Pacemaker's tools. All texts are hexadecimal bytes, so that the client needs no JSON library and starts in a few milliseconds. With
-   * `quick`, a call that needs a process of its own fails with `needs-process` before it has any effect.
+   * Runs one of Pacemaker's tools. All texts are hexadecimal bytes, so that the client needs no JSON library and starts
+   * in a few milliseconds. With `quick`, a call that needs a process of its own fails with `needs-process` before it
+   * has any effect.
    */
   "cluster-tool": {
     params: Type.Object(
@@ -207,19 +217,26 @@ export const API = {
     ),
     result: Type.Object({ code: count, out: Type.String(), err: Type.String() }, closed),
   },
-  /** Asks the coordinator to fence a node, clean up a resource or set a node attribute. An attribute without dampening is committed before the response. `increment` (feature level 6) adds to its value atomically. */
+  /**
+   * Asks the coordinator to fence a node, clean up a resource or set a node attribute. An attribute without dampening
+   * is committed before the response. `increment` (feature level 6) adds to its value atomically.
+   */
   request: {
     params: Type.Object({ request: serviceRequestSchema }, closed),
     result: requestOutcomeSchema,
   },
-  /** Runs an operator action or a veto on the instance on that node. A veto with the outcome "done" allows the switchover. */
+  /**
+   * Runs an operator action or a veto on the instance on that node. A veto with the outcome "done" allows the
+   * switchover.
+   */
   "agent-request": {
     params: Type.Object({ ...agentRequestSchema.properties, node: id, who: text }, closed),
     result: requestOutcomeSchema,
   },
   /**
-   * Returns a page of the output of each of these resources on one node; to continue, pass the cursors back. Instances without output are left out. `state` is
-   * `absent` for a node that is not in this node's view, `older` if its release cannot do this, and `silent` if it did not respond.
+   * Returns a page of the output of each of these resources on one node; to continue, pass the cursors back. Instances
+   * without output are left out. `state` is `absent` for a node that is not in this node's view, `older` if its release
+   * cannot do this, and `silent` if it did not respond.
    */
   "resource-output": {
     params: Type.Object({ ...outputQuerySchema.properties, node: id }, closed),
@@ -231,8 +248,8 @@ export const API = {
   /** Lists this node's plugins, usable or not. */
   "plugin-list": { params: empty, result: plugins },
   /**
-   * Describes the plugins of one name: `ocf:systole:NAME`, `systole:NAME` (fence devices) or NAME; or an installed agent, `ocf:PROVIDER:TYPE`. Fails with
-   * `not-found` if there is none.
+   * Describes the plugins of one name: `ocf:systole:NAME`, `systole:NAME` (fence devices) or NAME; or an installed
+   * agent, `ocf:PROVIDER:TYPE`. Fails with `not-found` if there is none.
    */
   "plugin-describe": { params: Type.Object({ name: id }, closed), result: plugins },
   /** Scans this node's drop-in directory, and inspects its new files. */
@@ -245,21 +262,32 @@ export const API = {
       closed,
     ),
   },
-  /** Reloads a plugin that this node's configuration lists in `trustedPlugins`. Any other path fails with `plugin-invalid`. */
+  /**
+   * Reloads a plugin that this node's configuration lists in `trustedPlugins`. Any other path fails with
+   * `plugin-invalid`.
+   */
   "plugin-reload": {
     params: Type.Object({ path: Type.String({ maxLength: 4_096 }) }, closed),
     result: Type.Object({ kind: Type.Enum(SANDBOXED_KINDS), name: Type.String() }, closed),
   },
-  /** Uploads a plugin bundle. The node inspects it, evaluates it without permissions, and stores it. Fails with `plugin-invalid`. */
+  /**
+   * Uploads a plugin bundle. The node inspects it, evaluates it without permissions, and stores it. Fails with
+   * `plugin-invalid`.
+   */
   "plugin-offer": {
     params: Type.Object({ bytes: bundleBytes, signatures: Type.Array(signature, { maxItems: 16 }) }, closed),
     result: offerSchema,
   },
-  /** Describes a bundle that was offered, or that the plugin lock names (feature level 6). Fails with `plugin-invalid`. */
+  /**
+   * Describes a bundle that was offered, or that the plugin lock names (feature level 6). Fails with `plugin-invalid`.
+   */
   "plugin-version": { params: Type.Object({ sha512 }, closed), result: plugins },
   /** Verifies this node's copy of every agreed plugin: bytes, manifest, approval and signature. */
   "plugin-verify": { params: empty, result: Type.Object({ plugins: Type.Array(verificationSchema) }, closed) },
-  /** Runs an offered bundle beside the plugin's current version on every member, and compares their results. Changes nothing. */
+  /**
+   * Runs an offered bundle beside the plugin's current version on every member, and compares their results. Changes
+   * nothing.
+   */
   "plugin-prove": {
     params: Type.Object(
       {
@@ -268,7 +296,10 @@ export const API = {
         sha512,
         signatures: Type.Array(signature, { maxItems: 16 }),
         shadowMs: Type.Integer({ minimum: 0, maximum: MAX_SHADOW_MS }),
-        /** If set, members of an older release are skipped. `active` (feature level 6) only asks whether each member has switched to the bundle. */
+        /**
+         * If set, members of an older release are skipped. `active` (feature level 6) only asks whether each member has
+         * switched to the bundle.
+         */
         purpose: Type.Optional(Type.Enum(["add", "rollback", "active"])),
       },
       closed,
@@ -276,7 +307,10 @@ export const API = {
     /** `good` covers all nodes; `text` and `comparisons` are this node's. */
     result: Type.Object({ ...proofSchema.properties, nodes: Type.Array(nodeProofSchema) }, closed),
   },
-  /** Lists a plugin's calls on this node after call number `after`, for `systole dev`. Without `after`, returns only the current number. */
+  /**
+   * Lists a plugin's calls on this node after call number `after`, for `systole dev`. Without `after`, returns only the
+   * current number.
+   */
   "plugin-calls": {
     params: Type.Object({ kind: Type.Enum(SANDBOXED_KINDS), name: id, after: Type.Optional(count) }, closed),
     result: Type.Object({ calls: Type.Array(tracedCallSchema), last: count }, closed),
@@ -301,15 +335,23 @@ export const API = {
   },
   /** Has every member read every node's power state through every fence device. Never switches power. */
   fencing: { params: Type.Object({}, closed), result: fencingBoardSchema },
-  /** Asks every member for what only it knows about a failover: its arbiter, its fence devices and its clock. Leaves out those that are silent or too old. */
+  /**
+   * Asks every member for what only it knows about a failover: its arbiter, its fence devices and its clock. Leaves out
+   * those that are silent or too old.
+   */
   observations: { params: empty, result: Type.Object({ observations: Type.Array(observationSchema) }, closed) },
   /** Returns the outages of each service and their incidents, from this time on. Since feature level 6. */
   availability: { params: Type.Object({ sinceEpochMs: Type.Number({ minimum: 0 }) }, closed), result: recordSchema },
   /** Asks every member when it last heard each other node on each link. */
   links: { params: empty, result: linksSchema },
-  /** Asks the coordinator for its transition and its pending operations. `activity` is absent if it is silent or of an earlier release. */
+  /**
+   * Asks the coordinator for its transition and its pending operations. `activity` is absent if it is silent or of an
+   * earlier release.
+   */
   activity: { params: empty, result: Type.Object({ activity: Type.Optional(activitySchema) }, closed) },
-  /** Returns the hashes of the web console's tokens, and the revocations. Without `hasQuorum`, they may be out of date. */
+  /**
+   * Returns the hashes of the web console's tokens, and the revocations. Without `hasQuorum`, they may be out of date.
+   */
   "web-tokens": {
     params: empty,
     result: Type.Object(
@@ -318,16 +360,16 @@ export const API = {
     ),
   },
   /**
-   * Makes this connection read-only, so that later responses are redacted. Used for reports. With `keepOutput` (feature level 6), an
-   * administrator still gets the output of services that failures quote.
+   * Makes this connection read-only, so that later responses are redacted. Used for reports. With `keepOutput` (feature
+   * level 6), an administrator still gets the output of services that failures quote.
    */
   "look-only": {
     params: Type.Object({ keepOutput: Type.Optional(Type.Boolean()) }, closed),
     result: Type.Object({ accepted: Type.Literal(true) }, closed),
   },
   /**
-   * Subjects this connection to the ACLs of another user, such as the holder of a console token. It never widens access, and cannot be changed again.
-   * Since feature level 6.
+   * Subjects this connection to the ACLs of another user, such as the holder of a console token. It never widens
+   * access, and cannot be changed again. Since feature level 6.
    */
   "act-as": {
     params: Type.Object({ user: Type.String({ minLength: 1, maxLength: 1_024 }) }, closed),
@@ -359,7 +401,10 @@ export const API = {
     params: Type.Object({ who: text }, closed),
     result: Type.Object({ accepted: Type.Literal(true) }, closed),
   },
-  /** Stops this node: its resources move away, it leaves the view, and its process exits. Responds at once; the connection closes with the process. */
+  /**
+   * Stops this node: its resources move away, it leaves the view, and its process exits. Responds at once; the
+   * connection closes with the process.
+   */
   shutdown: {
     params: Type.Object({ who: text }, closed),
     result: Type.Object({ accepted: Type.Literal(true) }, closed),

@@ -1,5 +1,6 @@
 // Describes what one release knows of a response, and narrows a newer response to that.
-// The server narrows for old clients, which validate strictly (released.ts), and a client narrows the responses of a newer node.
+// The server narrows for old clients, which validate strictly (released.ts), and a client narrows the responses of a
+// newer node.
 
 import { isRecord } from "../../kernel/objects.ts";
 
@@ -33,8 +34,8 @@ export function either(...variants: readonly Shape[]): Shape {
 }
 
 /**
- * The fallback for an unknown enum value, by the name of its member. Only descriptive members are listed: a client must never guess an outcome or the state
- * of a node.
+ * The fallback for an unknown enum value, by the name of its member. Only descriptive members are listed: a client must
+ * never guess an outcome or the state of a node.
  */
 const FALLBACKS: Readonly<Record<string, string>> = {
   account: "unaccounted",

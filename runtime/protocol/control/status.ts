@@ -132,7 +132,10 @@ export const statusSchema = Type.Object(
     plugins: pluginsStatusSchema,
     /** Descriptions and ages of what this node is doing, or waiting for as the coordinator. */
     operations: Type.Array(Type.Object({ what: Type.String(), sinceMs: milliseconds }, closed)),
-    /** On request: the resources with an operation, other than a monitor, whose result is not in `cib`. Not `complete` if a member is silent or ahead. */
+    /**
+     * On request: the resources with an operation, other than a monitor, whose result is not in `cib`. Not `complete`
+     * if a member is silent or ahead.
+     */
     pending: Type.Optional(Type.Object({ resources: texts, complete: Type.Boolean() }, closed)),
     /** The running transition; on the coordinator only. */
     transition: Type.Optional(
@@ -156,7 +159,10 @@ export const statusSchema = Type.Object(
     precedenceProblem: Type.Optional(Type.String()),
     /** Suggests a shorter detection timeout. */
     advice: Type.Optional(Type.String()),
-    /** Set while the node holds all actions, because its clock jumped (suspend, SIGSTOP) and the view is not confirmed yet. */
+    /**
+     * Set while the node holds all actions, because its clock jumped (suspend, SIGSTOP) and the view is not confirmed
+     * yet.
+     */
     heldSinceMs: Type.Optional(milliseconds),
     /** The longest event loop lag of the main thread in the last 30 to 60 seconds. */
     longestLagMs: milliseconds,

@@ -1,7 +1,9 @@
-// Validates a CIB element tree. Written by hand because it is recursive and large: a big CIB has tens of thousands of elements.
+// Validates a CIB element tree. Written by hand because it is recursive and large: a big CIB has tens of thousands of
+// elements.
 //
-// Content is checked before it is committed (kernel/cib/content.ts), and everything allowed there is accepted here. For texts only the length is checked: an
-// older release let control characters in, and a node that refused the committed CIB could not be a member. They are replaced when XML is written.
+// Content is checked before it is committed (kernel/cib/content.ts), and everything allowed there is accepted here. For
+// texts only the length is checked: an older release let control characters in, and a node that refused the committed
+// CIB could not be a member. They are replaced when XML is written.
 
 import { isName } from "../../kernel/cib/content.ts";
 import type { Element } from "../../kernel/cib/element.ts";

@@ -1,5 +1,5 @@
-// Schemas of the messages between kernels, and of client requests to a kernel. runtime/kernel/limits.ts has their limits.
-// The types in runtime/kernel/messages.ts and runtime/kernel/membership/view.ts document them.
+// Schemas of the messages between kernels, and of client requests to a kernel. runtime/kernel/limits.ts has their
+// limits. The types in runtime/kernel/messages.ts and runtime/kernel/membership/view.ts document them.
 
 import type { Static, TSchema } from "typebox";
 import * as Type from "typebox";
@@ -28,7 +28,9 @@ export const count = Type.Integer({ minimum: 0, maximum: largest });
 export const nodeId = Type.Integer({ minimum: 1, maximum: 2 ** 31 - 1 });
 export const incarnation = count;
 export const id = Type.String({ minLength: 1, maxLength: MESSAGE_LIMITS.idCharacters });
-/** A name from the CIB, or one that is built from such names. The CIB has checked it, perhaps under an earlier release. */
+/**
+ * A name from the CIB, or one that is built from such names. The CIB has checked it, perhaps under an earlier release.
+ */
 export const cibName = Type.String();
 export const text = Type.String({ maxLength: MESSAGE_LIMITS.textCharacters });
 export const value = Type.String({ maxLength: DOCUMENT_LIMITS.valueCharacters });

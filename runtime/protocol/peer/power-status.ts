@@ -41,8 +41,8 @@ export const knownMachinesSchema = Type.Array(
 export type PowerReading = Immutable<Static<typeof powerReadingSchema> & { machine?: Static<typeof machineSchema> }>;
 
 /**
- * What a reading says about its device. `mustBeOn`: the node is known to run, and the device to have no reason to say otherwise.
- * Every command and the node's own monitor judge a reading here.
+ * What a reading says about its device. `mustBeOn`: the node is known to run, and the device to have no reason to say
+ * otherwise. Every command and the node's own monitor judge a reading here.
  */
 export function rateReading(
   { power, problem }: Pick<PowerReading, "power" | "problem">,

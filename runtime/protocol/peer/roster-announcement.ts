@@ -21,7 +21,10 @@ export const configuredSchema = Type.Object(
   closed,
 );
 
-/** Tells incarnation `of` of the receiver that its node was removed. A sender without quorum adds its roster `version`. Since feature level 5. */
+/**
+ * Tells incarnation `of` of the receiver that its node was removed. A sender without quorum adds its roster `version`.
+ * Since feature level 5.
+ */
 export const removedSchema = Type.Object(
   { type: Type.Literal("removed"), incarnation, of: incarnation, version: Type.Optional(count) },
   closed,

@@ -1,7 +1,9 @@
-// Method table and wire format of the RPC between nodes (node/rpc/peer-rpc.ts). Kernel and services never see these messages.
+// Method table and wire format of the RPC between nodes (node/rpc/peer-rpc.ts). Kernel and services never see these
+// messages.
 //
-// A request is `{ type: "<method>-wanted", request: <id>, ...params }` and a response `{ type: "<method>-given", request: <id>, ...result }`.
-// Three methods were released with another format; `toWire` and `fromWire` hide that.
+// A request is `{ type: "<method>-wanted", request: <id>, ...params }` and a response
+// `{ type: "<method>-given", request: <id>, ...result }`. Three methods were released with another format; `toWire` and
+// `fromWire` hide that.
 
 import type { Static, TObject, TProperties } from "typebox";
 import * as Type from "typebox";
@@ -37,12 +39,17 @@ interface MethodSpec {
   readonly result: TProperties;
   /** Added to the duration that the request itself names, if any. */
   readonly timeoutMs: number;
-  /** Changes nothing and may be open to read-only users, so its failure must not end the node. Unknown at feature level 1. */
+  /**
+   * Changes nothing and may be open to read-only users, so its failure must not end the node. Unknown at feature level
+   * 1.
+   */
   readonly isDiagnostic?: true;
 }
 
 const METHODS = {
-  /** Runs an operator action or a veto. With `remote`, which needs feature level 6, on a remote node that the peer owns. */
+  /**
+   * Runs an operator action or a veto. With `remote`, which needs feature level 6, on a remote node that the peer owns.
+   */
   agent: {
     params: { question: agentRequestSchema, remote: Type.Optional(cibName) },
     result: { outcome: peerRequestOutcomeSchema },
@@ -54,15 +61,23 @@ const METHODS = {
   proof: { params: trialSchema.properties, result: { good: Type.Boolean(), text }, timeoutMs: 45_000 },
   /** Takes one step of a settings change: writes and syncs a small file, perhaps on a busy disk. */
   settings: { params: { step: settingsStepSchema }, result: { problem: Type.Optional(text) }, timeoutMs: 15_000 },
-  /** Stores a revision of a secret before its record is committed: writes and syncs a small file. Needs feature level 6. */
+  /**
+   * Stores a revision of a secret before its record is committed: writes and syncs a small file. Needs feature level 6.
+   */
   stage: { params: { secret: secretSchema }, result: { problem: Type.Optional(text) }, timeoutMs: 15_000 },
-  /** Fetches some of these revisions of secrets. The timeout is short, because an operation may wait for it. Needs feature level 6. */
+  /**
+   * Fetches some of these revisions of secrets. The timeout is short, because an operation may wait for it. Needs
+   * feature level 6.
+   */
   secrets: {
     params: { revisions: Type.Array(revisionSchema) },
     result: { secrets: Type.Array(secretSchema, { maxItems: SECRETS_PER_RESPONSE }) },
     timeoutMs: 2_000,
   },
-  /** Lists the secrets whose current revision is on the peer's disk, and those of which it has only others, once its configuration has this version. Needs feature level 6. */
+  /**
+   * Lists the secrets whose current revision is on the peer's disk, and those of which it has only others, once its
+   * configuration has this version. Needs feature level 6.
+   */
   holdings: {
     params: { version: versionSchema },
     result: { current: Type.Array(storedNameSchema), outdated: Type.Array(storedNameSchema) },
@@ -100,25 +115,37 @@ const METHODS = {
     timeoutMs: 15_000,
     isDiagnostic: true,
   },
-  /** Lists the resources with a pending operation, and the version of the CIB that has all other results. Needs feature level 5. */
+  /**
+   * Lists the resources with a pending operation, and the version of the CIB that has all other results. Needs feature
+   * level 5.
+   */
   pending: {
     params: {},
     result: { resources: Type.Array(text, { maxItems: 65_536 }), version: versionSchema },
     timeoutMs: 2_000,
     isDiagnostic: true,
   },
-  /** Tells what the coordinator is doing. The timeout is short, because a live view waits for it while the coordinator fails. Needs feature level 6. */
+  /**
+   * Tells what the coordinator is doing. The timeout is short, because a live view waits for it while the coordinator
+   * fails. Needs feature level 6.
+   */
   activity: { params: {}, result: activitySchema.properties, timeoutMs: 300, isDiagnostic: true },
   /** Tells when each peer was last heard on each link. Needs feature level 5. */
   links: { params: {}, result: heardSchema.properties, timeoutMs: 2_000, isDiagnostic: true },
-  /** Reads the output of services. The timeout covers a log file and a secret on file systems that hang. Needs feature level 6. */
+  /**
+   * Reads the output of services. The timeout covers a log file and a secret on file systems that hang. Needs feature
+   * level 6.
+   */
   output: {
     params: { query: outputQuerySchema },
     result: { outputs: outputsSchema },
     timeoutMs: 10_000,
     isDiagnostic: true,
   },
-  /** Relays `output` to a remote node that the peer owns. The result is empty if that does not respond. Needs feature level 6. */
+  /**
+   * Relays `output` to a remote node that the peer owns. The result is empty if that does not respond. Needs feature
+   * level 6.
+   */
   remoteOutput: {
     params: { node: cibName, query: outputQuerySchema },
     result: { outputs: Type.Optional(outputsSchema) },
@@ -148,7 +175,10 @@ const METHODS = {
   readiness: { params: publicationSchema.properties, result: {}, timeoutMs: 2_000, isDiagnostic: true },
   /** Asks the node that assesses readiness to poll the members now. Needs feature level 6. */
   reassess: { params: {}, result: {}, timeoutMs: 2_000, isDiagnostic: true },
-  /** Delivers new marks of the availability record. With a digest, it fetches those that the sender may lack. Needs feature level 6. */
+  /**
+   * Delivers new marks of the availability record. With a digest, it fetches those that the sender may lack. Needs
+   * feature level 6.
+   */
   marks: {
     params: { marks: Type.Array(markSchema), digest: Type.Optional(Type.Record(Type.String(), Type.Number())) },
     result: { marks: Type.Array(markSchema) },

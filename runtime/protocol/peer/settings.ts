@@ -1,5 +1,5 @@
-// Schema of the steps that one node requests on the other nodes' files. This release requests checks of a node list, and to `learn` a new key; the rest follows
-// from the log.
+// Schema of the steps that one node requests on the other nodes' files. This release requests checks of a node list,
+// and to `learn` a new key; the rest follows from the log.
 // Nodes of feature level 4 or lower lead a whole change by these steps.
 
 import type { Static } from "typebox";

@@ -1,5 +1,5 @@
-// Type helpers for schemas. The types of kernel and services are written twice: as schemas that validate input, and as documented types.
-// `Same` proves at compile time that the two are equal, including optional members.
+// Type helpers for schemas. The types of kernel and services are written twice: as schemas that validate input, and as
+// documented types. `Same` proves at compile time that the two are equal, including optional members.
 
 /** A type with `readonly` ignored and "optional" made visible, so that mutual assignability means equality. */
 type Shape<T> = T extends string

@@ -1,5 +1,5 @@
-// Schemas and codecs of the messages on a link to a remote node. Those of the two machines are documented in runtime/services/remote/contract.ts; the others
-// are between their hosts.
+// Schemas and codecs of the messages on a link to a remote node. Those of the two machines are documented in
+// runtime/services/remote/contract.ts; the others are between their hosts.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -137,7 +137,10 @@ const daemonMachineSchemas = [
 
 /** What the plugin host needs to know without asking. Each is sent after `attached`, and again when it changes. */
 const viewSchemas = [
-  /** `lock`: the lock's properties for resource agents. `agents`: the plugins that resources use. It comes last, and the daemon's requests may follow. */
+  /**
+   * `lock`: the lock's properties for resource agents. `agents`: the plugins that resources use. It comes last, and the
+   * daemon's requests may follow.
+   */
   message("plugins", { lock: pairsSchema, agents: Type.Array(cibName) }),
   message("own-attributes", { attributes: pairsSchema }),
   /** Precedes a call, unless the list is empty or unchanged on this link. */

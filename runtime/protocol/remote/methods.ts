@@ -64,7 +64,10 @@ const METHODS = {
     },
   },
   bundle: { params: { sha512 }, result: { bytes: Type.Optional(bundleSchema) } },
-  /** One of Pacemaker's tools. The daemon applies the `writes` of transient attributes itself, and names those that are `pending`. */
+  /**
+   * One of Pacemaker's tools. The daemon applies the `writes` of transient attributes itself, and names those that are
+   * `pending`.
+   */
   tool: {
     params: {
       name: id,

@@ -1,7 +1,9 @@
-// Generates alerts and routes them to the recipients in the CIB's <alerts> (sinks.ts), each with its own queue (recipient.ts).
+// Generates alerts and routes them to the recipients in the CIB's <alerts> (sinks.ts), each with its own queue
+// (recipient.ts).
 //
-// Each event is sent by one node only: membership, fencing and attribute events by the coordinator, and resource events by the node that ran the operation.
-// During a partition each side's coordinator sends its own, and `primary` marks the authoritative one. Nothing waits for a delivery.
+// Each event is sent by one node only: membership, fencing and attribute events by the coordinator, and resource events
+// by the node that ran the operation. During a partition each side's coordinator sends its own, and `primary` marks the
+// authoritative one. Nothing waits for a delivery.
 
 import type { Alert } from "../../../sdk/mod.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -202,7 +204,8 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   }
 
   #announceOutages(nowMs: number): void {
-    const [cib, quorumState] = [this.#cib, this.#quorumState];
+    const cib = this.#cib;
+    const quorumState = this.#quorumState;
     const isListening = this.#hasRules || this.#sinks.some((sink) => sink.failuresOnly && sink.kinds.has("resource"));
     if (
       cib === undefined ||

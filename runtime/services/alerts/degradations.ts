@@ -15,8 +15,8 @@ import { nodeState } from "../attributes/edits.ts";
 import { OWNER, remoteStates } from "../remote/node-state.ts";
 
 /**
- * A report is also removed when its instance fails or stops, and that reaches the CIB a moment before the result of the operation. So an
- * instance has recovered only if it still runs after this time.
+ * A report is also removed when its instance fails or stops, and that reaches the CIB a moment before the result of the
+ * operation. So an instance has recovered only if it still runs after this time.
  */
 export const RECOVERY_DELAY_MS = 2_000;
 
@@ -42,7 +42,10 @@ export class Degradations {
     return first;
   }
 
-  /** The changes since the last call. An instance that stops or fails is dropped silently, because that has its own alert. */
+  /**
+   * The changes since the last call. An instance that stops or fails is dropped silently, because that has its own
+   * alert.
+   */
   changes(cib: Element, nodeId: string, moment: Moment, nowMs: number): HealthChange[] {
     const state = nodeState(cib, nodeId);
     if (state === this.#nodeState && nowMs < (this.deadlineMs() ?? Number.POSITIVE_INFINITY)) return [];

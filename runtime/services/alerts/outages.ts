@@ -1,5 +1,6 @@
-// Detects services that should run and do not. No operation fails when a service has no eligible node, so only the status shows it.
-// The coordinator computes it incrementally, while idle, after the histories or the configuration have changed.
+// Detects services that should run and do not. No operation fails when a service has no eligible node, so only the
+// status shows it. The coordinator computes it incrementally, while idle, after the histories or the configuration have
+// changed.
 
 import { childNamed, childrenNamed, type Element, sameElements } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";

@@ -1,7 +1,8 @@
 // The ordered delivery queue of one alert recipient, with retries and exponential backoff.
 //
-// An alert is dropped after `MAX_ATTEMPTS`, so that it cannot block the queue. On overflow the oldest are dropped, because the current state matters most. The
-// recipient is sent the number dropped before anything else. A Pacemaker alert agent is called once per alert, and gets no count.
+// An alert is dropped after `MAX_ATTEMPTS`, so that it cannot block the queue. On overflow the oldest are dropped,
+// because the current state matters most. The recipient is sent the number dropped before anything else. A Pacemaker
+// alert agent is called once per alert, and gets no count.
 
 import type { Alert, DroppedAlert } from "../../../sdk/mod.ts";
 import { backoff } from "../../kernel/backoff.ts";

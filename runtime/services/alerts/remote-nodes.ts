@@ -1,4 +1,5 @@
-// The alerts about remote and guest nodes that connect or are lost. They are in no view, so their states in the CIB tell.
+// The alerts about remote and guest nodes that connect or are lost. They are in no view, so their states in the CIB
+// tell.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { OWNER, remoteStates } from "../remote/node-state.ts";

@@ -1,4 +1,5 @@
-// Reads the CIB's <alerts> section into a list of recipients (Pacemaker Explained, "Alerts"). A recipient's settings override its alert's.
+// Reads the CIB's <alerts> section into a list of recipients (Pacemaker Explained, "Alerts"). A recipient's settings
+// override its alert's.
 
 import type { Alert } from "../../../sdk/mod.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";

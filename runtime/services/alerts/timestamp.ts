@@ -1,4 +1,5 @@
-// Formats alert timestamps by `timestamp-format`: date(1) syntax, plus %N or %6N for fractions (Pacemaker Explained, "Alert Meta-Attributes").
+// Formats alert timestamps by `timestamp-format`: date(1) syntax, plus %N or %6N for fractions (Pacemaker Explained,
+// "Alert Meta-Attributes").
 
 import { calendarFields, type ZoneOffset, zoneMinutesAt } from "../../model/values/iso8601.ts";
 

@@ -1,8 +1,9 @@
 // Monitors the arbiter and, on the coordinator of a primary view, grants or revokes its vote.
 //
-// The vote is a committed log entry that names the register, so both sides of a partition agree on it. Only a majority of the nodes themselves changes it. It
-// is granted, with a freshly initialised register, when the voter list is settled and its total is even. It is revoked before that list changes, when no
-// arbiter is configured, and when the register has lost its state or would refuse everybody.
+// The vote is a committed log entry that names the register, so both sides of a partition agree on it. Only a majority
+// of the nodes themselves changes it. It is granted, with a freshly initialised register, when the voter list is
+// settled and its total is even. It is revoked before that list changes, when no arbiter is configured, and when the
+// register has lost its state or would refuse everybody.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { versionOf } from "../../kernel/cib/version.ts";

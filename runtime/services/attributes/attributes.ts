@@ -1,8 +1,8 @@
-// Transient node attributes, like Pacemaker's attribute manager. A node holds each update until it is committed (updates.ts), and the coordinator writes it to
-// the status section.
+// Transient node attributes, like Pacemaker's attribute manager. A node holds each update until it is committed
+// (updates.ts), and the coordinator writes it to the status section.
 //
-// With dampening, the first change starts a timer, and then the values of all nodes are written together: a network failure changes the same attribute
-// everywhere, and should cause one transition.
+// With dampening, the first change starts a timer, and then the values of all nodes are written together: a network
+// failure changes the same attribute everywhere, and should cause one transition.
 
 import { sanitizeMessage } from "../../kernel/cib/content.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -168,7 +168,9 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
   #request(from: NodeId, request: AttributeRequest): void {
     const { id: requestId, node, name, dampeningMs } = request;
     const respond = (outcome: RequestOutcome) => this.#send(from, { type: "request-answer", requestId, outcome });
-    const [cib, nodeId, reason] = [this.#cib, this.#idOf(node), this.refusal(node)];
+    const cib = this.#cib;
+    const nodeId = this.#idOf(node);
+    const reason = this.refusal(node);
     if (cib === undefined || nodeId === undefined || reason !== undefined) {
       respond({ outcome: "refused", code: "no-such-node", reason: reason ?? "" });
       return;

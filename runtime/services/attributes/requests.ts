@@ -1,7 +1,8 @@
 // Routes this node's requests for transient attributes, and follows them across view changes.
 //
-// A request goes to the node whose attribute it sets. That node orders all writes of its attributes, and its copy of them is the one that counts after a
-// partition. The coordinator stands in for a node that is absent or runs an older release.
+// A request goes to the node whose attribute it sets. That node orders all writes of its attributes, and its copy of
+// them is the one that counts after a partition. The coordinator stands in for a node that is absent or runs an older
+// release.
 
 import type { RefusalCode } from "../../kernel/error-codes.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";

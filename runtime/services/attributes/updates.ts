@@ -1,7 +1,8 @@
-// The attribute updates that a node holds until they are committed. It sends them to each new coordinator, so a view change loses none.
+// The attribute updates that a node holds until they are committed. It sends them to each new coordinator, so a view
+// change loses none.
 //
-// That the CIB shows a value does not prove that its update is committed: an earlier one may still be under way. So an update that somebody waits for, or
-// that follows an uncommitted one, asks for a receipt.
+// That the CIB shows a value does not prove that its update is committed: an earlier one may still be under way. So an
+// update that somebody waits for, or that follows an uncommitted one, asks for a receipt.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -82,7 +83,10 @@ export class HeldUpdates {
     return true;
   }
 
-  /** Another node has updated the attribute. Sending ours to the next coordinator would undo that, which only an unanswered request may do. */
+  /**
+   * Another node has updated the attribute. Sending ours to the next coordinator would undo that, which only an
+   * unanswered request may do.
+   */
   supersede(node: string, name: string): void {
     const held = this.#held.get(keyOf(node, name));
     if (held?.waiters.length === 0) this.#held.delete(keyOf(node, name));

@@ -83,7 +83,8 @@ export class MemberWitness {
       if (state === "pending" || action === "on" || this.#fences.has(record)) return [];
       this.#fences.add(record);
 
-      const [earliestEpochMs, epochMs] = [Math.round(record.epochMs), Math.round(record.epochMs + durationMs)];
+      const earliestEpochMs = Math.round(record.epochMs);
+      const epochMs = Math.round(record.epochMs + durationMs);
       const isFailed = state === "failed";
       if (epochMs < this.#config.startedEpochMs || (isFailed && this.#unfenceable.has(node))) return [];
       if (isFailed) this.#unfenceable.add(node);

@@ -1,4 +1,5 @@
-// Marks about remote and guest nodes. They keep no record: the owner of a connection notes its loss, and one member reads their histories.
+// Marks about remote and guest nodes. They keep no record: the owner of a connection notes its loss, and one member
+// reads their histories.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -58,7 +59,9 @@ export function withLostGuests(mark: MarkOf<"lost">, cib: Element): Mark[] {
 
 export interface RemoteNews {
   readonly node: string;
-  /** The histories that have changed. Undefined if the node is not connected, so that nothing is known of its instances. */
+  /**
+   * The histories that have changed. Undefined if the node is not connected, so that nothing is known of its instances.
+   */
   readonly unread: readonly Element[] | undefined;
   readonly marks: readonly Mark[];
 }
@@ -91,7 +94,10 @@ export class RemoteHistories {
   }
 }
 
-/** It counts only if neither a loss nor a fence has ended the node's services, as after a reboot that was shorter than the timeout. */
+/**
+ * It counts only if neither a loss nor a fence has ended the node's services, as after a reboot that was shorter than
+ * the timeout.
+ */
 function offMark(cib: Element, node: string, epochMs: number): Mark {
   const operations = childrenNamed(childNamed(resourcePlaces(cib).get(node)?.element, "operations"), "op");
   const timeout = operations.find(({ attributes }) => attributes["name"] === "monitor")?.attributes["timeout"];

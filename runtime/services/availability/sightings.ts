@@ -1,4 +1,5 @@
-// What an operation shows about an instance: from its result on this node, or from the history of a member that keeps no record itself.
+// What an operation shows about an instance: from its result on this node, or from the history of a member that keeps
+// no record itself.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
@@ -29,7 +30,9 @@ const ROLE_AFTER: Readonly<Record<string, Sighting["role"]>> = {
   stop: "none",
 };
 
-/** Undefined for an operation that leaves the role alone. A live migration ends its source with the stop that follows. */
+/**
+ * Undefined for an operation that leaves the role alone. A live migration ends its source with the stop that follows.
+ */
 function roleAfter(operation: string, rc: number): Sighting["role"] | undefined {
   if (operation !== "monitor") return ROLE_AFTER[operation];
   const code = withoutDegradation(rc);

@@ -1,5 +1,5 @@
-// Tells why a resource was stopped although it had not failed, by the last change that the cluster was still acting on. The node that runs the stop decides
-// this from its own CIB, so it works under a coordinator of any release.
+// Tells why a resource was stopped although it had not failed, by the last change that the cluster was still acting on.
+// The node that runs the stop decides this from its own CIB, so it works under a coordinator of any release.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { configSection } from "../../model/cib/sections.ts";
@@ -47,7 +47,9 @@ export class Triggers {
       this.set({ epochMs, isPlanned: true, text: "a change of the configuration" });
   }
 
-  /** The trigger of an operation that began at this time. Undefined if nothing had changed, as when a date rule applies. */
+  /**
+   * The trigger of an operation that began at this time. Undefined if nothing had changed, as when a date rule applies.
+   */
   of(startEpochMs: number): Trigger | undefined {
     const isSettled = (): boolean => startEpochMs - this.#activeEpochMs > SETTLED_MS;
     if (this.#trigger === undefined || !isSettled()) return this.#trigger;
@@ -79,7 +81,8 @@ function attributeTrigger(
   const isSame = childNamed(earlier, "transient_attributes") === childNamed(state, "transient_attributes");
   if (isSame || isMember !== "true") return undefined;
 
-  const [was, is] = [valuesOf(before, id), valuesOf(cib, id)];
+  const was = valuesOf(before, id);
+  const is = valuesOf(cib, id);
   const changed = [...new Set([...was.keys(), ...is.keys()])].filter((name) => was.get(name) !== is.get(name));
   const isRequest = (name: string): boolean => REQUESTS.has(name) || (name.startsWith("fail-count-") && !is.has(name));
   const isPlanned = changed.some(isRequest);

@@ -1,7 +1,8 @@
-// Turns what a node observes into marks of the availability record. Only a change yields one, so an idle cluster writes nothing.
+// Turns what a node observes into marks of the availability record. Only a change yields one, so an idle cluster writes
+// nothing.
 //
-// Each node speaks for its own instances. The member with the lowest id that keeps the record also speaks for members of earlier releases, for remote
-// nodes, and for the configuration.
+// Each node speaks for its own instances. The member with the lowest id that keeps the record also speaks for members
+// of earlier releases, for remote nodes, and for the configuration.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -139,7 +140,8 @@ export class Witness {
   /** An attribute of this node has been set. */
   attribute(name: string, value: string | null, epochMs: number): Mark[] {
     if (!name.startsWith(REPORT_PREFIX)) return [];
-    const [id, reason] = [name.slice(REPORT_PREFIX.length), readReport(value ?? undefined).unavailable];
+    const id = name.slice(REPORT_PREFIX.length);
+    const reason = readReport(value ?? undefined).unavailable;
     const wasBlocked = this.#blocked.has(id);
     if (reason === undefined) this.#blocked.delete(id);
     else this.#blocked.set(id, reason);
@@ -155,7 +157,10 @@ export class Witness {
     });
   }
 
-  /** Corrects the record where it differs from what this node knows. Call when the record and the configuration have come to rest. */
+  /**
+   * Corrects the record where it differs from what this node knows. Call when the record and the configuration have
+   * come to rest.
+   */
   reconcile(epochMs: number): Mark[] {
     if (this.#state.standing?.established !== true) return [];
     const { record, outages, lostEpochMs } = this.#config.replayed();
@@ -262,7 +267,8 @@ export class Witness {
 
   #see(sighting: Sighting, instance: Instance): Mark[] {
     const { resource, node, operation, role, failure, isDevice, startEpochMs, epochMs } = sighting;
-    const [hadRole, lastGoodEpochMs] = [instance.hasRole, instance.goodEpochMs];
+    const hadRole = instance.hasRole;
+    const lastGoodEpochMs = instance.goodEpochMs;
     instance.hasRole = !isDevice && this.#suffices(resource, role);
     if (!instance.hasRole) this.#failedBackends.delete(instance);
     if (this.#lacksBackend(instance)) return [];
@@ -286,7 +292,10 @@ export class Witness {
     return [];
   }
 
-  /** A clone serves while any instance does, but its clients need the one that has their virtual IP. So that address goes down and up with it. */
+  /**
+   * A clone serves while any instance does, but its clients need the one that has their virtual IP. So that address
+   * goes down and up with it.
+   */
   #withAddresses(mark: Mark): Mark[] {
     if (mark.kind === "up") {
       const restored = [...this.#failedBackends].filter(([, backend]) => backend === mark.resource);

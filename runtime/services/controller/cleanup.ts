@@ -1,5 +1,5 @@
-// Resource cleanup: deletes the failures and the operation history of resources, so that they are probed again. transition/probes.ts protects what runs
-// meanwhile.
+// Resource cleanup: deletes the failures and the operation history of resources, so that they are probed again.
+// transition/probes.ts protects what runs meanwhile.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
@@ -62,7 +62,10 @@ interface NodeCleanup {
   readonly skipped: readonly string[];
 }
 
-/** A start record takes the place of a running service's history, so that a probe follows even if probes are disabled or the service was deleted. */
+/**
+ * A start record takes the place of a running service's history, so that a probe follows even if probes are disabled or
+ * the service was deleted.
+ */
 function cleanUpNode(
   node: ExecutorNode,
   wanted: ReadonlySet<string> | undefined,

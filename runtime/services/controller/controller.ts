@@ -1,7 +1,9 @@
-// The controller, like Pacemaker's on the DC: keeps the status section current, invokes the scheduler, and runs its transitions.
+// The controller, like Pacemaker's on the DC: keeps the status section current, invokes the scheduler, and runs its
+// transitions.
 //
-// It is level-triggered: after each input it reconciles the status with the view, plans if needed, and starts what it can. It works on its uncommitted status
-// (StatusWriter), so a failover waits for no commit, except with storage fencing (cut-off.ts).
+// It is level-triggered: after each input it reconciles the status with the view, plans if needed, and starts what it
+// can. It works on its uncommitted status (StatusWriter), so a failover waits for no commit, except with storage
+// fencing (cut-off.ts).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { EventCoding } from "../../kernel/event-codes.ts";
@@ -273,7 +275,10 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     return off !== undefined && off >= member.incarnation ? undefined : member.incarnation;
   }
 
-  /** An earlier incarnation that must be fenced before this node runs resources. With fencing off, probes decide instead. */
+  /**
+   * An earlier incarnation that must be fenced before this node runs resources. With fencing off, probes decide
+   * instead.
+   */
   #unfencedIncarnation(id: NodeId, incarnation: Incarnation): Incarnation | undefined {
     if (!this.#options.fencingEnabled) return undefined;
     const cib = this.#writer?.working ?? this.#cib;
@@ -304,7 +309,8 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   #takeOver(cib: Element): void {
     this.#term += 1;
     const { self } = this.#config;
-    // That fence may have cut this node off from its storage without a committed mark. Probes would not show it, and it would unfence itself.
+    // That fence may have cut this node off from its storage without a committed mark. Probes would not show it, and it
+    // would unfence itself.
     if (this.#ownUnclean !== undefined && unfencingTasks(cib, nodeName(this.#config, self)).length > 0)
       this.#incarnations.inherit(self, this.#ownUnclean);
     this.#ownUnclean = undefined;
@@ -415,7 +421,8 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   #advance(isTick: boolean): void {
     this.#withContext((context) => {
-      // A coordinator of an earlier release did not record its own leave, and loses its attributes when it is marked down.
+      // A coordinator of an earlier release did not record its own leave, and loses its attributes when it is marked
+      // down.
       recordKeptStates(context);
       this.#syncNodeStates(context);
       recordStoppedNodes(context);
@@ -482,7 +489,10 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     }
   }
 
-  /** End of the wait for unseen nodes. It counts from this node's start, not from its takeover, or each change of coordinator would delay recovery. */
+  /**
+   * End of the wait for unseen nodes. It counts from this node's start, not from its takeover, or each change of
+   * coordinator would delay recovery.
+   */
   get #startupUntilMs(): number {
     return (this.#startedMs ?? this.#nowMs) + this.#options.deadtimeMs;
   }

@@ -84,7 +84,10 @@ export interface ControllerContext {
   report(event: UntimedEvent): void;
   /** For an event whose code contains the name of an operation, which the configuration chooses. */
   reportOperation(event: Omit<ClusterEvent, "epochMs" | "kind">): void;
-  /** Undefined unless the node is a member that may run resources, or a connected remote node: then it is the epoch of its owner. */
+  /**
+   * Undefined unless the node is a member that may run resources, or a connected remote node: then it is the epoch of
+   * its owner.
+   */
   incarnationOf(id: NodeKey): Incarnation | undefined;
   isFencingRemote(name: string): boolean;
   /** To the node's executor. That of a remote node runs on its owner. */

@@ -1,11 +1,13 @@
 // Reconfigures the voter list through the log, one vote at a time, like Raft's single-server changes.
 //
-// Configuration files cannot change on all nodes at once, and lists that differ by more than one vote allow two disjoint majorities. So the list in the CIB
-// counts, and the coordinator of a primary view moves it towards the configured one in steps that keep its own majority.
-// The arbiter's vote is a separate entry, granted when the list is settled and revoked before it changes (services/arbiter).
+// Configuration files cannot change on all nodes at once, and lists that differ by more than one vote allow two
+// disjoint majorities. So the list in the CIB counts, and the coordinator of a primary view moves it towards the
+// configured one in steps that keep its own majority. The arbiter's vote is a separate entry, granted when the list is
+// settled and revoked before it changes (services/arbiter).
 //
-// With two_node, one of two votes is a quorum, and need not overlap a majority of three. So the list passes through a joint state on its way from two votes and
-// back: it needs a majority, and still cannot outvote a node of the pair. docs/internals/roster.md has the argument.
+// With two_node, one of two votes is a quorum, and need not overlap a majority of three. So the list passes through a
+// joint state on its way from two votes and back: it needs a majority, and still cannot outvote a node of the pair.
+// docs/internals/roster.md has the argument.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -120,8 +122,8 @@ export function votesBetween(one: Votes, other: Votes): number {
 }
 
 /**
- * The list one vote closer to `wanted`, if such a step is safe: only present nodes gain a vote, they keep a majority, and the total stays within the
- * expected votes.
+ * The list one vote closer to `wanted`, if such a step is safe: only present nodes gain a vote, they keep a majority,
+ * and the total stays within the expected votes.
  */
 export function nextVoters(
   committed: Votes,

@@ -1,4 +1,5 @@
-// The set of resources with a running, queued or aborted operation. With hundreds of them, a step visits only those that changed.
+// The set of resources with a running, queued or aborted operation. With hundreds of them, a step visits only those
+// that changed.
 
 import { isIdle, type ResourceState } from "./resource-state.ts";
 

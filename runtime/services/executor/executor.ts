@@ -1,7 +1,7 @@
 // The executor: runs this node's resource operations, one at a time per resource, and its recurring monitors.
 //
-// It enforces all timeouts; the host performs single calls. A result is resent to each new coordinator until one acknowledges its commit. A recurring monitor
-// reports its first result and each change.
+// It enforces all timeouts; the host performs single calls. A result is resent to each new coordinator until one
+// acknowledges its commit. A recurring monitor reports its first result and each change.
 
 import { assert } from "../../kernel/assert.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -168,10 +168,16 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     return active.map((managed) => managed.id).sort(compareText);
   }
 
-  /** False until an operation has finished in this incarnation. Until then, nothing is known about what an earlier one left. */
+  /**
+   * False until an operation has finished in this incarnation. Until then, nothing is known about what an earlier one
+   * left.
+   */
   hasProbed = false;
 
-  /** No resource is active and no operation is running. A connection that waits for its daemon runs nothing, and may wait for a minute. */
+  /**
+   * No resource is active and no operation is running. A connection that waits for its daemon runs nothing, and may
+   * wait for a minute.
+   */
   get isQuiet(): boolean {
     for (const { active, running, awaited } of this.#resources.values()) {
       const operation = running?.run.operation;
@@ -262,7 +268,10 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     if (managed.history !== undefined) managed.history = forgetOperation(managed.history, operationKey);
   }
 
-  /** Cancels one recurring operation, or all. One without a result reports "cancelled", because the coordinator waits for it. */
+  /**
+   * Cancels one recurring operation, or all. One without a result reports "cancelled", because the coordinator waits
+   * for it.
+   */
   #endRecurring(managed: ResourceState, nowMs: number, operationKey?: string): void {
     for (const [key, recurring] of [...managed.recurring]) {
       if (operationKey !== undefined && operationKey !== key) continue;

@@ -1,5 +1,5 @@
-// Builds the operation history (<lrm_resource>, <lrm_rsc_op>) in the form of Pacemaker 2.1.5, checked with crm_simulate.
-// The executor keeps it for its own node, and the coordinator writes the same into the status section.
+// Builds the operation history (<lrm_resource>, <lrm_rsc_op>) in the form of Pacemaker 2.1.5, checked with
+// crm_simulate. The executor keeps it for its own node, and the coordinator writes the same into the status section.
 
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -47,7 +47,10 @@ export function isFailure(result: OperationResult): boolean {
   return result.status !== "done" || withoutDegradation(result.rc) !== expectedRc(result.operation);
 }
 
-/** A probe has found the resource running or promoted. The plan and the history take that as unexpected, as Pacemaker's do, but nothing has failed. */
+/**
+ * A probe has found the resource running or promoted. The plan and the history take that as unexpected, as Pacemaker's
+ * do, but nothing has failed.
+ */
 export function isFoundActive({ operation, status, rc }: OperationResult): boolean {
   const isProbe = operation.action === "monitor" && operation.intervalMs === 0;
   const code = withoutDegradation(rc);
@@ -79,7 +82,10 @@ export function withNotes(operation: Operation, notes: ParameterNotes | undefine
   return { ...operation, meta };
 }
 
-/** Lets the scheduler distinguish changes that need a restart or affect only secrets. As in Pacemaker, each name is enclosed in spaces. */
+/**
+ * Lets the scheduler distinguish changes that need a restart or affect only secrets. As in Pacemaker, each name is
+ * enclosed in spaces.
+ */
 function noteAttributes(operation: Operation, digest: OperationDigest): Element["attributes"] {
   const { [RESTART_NOTE]: restart, [SECRET_NOTE]: secret } = operation.meta;
   const digestOf = (isMeant: (name: string) => boolean): string => {
@@ -100,7 +106,10 @@ function noteAttributes(operation: Operation, digest: OperationDigest): Element[
   return attributes;
 }
 
-/** What an outdated start keeps, or keeps absent: the demotion's own restart digest would turn the restart into a reload. */
+/**
+ * What an outdated start keeps, or keeps absent: the demotion's own restart digest would turn the restart into a
+ * reload.
+ */
 const AS_STARTED = [
   "call-id",
   "op-digest",
@@ -111,8 +120,8 @@ const AS_STARTED = [
 ];
 
 /**
- * A restart for changed parameters begins with a demote, whose result overwrites the only entry with the old digest. A replan at that moment would forget
- * the restart, so that entry is kept as a start until the next stop or start.
+ * A restart for changed parameters begins with a demote, whose result overwrites the only entry with the old digest. A
+ * replan at that moment would forget the restart, so that entry is kept as a start until the next stop or start.
  */
 function withOutdatedStart(
   entries: readonly Element[],

@@ -17,7 +17,10 @@ export function parametersAsStarted(
   ]);
 }
 
-/** The form in which a probe is reported. It replaces the history, so the scheduler would otherwise miss a change that needs a restart or reload. */
+/**
+ * The form in which a probe is reported. It replaces the history, so the scheduler would otherwise miss a change that
+ * needs a restart or reload.
+ */
 export function probeAsStarted(probe: Operation, start: Outdated, ofOperations?: ReadonlySet<string>): Operation {
   const parameters = parametersAsStarted(probe.parameters, start.parameters, ofOperations);
   return { ...probe, resource: start.resource ?? probe.resource, parameters };

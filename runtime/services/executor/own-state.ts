@@ -1,11 +1,12 @@
 // Builds a node's own <node_state>, and merges it into the status when a view forms.
 //
-// When a coordinator dies, uncommitted results and pending operations exist only on the nodes. The next one must know them before its first plan, or it could
-// start a resource twice. Only entries newer than the status are merged, so cleaned-up history does not return, and a pending entry survives only if the node
-// confirms it.
+// When a coordinator dies, uncommitted results and pending operations exist only on the nodes. The next one must know
+// them before its first plan, or it could start a resource twice. Only entries newer than the status are merged, so
+// cleaned-up history does not return, and a pending entry survives only if the node confirms it.
 //
-// A resource that the node no longer knows is removed from the status and probed again: the node clears its history at once on a cleanup, which may never be
-// committed. If it was active, a <start_record> takes the place of its history (start-records/reported.ts).
+// A resource that the node no longer knows is removed from the status and probed again: the node clears its history at
+// once on a cleanup, which may never be committed. If it was active, a <start_record> takes the place of its history
+// (start-records/reported.ts).
 
 import { indexOfChild } from "../../kernel/cib/child-index.ts";
 import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
@@ -107,7 +108,10 @@ function withRecords(merged: Element, sources: readonly (Element | undefined)[])
   return withChildren(merged, children);
 }
 
-/** Replaces pending entries by the node's own, and drops recurring ones that it no longer runs: their cancellation was never committed. */
+/**
+ * Replaces pending entries by the node's own, and drops recurring ones that it no longer runs: their cancellation was
+ * never committed.
+ */
 function withoutEnded(resource: Element, reported: Element): Element {
   if (!resource.children.some((entry) => isPending(entry.attributes) || isRecurring(entry))) return resource;
   const entries = resource.children.map((entry) => {

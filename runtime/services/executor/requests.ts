@@ -1,7 +1,7 @@
 // Operator actions and vetoes: single agent calls that leave no history and cannot fail the resource.
 //
-// A request runs only while its resource is idle, and is aborted if it delays an operation: the coordinator would time that out, and a failed stop gets the
-// node fenced.
+// A request runs only while its resource is idle, and is aborted if it delays an operation: the coordinator would time
+// that out, and a failed stop gets the node fenced.
 
 import type { ErrorCode } from "../../kernel/error-codes.ts";
 import { earliest } from "../../kernel/machine.ts";

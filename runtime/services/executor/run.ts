@@ -1,16 +1,17 @@
 // Executes one operation as a sequence of agent calls.
 //
-// For native agents, start, stop, promote and demote are verified by polling `monitor` with backoff until the state is reached or time runs out. "failed" is
-// tolerated while starting or stopping, but ends a role change at once.
+// For native agents, start, stop, promote and demote are verified by polling `monitor` with backoff until the state is
+// reached or time runs out. "failed" is tolerated while starting or stopping, but ends a role change at once.
 //
-// A start is preceded by a monitor, unless the resource was last seen stopped in this incarnation. That saves a call during failover; the read-back and
-// idempotent agents cover a manual start in between.
+// A start is preceded by a monitor, unless the resource was last seen stopped in this incarnation. That saves a call
+// during failover; the read-back and idempotent agents cover a manual start in between.
 //
-// A failed stop gets the node fenced, so the monitor decides rather than the stop's own result. An agent that gave no response is called again while there is
-// time. The sandbox's startup time extends the deadline, because a slow machine is no service failure.
+// A failed stop gets the node fenced, so the monitor decides rather than the stop's own result. An agent that gave no
+// response is called again while there is time. The sandbox's startup time extends the deadline, because a slow machine
+// is no service failure.
 //
-// If the service still runs after a failed reload, recovery would only stop it and fail to start it with the same configuration. So the operation counts as
-// done, and keeps the error as its reason (model/failed-reload.ts).
+// If the service still runs after a failed reload, recovery would only stop it and fail to start it with the same
+// configuration. So the operation counts as done, and keeps the error as its reason (model/failed-reload.ts).
 
 import { backoff } from "../../kernel/backoff.ts";
 import { isPlainState, OCF } from "../../model/cib/ocf-codes.ts";
@@ -26,7 +27,9 @@ export const READ_BACK_FIRST_MS = 20;
 export const READ_BACK_MAX_MS = 1000;
 /** Added to a reload's timeout, so that the service is checked even if the reload used all of it. */
 export const RELOAD_READ_BACK_MS = 10_000;
-/** The longest extension for sandbox startup. Below the default `cluster-delay`, after which the coordinator gives up. */
+/**
+ * The longest extension for sandbox startup. Below the default `cluster-delay`, after which the coordinator gives up.
+ */
 export const MAX_STARTUP_MS = 45_000;
 
 /** A resource's last observed state in this incarnation. Any action invalidates it. */

@@ -1,5 +1,5 @@
-// Timer coalescing for recurring monitors. Waking two sleeping processes costs several times as much as a monitor, so monitors that are due at nearly the same
-// time start together, and stay aligned from then on.
+// Timer coalescing for recurring monitors. Waking two sleeping processes costs several times as much as a monitor, so
+// monitors that are due at nearly the same time start together, and stay aligned from then on.
 
 import type { Recheck } from "../operation.ts";
 import { isNative } from "./ocf.ts";
@@ -102,7 +102,8 @@ export class Timetable {
 
   /** The number of monitors due by `atMs`. */
   #dueBy(atMs: number): number {
-    let [low, high] = [0, this.#waiting.length];
+    let low = 0;
+    let high = this.#waiting.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if ((this.#waiting[middle]?.dueMs ?? atMs) <= atMs) low = middle + 1;

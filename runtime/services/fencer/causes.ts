@@ -1,7 +1,8 @@
 // Determines the cause of a fence when the plan only knows that the node is lost.
 //
-// The real cause is often announced earlier: by a node whose disk is full, or by a coordinator that is fenced for a failed stop. Every member remembers these
-// announcements, and the action that an operator requested, because any may be the next coordinator.
+// The real cause is often announced earlier: by a node whose disk is full, or by a coordinator that is fenced for a
+// failed stop. Every member remembers these announcements, and the action that an operator requested, because any may
+// be the next coordinator.
 
 import type { Cause } from "../transition.ts";
 import type { Callers } from "./callers.ts";

@@ -146,7 +146,10 @@ function splitList(text: string | undefined): string[] {
   return (text ?? "").split(/[\s,;]+/).filter((word) => word !== "");
 }
 
-/** True if the fence ends with a power-on. Honours pcmk_reboot_action, pcmk_off_action and, like Pacemaker, the legacy `action=off`. */
+/**
+ * True if the fence ends with a power-on. Honours pcmk_reboot_action, pcmk_off_action and, like Pacemaker, the legacy
+ * `action=off`.
+ */
 export function switchesOnAgain({ type, settings, cutsOff }: FenceDevice, action: FenceAction): boolean {
   // A cut-off node unfences itself after its reboot, and a reset node starts by itself.
   if (cutsOff || type === WATCHDOG || staysOff(type, settings)) return false;
@@ -197,7 +200,9 @@ export function deviceAttempts(device: FenceDevice, action: FenceAction, isLast:
   return Number.isInteger(configured) && configured > 0 ? Math.min(configured, MAX_ATTEMPTS) : preset;
 }
 
-/** Concurrent actions per device. Fence agents default to 1 as in Pacemaker, because many devices allow only one login. */
+/**
+ * Concurrent actions per device. Fence agents default to 1 as in Pacemaker, because many devices allow only one login.
+ */
 export function deviceActionLimit({ settings, type }: Pick<FenceDevice, "settings" | "type">): number {
   const configured = Number(settings["pcmk_action_limit"] ?? Number.NaN);
   if (Number.isInteger(configured) && configured !== 0) return configured < 0 ? Number.POSITIVE_INFINITY : configured;

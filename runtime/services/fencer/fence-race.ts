@@ -1,8 +1,9 @@
-// Default delays that decide the fence race of two partitioned nodes, unless pcmk_delay_* or priority-fencing-delay do. The node that runs more services goes
-// first, and in a tie the lower id. Even the first waits briefly, so that a node which was only frozen can rejoin.
+// Default delays that decide the fence race of two partitioned nodes, unless pcmk_delay_* or priority-fencing-delay do.
+// The node that runs more services goes first, and in a tie the lower id. Even the first waits briefly, so that a node
+// which was only frozen can rejoin.
 //
-// Two nodes with the same delay would power each other off, and they learn of a move at different times. So they never swap their turns at once: one changes
-// at a time, by way of a third turn. See docs/internals/quorum.md.
+// Two nodes with the same delay would power each other off, and they learn of a move at different times. So they never
+// swap their turns at once: one changes at a time, by way of a third turn. See docs/internals/quorum.md.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId, View } from "../../kernel/membership/view.ts";

@@ -33,7 +33,10 @@ export interface Fence {
   hasBegun: boolean;
   /** The only cause is the target's absence. */
   isForAbsence: boolean;
-  /** "queue": the device is busy. "settle": all devices read "off", but the machine may still run. "silence": waiting for its heartbeats to stop. */
+  /**
+   * "queue": the device is busy. "settle": all devices read "off", but the machine may still run. "silence": waiting
+   * for its heartbeats to stop.
+   */
   phase: "delay" | "queue" | "device" | "settle" | "silence";
   /** Present in the phase "device". */
   switching: Switching | undefined;
@@ -50,7 +53,9 @@ export interface Fence {
   by: string | undefined;
   /** One reason per failed device. */
   readonly failures: string[];
-  /** Devices that read "off" in a level that then failed, by id, with the end of their minimum off time (left-off.ts). */
+  /**
+   * Devices that read "off" in a level that then failed, by id, with the end of their minimum off time (left-off.ts).
+   */
   readonly leftOff: Map<string, { readonly device: FenceDevice; readonly notBeforeMs: number }>;
   /** Deadline for a cut-off but reachable target to terminate. */
   endsByMs: number | undefined;

@@ -1,10 +1,12 @@
 // The fencer (STONITH): powers a node off through the configured devices, and trusts only what it reads back.
 //
-// There is one fence per target; further requests join it. It tries the fencing levels in order. Each device is switched off and polled until it reads "off"
-// (switching.ts), and read again after any settle time. A reboot adds a power-on that nobody waits for (power-ons.ts).
+// There is one fence per target; further requests join it. It tries the fencing levels in order. Each device is
+// switched off and polled until it reads "off" (switching.ts), and read again after any settle time. A reboot adds a
+// power-on that nobody waits for (power-ons.ts).
 //
-// A device may lie or control the wrong machine, so "off" does not count while the target still sends heartbeats. Then the next level is tried and the device
-// is distrusted (trust.ts). If the target turns up alive later, all members and the target itself are notified.
+// A device may lie or control the wrong machine, so "off" does not count while the target still sends heartbeats. Then
+// the next level is tried and the device is distrusted (trust.ts). If the target turns up alive later, all members and
+// the target itself are notified.
 
 import { assert } from "../../kernel/assert.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -275,7 +277,10 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     return waitMs;
   }
 
-  /** A node without power is in no race, so the later of the two looks while it waits. One of several supplies proves nothing. */
+  /**
+   * A node without power is in no race, so the later of the two looks while it waits. One of several supplies proves
+   * nothing.
+   */
   #startEarlyReading(fence: Fence, device: FenceDevice, timeoutMs: number): void {
     const isBusy = blockingUsers(this.#users, device, "off").length > 0;
     if (isBusy || device.type === WATCHDOG || levelOf(fence).length > 1) return;

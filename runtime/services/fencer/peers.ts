@@ -1,5 +1,5 @@
-// Shares the coordinator's fence history and pending fences with the members, so that they keep their monitors off busy devices, know the cause of a fence, and
-// can finish a reboot after a takeover.
+// Shares the coordinator's fence history and pending fences with the members, so that they keep their monitors off busy
+// devices, know the cause of a fence, and can finish a reboot after a takeover.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
@@ -48,7 +48,10 @@ export class FencerPeers {
     this.#devices = devices;
   }
 
-  /** Returns the power-ons inherited from the last coordinator. None without quorum: the other partition may have fenced the node again. */
+  /**
+   * Returns the power-ons inherited from the last coordinator. None without quorum: the other partition may have fenced
+   * the node again.
+   */
   established({ coordinator, primary }: Established, records: readonly FenceRecord[], nowMs: number): PowerOn[] {
     const { from, report, atMs } = this.#received;
     this.#isCoordinator = coordinator === this.#self;

@@ -1,7 +1,8 @@
 // The power-on half of a reboot, run in the background.
 //
-// Nobody waits for it, and its failure does not undo the fence. Each device is switched on after the minimum off time and retried until its timeout, because a
-// BMC may refuse "on" for a while. The coordinator reports pending power-ons so that its successor can finish them; duplicates are harmless.
+// Nobody waits for it, and its failure does not undo the fence. Each device is switched on after the minimum off time
+// and retried until its timeout, because a BMC may refuse "on" for a while. The coordinator reports pending power-ons
+// so that its successor can finish them; duplicates are harmless.
 
 import { earliest } from "../../kernel/machine.ts";
 import type { Callers } from "./callers.ts";

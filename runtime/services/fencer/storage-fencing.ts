@@ -1,7 +1,7 @@
 // Storage fencing and unfencing, as with fence_scsi (Pacemaker Explained, "Unfencing"; fence-agents' FenceAgentAPI.md).
 //
-// The machine keeps running whatever needs no storage, such as an IP address. So "off" means cut off and silent: a target that is still reachable is told to
-// terminate first. Each node unfences itself, through all such devices.
+// The machine keeps running whatever needs no storage, such as an IP address. So "off" means cut off and silent: a
+// target that is still reachable is told to terminate first. Each node unfences itself, through all such devices.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -38,8 +38,8 @@ export function unfencingTasks(cib: Element, target: string, moment?: Moment): T
 }
 
 /**
- * A node unfences itself; other nodes do everything else. Only a node that is registered with the device can cut another off, because only it can
- * distinguish a fenced node from storage that has lost all registrations.
+ * A node unfences itself; other nodes do everything else. Only a node that is registered with the device can cut
+ * another off, because only it can distinguish a fenced node from storage that has lost all registrations.
  */
 export function isResponsible(name: string, device: FenceDevice, target: string, want: "off" | "on"): boolean {
   if (!device.cutsOff) return name !== target;

@@ -1,7 +1,8 @@
 // Switches one device for one target, then polls the power state with backoff until it matches.
 //
-// Each call gets all the remaining time, as in Pacemaker, so that a slow agent can finish. A retry follows only an early failure, or a command without effect.
-// A reading counts only after the command has returned, because some devices read "off" as soon as it is queued.
+// Each call gets all the remaining time, as in Pacemaker, so that a slow agent can finish. A retry follows only an
+// early failure, or a command without effect. A reading counts only after the command has returned, because some
+// devices read "off" as soon as it is queued.
 
 import { assert } from "../../kernel/assert.ts";
 import { backoff } from "../../kernel/backoff.ts";
@@ -156,7 +157,8 @@ export class Switching {
   #onSwitched(outcome: DeviceOutcome, nowMs: number): void {
     const { device, attempts, skipsReading } = this.order;
     this.#isPermanent = outcome.outcome === "error" && outcome.isPermanent === true;
-    // A fence agent reads the power itself, so its failure is final. A plugin may have switched and lost only the reply.
+    // A fence agent reads the power itself, so its failure is final. A plugin may have switched and lost only the
+    // reply.
     if (outcome.outcome === "timeout" || (outcome.outcome === "error" && isFenceAgent(device.type))) {
       this.#attemptFailed(outcome.reason, nowMs);
       return;

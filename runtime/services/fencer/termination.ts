@@ -6,7 +6,10 @@ import { type Fence, levelOf } from "./fence.ts";
 import { SURVIVOR_MS } from "./fenced-nodes.ts";
 import { formatCutOff, isStorageLevel } from "./storage-fencing.ts";
 
-/** Undefined for power fencing, or after the time limit. A coordinator that is its own target terminates, and the next one fences it. */
+/**
+ * Undefined for power fencing, or after the time limit. A coordinator that is its own target terminates, and the next
+ * one fences it.
+ */
 export function requestTermination(
   fence: Fence,
   { id: node, incarnation }: NodeIncarnation,

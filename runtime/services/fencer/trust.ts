@@ -1,6 +1,7 @@
 // Distrusts fence devices that reported "off" for a node that kept running.
 //
-// Either the device lies or pcmk_host_map is wrong. It is not used again until its configuration changes or an operator cleans it up.
+// Either the device lies or pcmk_host_map is wrong. It is not used again until its configuration changes or an operator
+// cleans it up.
 
 import type { FenceDevice } from "./devices.ts";
 import { formatCutOff, isStorageLevel } from "./storage-fencing.ts";

@@ -1,4 +1,5 @@
-// Dials the remote nodes that are down or that this member has failed to connect, so that each returns as soon as its daemon answers.
+// Dials the remote nodes that are down or that this member has failed to connect, so that each returns as soon as its
+// daemon answers.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";

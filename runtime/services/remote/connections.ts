@@ -1,4 +1,5 @@
-// The connections that this member owns. It is the agent `ocf:pacemaker:remote`: a start opens a session, a monitor reads its state, and a stop closes it.
+// The connections that this member owns. It is the agent `ocf:pacemaker:remote`: a start opens a session, a monitor
+// reads its state, and a stop closes it.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";

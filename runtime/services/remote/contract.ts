@@ -1,6 +1,8 @@
-// The link between a remote node's daemon and the member that owns its connection: the messages, and what the hosts of both ends do for their machines.
+// The link between a remote node's daemon and the member that owns its connection: the messages, and what the hosts of
+// both ends do for their machines.
 //
-// A link is an authenticated, ordered byte stream that may break at any time. docs/internals/remote-nodes.md has the design.
+// A link is an authenticated, ordered byte stream that may break at any time. docs/internals/remote-nodes.md has the
+// design.
 
 import type { EventCoding } from "../../kernel/event-codes.ts";
 import type { BugInjection } from "../../kernel/injected-bug.ts";
@@ -19,7 +21,9 @@ export type LinkId = number;
 export type OwnerMessage =
   /** The first message. A higher epoch than the daemon's takes the node over, and the same epoch resumes. */
   | { readonly type: "attach"; readonly epoch: number; readonly owner: string; readonly pingIntervalMs: number }
-  /** Repeated after a reconnection until its outcome arrives. `operation`: the call changes the resource's state for it. */
+  /**
+   * Repeated after a reconnection until its outcome arrives. `operation`: the call changes the resource's state for it.
+   */
   | {
       readonly type: "call";
       readonly call: AgentCall;
@@ -70,7 +74,10 @@ export type DaemonMessage =
   | { readonly type: "ping" }
   /** The daemon was told to stop. It exits when the cluster has moved its services away and detached. */
   | { readonly type: "leaving" }
-  /** The daemon has no call in progress. It exits when this is answered, and leaves its services to its next incarnation. */
+  /**
+   * The daemon has no call in progress. It exits when this is answered, and leaves its services to its next
+   * incarnation.
+   */
   | { readonly type: "restarting" };
 
 // --- the member's end ---
@@ -86,8 +93,8 @@ export type LinkEffect =
   /** `link-opened` follows once the daemon has proved that it has the node's key, or else `link-closed`. */
   | { readonly type: "link-dial"; readonly link: LinkId; readonly endpoint: RemoteEndpoint }
   /**
-   * This member owns the node over this link. Until the link ends, the host serves the daemon's requests and keeps its view of the cluster current. That view
-   * must precede any later `link-send`.
+   * This member owns the node over this link. Until the link ends, the host serves the daemon's requests and keeps its
+   * view of the cluster current. That view must precede any later `link-send`.
    */
   | { readonly type: "link-attached"; readonly link: LinkId; readonly node: string }
   | { readonly type: "link-send"; readonly link: LinkId; readonly message: OwnerMessage }

@@ -1,4 +1,5 @@
-// The agent calls of a remote node's daemon. Each runs once, whether its owner repeats it after a broken link or the next owner replays its operation.
+// The agent calls of a remote node's daemon. Each runs once, whether its owner repeats it after a broken link or the
+// next owner replays its operation.
 
 import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import type { AgentCall, AgentOutcome, PluginAbort, PluginCall } from "../calls.ts";
@@ -54,7 +55,9 @@ export class DaemonCalls {
     return [...this.#unsettled.values()].flatMap(({ operation }) => operation ?? []);
   }
 
-  /** What changes a resource's state runs to its end, because an abort would leave the service half started or stopped. */
+  /**
+   * What changes a resource's state runs to its end, because an abort would leave the service half started or stopped.
+   */
   ownerChanged(): void {
     this.#waiting = [];
     this.#ended.clear();

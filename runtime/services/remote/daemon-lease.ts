@@ -52,7 +52,9 @@ export class DaemonLease {
     return !this.#isResetting && (this.#lease !== undefined || !(needsLease || this.#hasHeldLease));
   }
 
-  /** A new epoch, like an order of the coordinator, comes after the commit of any promise that this lease has led to. */
+  /**
+   * A new epoch, like an order of the coordinator, comes after the commit of any promise that this lease has led to.
+   */
   forgetEndedLease(): void {
     this.#hasHeldLease = this.#lease !== undefined;
   }

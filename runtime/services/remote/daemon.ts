@@ -1,4 +1,5 @@
-// The daemon of a remote node: obeys the owner with the highest epoch, and reports to it. It decides nothing about resources.
+// The daemon of a remote node: obeys the owner with the highest epoch, and reports to it. It decides nothing about
+// resources.
 
 import type { EventCode } from "../../kernel/event-codes.ts";
 import { isBugInjected } from "../../kernel/injected-bug.ts";

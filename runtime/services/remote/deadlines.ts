@@ -1,4 +1,5 @@
-// The deadlines of many sessions. The first is read after every input of the node, so it must not take a scan of them all.
+// The deadlines of many sessions. The first is read after every input of the node, so it must not take a scan of them
+// all.
 
 interface Entry {
   readonly key: string;

@@ -1,4 +1,5 @@
-// Keeps a remote node configured while it may run services. After a restart of all members, only the configuration would tell of it.
+// Keeps a remote node configured while it may run services. After a restart of all members, only the configuration
+// would tell of it.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isSeen, type RemoteNode, remoteNodes } from "../../model/cib/remote-nodes.ts";
@@ -13,7 +14,8 @@ export function refusedDeletion(previous: Element, next: Element): string | unde
   const before = remoteNodes(previous);
   if (before.size === 0) return undefined;
 
-  const [after, keys] = [remoteNodes(next), remoteKeyRecords(previous)];
+  const after = remoteNodes(next);
+  const keys = remoteKeyRecords(previous);
   const deleted = [...before.values()].filter(({ name }) => !after.has(name) && keys.has(name));
   // A guest's services end with its machine, which is stopped as an orphan.
   const left = deleted.filter(({ host }) => host === undefined || resourcePlaces(next).has(host));

@@ -1,4 +1,5 @@
-// Records that a remote node runs nothing when it gets its first key. Otherwise it would count as unseen, and be fenced if its connection cannot start.
+// Records that a remote node runs nothing when it gets its first key. Otherwise it would count as unseen, and be fenced
+// if its connection cannot start.
 //
 // One change stores the key, spends the token and enables the connection, and only after the inviting member has
 // reached the daemon.

@@ -1,4 +1,5 @@
-// The watchdog lease of a remote node: the messages on its lease links, and what the daemon's host does for it. docs/internals/remote-nodes.md has the design.
+// The watchdog lease of a remote node: the messages on its lease links, and what the daemon's host does for it.
+// docs/internals/remote-nodes.md has the design.
 
 import type { WatchdogDevice } from "../../kernel/watchdog/types.ts";
 

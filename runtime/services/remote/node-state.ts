@@ -52,7 +52,10 @@ export function isUnseen({ attributes }: Element): boolean {
   return ISSUED_EPOCH in attributes && !("node_fenced" in attributes);
 }
 
-/** No daemon has been attached since the node was known to be empty: by its first key, a clean stop or a fence. So it runs nothing. */
+/**
+ * No daemon has been attached since the node was known to be empty: by its first key, a clean stop or a fence. So it
+ * runs nothing.
+ */
 export function isUnused({ attributes }: Element): boolean {
   return ISSUED_EPOCH in attributes && "node_fenced" in attributes && attributes["expected"] === "down";
 }

@@ -24,7 +24,8 @@ export function routeConnectionsEffect(effect: ConnectionsEffect, deps: RoutingD
       break;
     case "attribute": {
       const { remote, dampeningMs } = effect;
-      const [name, value] = [sanitizeValue(effect.name), effect.value === null ? null : sanitizeValue(effect.value)];
+      const name = sanitizeValue(effect.name);
+      const value = effect.value === null ? null : sanitizeValue(effect.value);
       deps.setAttribute({ type: "own", remote, name, value, dampeningMs });
       break;
     }

@@ -1,6 +1,8 @@
-// One member's ownership of a remote node, from the start of its connection to the stop: an ordinary executor whose calls go over a link.
+// One member's ownership of a remote node, from the start of its connection to the stop: an ordinary executor whose
+// calls go over a link.
 //
-// A broken link only delays the calls. The node counts as lost after the timeout of the connection's monitor, or when its daemon has crashed.
+// A broken link only delays the calls. The node counts as lost after the timeout of the connection's monitor, or when
+// its daemon has crashed.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
@@ -56,7 +58,9 @@ export class RemoteSession {
   /** The operations that the daemon remembers, by the id of their result. */
   readonly #unsettled = new Map<number, Operation>();
   #daemon: Attached | undefined;
-  /** Of the member that has taken over in a migration. That one reports it, so that the node never seems disconnected. */
+  /**
+   * Of the member that has taken over in a migration. That one reports it, so that the node never seems disconnected.
+   */
   #successorEpoch: number | undefined;
   #isRestarting = false;
   #loss: string | undefined;
@@ -236,7 +240,9 @@ export class RemoteSession {
     if (before === undefined) this.#deps.onConnected(undefined);
   }
 
-  /** The daemon answers their calls from its memory, so each gets the result that its former owner would have reported. */
+  /**
+   * The daemon answers their calls from its memory, so each gets the result that its former owner would have reported.
+   */
   #replay(operations: readonly Operation[]): void {
     for (const operation of operations) {
       const entries = historyOf(this.#deps.cib(), this.#session.remote, operation.resource.id)?.children ?? [];

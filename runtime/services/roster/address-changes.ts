@@ -1,7 +1,8 @@
 // Changes of a node's addresses, as pure functions from one roster to the next.
 //
-// New addresses are first pending: all nodes use them beside the old ones. They replace those only when every member has received datagrams by way of them, so a
-// wrong address cuts no node off. The old ones stay in use until every file is rewritten.
+// New addresses are first pending: all nodes use them beside the old ones. They replace those only when every member
+// has received datagrams by way of them, so a wrong address cuts no node off. The old ones stay in use until every file
+// is rewritten.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { endpointsOf, entryOf, isSameLinks, type NodeList, transportAddress } from "../../model/node-list.ts";
@@ -36,7 +37,10 @@ export function requestAddresses(
     : { ...roster, pendingLinks: pending };
 }
 
-/** The source address tells a receiver the sender and the link, so no two of them may share one, not even during a change. */
+/**
+ * The source address tells a receiver the sender and the link, so no two of them may share one, not even during a
+ * change.
+ */
 export function whyUnusable(roster: Roster, { node, links }: NodeLinks): string | undefined {
   const present = entryOf(roster.nodes, node)?.links ?? [];
   if (links.length !== present.length)

@@ -39,7 +39,10 @@ function rosterUsed(cib: Element, known: KnownNodes): Roster | undefined {
   return isBugInjected(known, "node-list-forgotten") ? undefined : rosterOf(cib);
 }
 
-/** A coordinator of an earlier release leaves the mark in place, but gives a vote to each node that it meets. A replaced node never lost its vote. */
+/**
+ * A coordinator of an earlier release leaves the mark in place, but gives a vote to each node that it meets. A replaced
+ * node never lost its vote.
+ */
 export function isUnstarted(cib: Element, roster: Roster, id: NodeId): boolean {
   return isVacant(roster, id) || (roster.unstarted.includes(id) && committedVoters(cib)?.has(id) !== true);
 }

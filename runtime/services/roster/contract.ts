@@ -116,7 +116,10 @@ export type RosterReport =
   | { readonly report: "routes"; readonly routes: Route[] }
   /** A datagram has arrived from a removed node, or from a machine that was replaced. */
   | { readonly report: "removed-node-runs"; readonly node: NodeId }
-  /** Another node reports that this one was removed. Outside a primary view it adds its roster version, which may be outdated. */
+  /**
+   * Another node reports that this one was removed. Outside a primary view it adds its roster version, which may be
+   * outdated.
+   */
   | { readonly report: "removed"; readonly by: NodeId; readonly version?: number };
 
 /** To the host. `use-nodes`, `write-nodes` and `key` are answered by the report `files`. */

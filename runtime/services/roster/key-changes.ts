@@ -1,4 +1,5 @@
-// Cluster key rotation. Each phase begins only after every node has completed the previous one, so any two nodes always share a key.
+// Cluster key rotation. Each phase begins only after every node has completed the previous one, so any two nodes always
+// share a key.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { isUnderWay, type KeyChange, type KeyState, type Roster } from "../../model/records/roster.ts";

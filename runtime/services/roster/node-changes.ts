@@ -1,7 +1,8 @@
 // Membership changes as pure functions from one roster to the next.
 //
-// A command changes the roster at once, and marks the entry as outdated in every node's file until that is rewritten. Files change the roster only when all
-// members agree on an entry that none has outdated, so an old file is never mistaken for an edit.
+// A command changes the roster at once, and marks the entry as outdated in every node's file until that is rewritten.
+// Files change the roster only when all members agree on an entry that none has outdated, so an old file is never
+// mistaken for an edit.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";

@@ -30,8 +30,8 @@ export interface ListSources {
 }
 
 /**
- * An extra peer is harmless, because votes and fencing follow the log; a missing one splits the cluster. So only a committed removal drops a node.
- * Addresses come from the file, unless it is known to be outdated.
+ * An extra peer is harmless, because votes and fencing follow the log; a missing one splits the cluster. So only a
+ * committed removal drops a node. Addresses come from the file, unless it is known to be outdated.
  */
 export function ownNodes({ self, file, roster, isCommitted, announced, takesPeers }: ListSources): NodeList {
   const listed = roster?.nodes ?? [];

@@ -1,4 +1,5 @@
-// Hands a node's name, id and vote to a new machine. Each machine of a node has a generation, and the others refuse all but the last.
+// Hands a node's name, id and vote to a new machine. Each machine of a node has a generation, and the others refuse all
+// but the last.
 
 import { isSameLinks } from "../../model/node-list.ts";
 import { MAX_GENERATION, type Roster, replacementOf } from "../../model/records/roster.ts";
@@ -7,8 +8,9 @@ import type { Refusal, RosterCommand } from "./contract.ts";
 import { type ClusterFacts, commanded, whyNotDown } from "./node-changes.ts";
 
 /**
- * From here on the old machine is shut out, so the node counts as down until the new one starts, also after a restart of all nodes. A join repeats this with the
- * new machine's addresses, which shuts out any other that has used the same token.
+ * From here on the old machine is shut out, so the node counts as down until the new one starts, also after a restart
+ * of all nodes. A join repeats this with the new machine's addresses, which shuts out any other that has used the same
+ * token.
  */
 export function replaceNode(
   roster: Roster,

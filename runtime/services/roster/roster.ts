@@ -1,5 +1,5 @@
-// The roster service: reconciles this node's node list, files and key with the replicated log, and on the coordinator changes the roster.
-// Every step follows from committed state, so an interrupted change resumes by itself.
+// The roster service: reconciles this node's node list, files and key with the replicated log, and on the coordinator
+// changes the roster. Every step follows from committed state, so an interrupted change resumes by itself.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { EventCode } from "../../kernel/event-codes.ts";
@@ -260,7 +260,8 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     const quorumState = this.#quorumState;
     if (quorumState?.established !== true) return;
     const { view, coordinator } = quorumState;
-    const [last, routes] = [this.#reportedIn, this.#routes];
+    const last = this.#reportedIn;
+    const routes = this.#routes;
     if (last?.view === view && last.files === files && last.routes === routes) return;
     this.#reportedIn = { view, files, routes };
     const level = view.members.find(({ id }) => id === coordinator)?.featureLevel ?? 0;
@@ -269,7 +270,10 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       this.#effects.push({ type: "send", to: coordinator, message: { type: "node-files", files: report } });
   }
 
-  /** A node that does not know all members cannot join them to get the log. Every member announces, because it may know only one. */
+  /**
+   * A node that does not know all members cannot join them to get the log. Every member announces, because it may know
+   * only one.
+   */
   #announce({ takesPeers }: HostState): void {
     const quorumState = this.#quorumState;
     const roster = this.#roster;

@@ -1,7 +1,7 @@
 // Places the resources and derives the steps.
 //
-// Without a connection, the services of a guest could only go down with its machine. So a machine that has to stop waits for one more plan, if its guest can be
-// connected meanwhile.
+// Without a connection, the services of a guest could only go down with its machine. So a machine that has to stop
+// waits for one more plan, if its guest can be connected meanwhile.
 
 import { INCARNATION } from "../../model/status/nodes.ts";
 import type { Cluster } from "./compile/cluster.ts";
@@ -33,7 +33,8 @@ function decisionsFor(cluster: Cluster): Decisions {
 /** The guests that may run services and have no connection, and whose healthy machine is to stop. */
 function unconnectedGuests(decisions: Decisions): string[] {
   const { links, distrusted } = decisions.cluster;
-  // A node that is leaving would take a machine that is left alone for one that may stay. A CIB of Pacemaker keeps Pacemaker's plan.
+  // A node that is leaving would take a machine that is left alone for one that may stay. A CIB of Pacemaker keeps
+  // Pacemaker's plan.
   const canWait = ({ node, failed, pending }: Fact): boolean =>
     failed === undefined &&
     pending === undefined &&

@@ -9,9 +9,14 @@ import type { Cause, TransitionGraph } from "../transition.ts";
 export interface ScheduleOptions extends BugInjection {
   /** Now, for rules, failure timeouts and recurring starts. Epoch seconds, UTC. */
   readonly nowEpochSeconds: number;
-  /** MD5 of a text's UTF-8 bytes as 32 lower-case hexadecimal digits: the digest of operation parameters in the history. */
+  /**
+   * MD5 of a text's UTF-8 bytes as 32 lower-case hexadecimal digits: the digest of operation parameters in the history.
+   */
   readonly md5Hex: (text: string) => string;
-  /** Minutes that local time is ahead of UTC, always or at an instant, for rules that give a time without a zone (default 0). */
+  /**
+   * Minutes that local time is ahead of UTC, always or at an instant, for rules that give a time without a zone
+   * (default 0).
+   */
   readonly timeZoneOffsetMinutes?: ZoneOffset;
   /** Also return the score of each resource on each node (costs time; off by default). */
   readonly withScores?: boolean;
@@ -25,7 +30,9 @@ export interface ScheduleOptions extends BugInjection {
   readonly skipProbes?: boolean;
   /** The CIB's secrets may have been redacted, so a change of only secret parameters is ignored. */
   readonly secretsRemoved?: boolean;
-  /** The guest nodes whose machines this plan leaves alone, so that they can be connected. Set by the scheduler itself. */
+  /**
+   * The guest nodes whose machines this plan leaves alone, so that they can be connected. Set by the scheduler itself.
+   */
   readonly connectFirst?: ReadonlySet<string>;
 }
 
@@ -57,7 +64,10 @@ export interface PlannedAction {
   readonly blocked?: true;
   /** For Restart: the instance is promoted now. */
   readonly promoted?: true;
-  /** Despite the verb, which is Pacemaker's, one copy keeps running (multiple-active=stop_unexpected), and only those on these nodes stop. */
+  /**
+   * Despite the verb, which is Pacemaker's, one copy keeps running (multiple-active=stop_unexpected), and only those on
+   * these nodes stop.
+   */
   readonly surplusOn?: readonly string[];
 }
 
@@ -119,7 +129,10 @@ export interface WaitExplanation {
   readonly operationKey: string;
   readonly resource?: string;
   readonly node?: string;
-  /** order, colocation, group, member (of a clone), bundle, container, guest (its node), fencing, unfencing, probe, capacity, leaving, needed. */
+  /**
+   * order, colocation, group, member (of a clone), bundle, container, guest (its node), fencing, unfencing, probe,
+   * capacity, leaving, needed.
+   */
   readonly code: string;
   /** Id of the responsible ordering constraint. */
   readonly constraint?: string;

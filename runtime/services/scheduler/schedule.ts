@@ -1,7 +1,7 @@
 // Computes resource placement and the transition graph from a CIB and a time.
 //
-// It is a pure function: no clock, no I/O, no state between calls. The same document at the same second gives the same plan on every node, so a new coordinator
-// continues where the last one left off.
+// It is a pure function: no clock, no I/O, no state between calls. The same document at the same second gives the same
+// plan on every node, so a new coordinator continues where the last one left off.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given, NONE } from "../../kernel/objects.ts";

@@ -1,7 +1,8 @@
-// The dispatcher of agent calls, for plugins and scripts alike: chooses the agent and parameters of each call, and maintains the start records.
+// The dispatcher of agent calls, for plugins and scripts alike: chooses the agent and parameters of each call, and
+// maintains the start records.
 //
-// Only a start or reload uses the configuration. Whatever has a record is monitored and stopped as it was started, and stays recorded until it was seen
-// stopped or is released. docs/internals/start-records.md has the reasons.
+// Only a start or reload uses the configuration. Whatever has a record is monitored and stopped as it was started, and
+// stays recorded until it was seen stopped or is released. docs/internals/start-records.md has the reasons.
 
 import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import { given } from "../../kernel/objects.ts";
@@ -43,7 +44,10 @@ interface InvokeOptions extends Pick<Invocation, "configured"> {
   readonly onBegin?: (terms: Terms) => void;
 }
 
-/** A plugin's stop or demotion that the executor has yet to read back. That monitor checks the result, not the fit with the configuration. */
+/**
+ * A plugin's stop or demotion that the executor has yet to read back. That monitor checks the result, not the fit with
+ * the configuration.
+ */
 interface Ending {
   readonly verb: "stop" | "demote";
   readonly as: StartRecord;
@@ -63,7 +67,9 @@ export class Dispatcher {
   /** The resources whose monitor has found them without their secret. */
   readonly #visibleWithoutSecret = new Set<string>();
 
-  /** `operationParameters`: the names of the parameters that the configuration sets for single operations of a resource. */
+  /**
+   * `operationParameters`: the names of the parameters that the configuration sets for single operations of a resource.
+   */
   constructor(
     records: StartRecords,
     operationParameters: (resource: string) => ReadonlySet<string> | undefined,
@@ -150,7 +156,10 @@ export class Dispatcher {
     return record?.type === configured.type ? { ...configured, ...given({ defaults: record.defaults }) } : configured;
   }
 
-  /** The record of an earlier release lacks the defaults, and any record lacks those of parameters that an update has added. */
+  /**
+   * The record of an earlier release lacks the defaults, and any record lacks those of parameters that an update has
+   * added.
+   */
   #completeDefaults({ resource: { id } }: AgentCall, { terms }: Invoked): void {
     const record = this.#records.of(id);
     const isNew = (name: string): boolean => !Object.hasOwn(record?.defaults ?? {}, name);
@@ -164,7 +173,10 @@ export class Dispatcher {
     if (this.#records.mayRun(id)) this.#records.forget(id);
   }
 
-  /** An agent that cannot log in may find nothing to stop, and nothing afterwards. So it must have found the service before. */
+  /**
+   * An agent that cannot log in may find nothing to stop, and nothing afterwards. So it must have found the service
+   * before.
+   */
   #confirmsStop(id: string, { outcome, isSecretOmitted }: Attempt): boolean {
     return readingOf(outcome) === "stopped" && (!isSecretOmitted || this.#visibleWithoutSecret.has(id));
   }
@@ -213,7 +225,10 @@ export class Dispatcher {
     return attempt;
   }
 
-  /** The service may run on with its previous parameters. It is monitored with those, until a reload or start replaces the record. */
+  /**
+   * The service may run on with its previous parameters. It is monitored with those, until a reload or start replaces
+   * the record.
+   */
   #recordFailedReload(call: AgentCall, reason: string): void {
     const { id } = call.resource;
     const record = this.#records.of(id) ?? configuredAs(call);
@@ -246,7 +261,8 @@ export class Dispatcher {
     const attempt = yield* this.#end(job, as);
     const { outcome, missingSecret } = attempt;
 
-    // An agent that lacks a parameter can fail in any way. That must not get the node fenced for a service that never started.
+    // An agent that lacks a parameter can fail in any way. That must not get the node fenced for a service that never
+    // started.
     const obstacle =
       missingSecret ?? attempt.invalidParameters ?? (isPermanentError(outcome) ? outcome.reason : undefined);
     if (obstacle !== undefined && !this.#records.mayRun(id))
@@ -296,7 +312,8 @@ export class Dispatcher {
     if (this.#records.mayRun(id) && !isBugInjected(this.#bugs, "refused-probe-means-stopped"))
       return call.isPartOfStart ? attempt : withoutRefusal(attempt);
 
-    // Nothing was started here. In OCF, `arguments` from a probe means "not running", and bans the resource from the node.
+    // Nothing was started here. In OCF, `arguments` from a probe means "not running", and bans the resource from the
+    // node.
     const { outcome } = attempt;
     const isRefused = outcome.outcome === "error" && isPermanentError(outcome) && outcome.code !== "not-installed";
     return isRefused ? { ...attempt, outcome: { ...outcome, code: "arguments" } } : attempt;
@@ -350,7 +367,8 @@ export class Dispatcher {
     const differs = mayDiffer && attempt.changed?.length !== 0;
     if (reading === "active") this.#completeDefaults(call, answer);
 
-    // A service that is starting may not be visible yet. One that has died keeps its record for the stop that recovers it.
+    // A service that is starting may not be visible yet. One that has died keeps its record for the stop that recovers
+    // it.
     if (reading === "stopped" && isProbe && (differs || !call.isPartOfStart)) this.#forget(call);
     if (DELETED_PROBE in call.meta) return withStartParameters(attempt, as);
     if (!differs || reading === "unknown" || attempt !== answer) return attempt;
@@ -359,7 +377,8 @@ export class Dispatcher {
     if (reading === "stopped" && isProbe) return yield* this.#monitorConfigured(job);
     if (reading === "failed" && !isSameAgent) return attempt;
 
-    // It may have been restarted by hand with the new parameters. A stop with the earlier ones would then succeed without stopping anything.
+    // It may have been restarted by hand with the new parameters. A stop with the earlier ones would then succeed
+    // without stopping anything.
     const second = yield* this.#invoke(job, configured);
     if (readingOf(second.outcome) !== "active") return attempt;
 
@@ -407,7 +426,10 @@ function hasSucceeded({ outcome }: Attempt): boolean {
   return outcome.outcome === "done" || (outcome.outcome === "exit" && outcome.code === OCF.ok);
 }
 
-/** The plan follows the history, which may date from a version of the plugin that lacked a parameter or could reload it. The refusal leads to a restart. */
+/**
+ * The plan follows the history, which may date from a version of the plugin that lacked a parameter or could reload it.
+ * The refusal leads to a restart.
+ */
 function withoutUnappliedChange(
   attempt: Attempt,
   { parameters }: AgentCall,
@@ -416,7 +438,8 @@ function withoutUnappliedChange(
   if (started === undefined || attempt.outcome.outcome !== "done") return attempt;
 
   const { renames = new Map() } = attempt;
-  const [wanted, running] = [withCurrentNames(parameters, renames), withCurrentNames(started.parameters, renames)];
+  const wanted = withCurrentNames(parameters, renames);
+  const running = withCurrentNames(started.parameters, renames);
   const names = attempt.outcome.notes?.restart?.filter((name) => wanted[name] !== running[name]) ?? [];
   if (names.length === 0) return attempt;
   const reason = `A change of ${names.join(", ")} needs a restart.`;
@@ -429,7 +452,10 @@ function withStartParameters(attempt: Attempt, { parameters }: StartRecord): Att
   return { ...attempt, outcome: { ...attempt.outcome, outdated } };
 }
 
-/** A probe has found the service as it was started. A plugin's state reads "failed", so that a start does not take it for its own result. */
+/**
+ * A probe has found the service as it was started. A plugin's state reads "failed", so that a start does not take it
+ * for its own result.
+ */
 function asOutdated(attempt: Attempt, as: StartRecord): Attempt {
   const { outcome, changed = ["its parameters"] } = attempt;
   const { servedBy } = outcome;

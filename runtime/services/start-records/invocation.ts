@@ -19,7 +19,10 @@ export interface Invocation {
   readonly isRepeatable?: boolean;
   /** The configured parameters, if they differ from those of `call`. */
   readonly configured?: AgentCall["parameters"];
-  /** Must be called just before the agent runs, with its current permissions and the defaults that it gets. If it throws, the agent must not run. */
+  /**
+   * Must be called just before the agent runs, with its current permissions and the defaults that it gets. If it
+   * throws, the agent must not run.
+   */
   begin(permissions: StartRecord["permissions"], defaults?: StartRecord["defaults"]): void;
 }
 
@@ -36,7 +39,10 @@ export interface Attempt {
   readonly missingSecret?: string;
   /** That secret had no last value. */
   readonly isSecretOmitted?: boolean;
-  /** The parameters whose meaning differs in `configured`, if the agent's schema tells. Empty if those are invalid: a restart would only fail. */
+  /**
+   * The parameters whose meaning differs in `configured`, if the agent's schema tells. Empty if those are invalid: a
+   * restart would only fail.
+   */
   readonly changed?: readonly string[];
   /** For a reload: the former names of the agent's parameters. */
   readonly renames?: Renames;

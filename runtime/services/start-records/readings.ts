@@ -5,7 +5,10 @@ import type { AgentOutcome } from "../calls.ts";
 import { exitStatusOf } from "../executor/ocf.ts";
 import type { Attempt } from "./invocation.ts";
 
-/** The OCF exit codes for wrong arguments and for a missing program. The scheduler takes a probe with either as "not running". */
+/**
+ * The OCF exit codes for wrong arguments and for a missing program. The scheduler takes a probe with either as "not
+ * running".
+ */
 const UNUSABLE: ReadonlySet<number> = new Set([2, 5]);
 
 /** `failed` is the agent's own verdict. `unknown`: it gave none. */

@@ -1,5 +1,5 @@
-// Start records: the agent, parameters and permissions with which each resource was started on this node. They outlive the configuration and the node's
-// process, but not the boot of the machine.
+// Start records: the agent, parameters and permissions with which each resource was started on this node. They outlive
+// the configuration and the node's process, but not the boot of the machine.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -23,7 +23,10 @@ const recordSchema = Type.Object({
   /** As in the CIB, with secret references unresolved. */
   parameters: parametersSchema,
   permissions: Type.Record(Type.String(), Type.Union([Type.Immutable(Type.Array(Type.String())), Type.Literal(true)])),
-  /** The values that a plugin's schema gave to the other parameters, under each of their names. Earlier releases do not write it. */
+  /**
+   * The values that a plugin's schema gave to the other parameters, under each of their names. Earlier releases do not
+   * write it.
+   */
   defaults: Type.Optional(Type.Record(Type.String(), Type.Unknown())),
   /** `found`: it was already running at the first probe. */
   by: Type.Enum(["start", "found"]),
@@ -77,7 +80,9 @@ const STOPPED: Entry = { mayRun: false };
 export class StartRecords {
   readonly #storage: RecordStorage;
   readonly #boot: string;
-  /** Cached, because every monitor reads its record. Only those that may run, because the others may have been deleted. */
+  /**
+   * Cached, because every monitor reads its record. Only those that may run, because the others may have been deleted.
+   */
   readonly #entries = new Map<string, Entry>();
 
   constructor(storage: RecordStorage, boot: string) {
@@ -110,7 +115,10 @@ export class StartRecords {
     this.#entries.set(resource, { mayRun: true, record });
   }
 
-  /** Records a resource that runs already. A write error is no failure of the resource: the record then lasts until the node restarts. */
+  /**
+   * Records a resource that runs already. A write error is no failure of the resource: the record then lasts until the
+   * node restarts.
+   */
   update(resource: string, record: StartRecord): void {
     try {
       this.begin(resource, record);
@@ -142,7 +150,8 @@ export class StartRecords {
     }
 
     try {
-      // The record of an earlier release counts for this boot, but not for the next: that could fence the node again and again.
+      // The record of an earlier release counts for this boot, but not for the next: that could fence the node again
+      // and again.
       if (boot === undefined) values.set(BOOT_KEY, this.#boot);
     } catch {
       // The next process tries again.

@@ -1,5 +1,6 @@
-// Start records in the status. A resource that may run on a node, but has no history there, is listed as a <start_record> in that node's <lrm> until its next
-// result. The coordinator probes it, whatever the configuration says. Earlier releases ignore the element.
+// Start records in the status. A resource that may run on a node, but has no history there, is listed as a
+// <start_record> in that node's <lrm> until its next result. The coordinator probes it, whatever the configuration
+// says. Earlier releases ignore the element.
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";

@@ -1,4 +1,5 @@
-// Keeps the ticket records in step with a client's change, on the coordinator, so that no client of any release can change a ticket without them.
+// Keeps the ticket records in step with a client's change, on the coordinator, so that no client of any release can
+// change a ticket without them.
 
 import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import type { ProposedChange } from "../../kernel/cib/replication.ts";
@@ -43,15 +44,19 @@ export function withClientClock(request: ChangeRequest, epochMs: number): Change
 
 /** `next` with a new record for each ticket that the request changes or withdraws. */
 export function admitTickets({ request, previous, next }: ProposedChange, admitter: Admitter): Element {
-  const [before, after] = [statusOf(previous), statusOf(next)];
+  const before = statusOf(previous);
+  const after = statusOf(next);
   if (sharesTickets(before, after) && !request.edits.some(editsTickets)) return next;
 
   const epochMs = clientClock(request) ?? admitter.epochMs;
   const records = new Map(ticketRecords(before, admitter.epochMs).map((record) => [record.id, record]));
-  const [oldStates, newStates] = [statesIn(before), statesIn(after)];
+  const oldStates = statesIn(before);
+  const newStates = statesIn(after);
 
   for (const id of new Set([...oldStates.keys(), ...newStates.keys()])) {
-    const [old, wanted, record] = [oldStates.get(id), newStates.get(id), records.get(id)];
+    const old = oldStates.get(id);
+    const wanted = newStates.get(id);
+    const record = records.get(id);
     const named = namedAttributes(request.edits, id);
     // A revocation counts even if it changes nothing here: another partition may have a grant, or a longer lease.
     const isRepeated = permitOf(wanted) !== "granted" && (named.has("granted") || named.has("standby"));

@@ -1,4 +1,5 @@
-// Merges the copies of ticket records. A grant stands only if it was made in knowledge of every withdrawal, so no clock and no quorum decides.
+// Merges the copies of ticket records. A grant stands only if it was made in knowledge of every withdrawal, so no clock
+// and no quorum decides.
 
 import { isSameState, leaseEnd, type TicketRecord } from "../../model/records/ticket-record.ts";
 import { compareText } from "../../model/values/text.ts";

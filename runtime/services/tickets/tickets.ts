@@ -1,6 +1,8 @@
-// A node's own copy of the ticket records: it is saved for the next incarnation, contributed to each new view, and ends each lease on time.
+// A node's own copy of the ticket records: it is saved for the next incarnation, contributed to each new view, and ends
+// each lease on time.
 //
-// The status section lives only in memory, and a merge keeps only the coordinator's. These copies give tickets the guarantees that it lacks.
+// The status section lives only in memory, and a merge keeps only the coordinator's. These copies give tickets the
+// guarantees that it lacks.
 
 import { type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import type { ProposedChange } from "../../kernel/cib/replication.ts";
@@ -150,7 +152,8 @@ export class Tickets {
   /** Within a view, changes are ordered, so the last one counts. */
   #learn(status: Element): TicketsEffect[] {
     const epochMs = this.#nowMs + this.#epochOffsetMs;
-    const [own, earlier] = [this.#recordsAt(this.#nowMs), ticketRecords(this.#status, epochMs)];
+    const own = this.#recordsAt(this.#nowMs);
+    const earlier = ticketRecords(this.#status, epochMs);
     const isOwn = (record: TicketRecord) => own.find(({ id }) => id === record.id);
     const shown = ticketRecords(status, epochMs);
 

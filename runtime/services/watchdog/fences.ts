@@ -1,7 +1,8 @@
 // Implements the virtual fence device `systole:watchdog`, which waits instead of switching.
 //
-// A node that has promised self-fencing runs nothing once a quorate partition has been without it for the promised time. Each new view restarts the wait,
-// because one of its members may have granted a lease until then. A target that is still a member is first told to reset.
+// A node that has promised self-fencing runs nothing once a quorate partition has been without it for the promised
+// time. Each new view restarts the wait, because one of its members may have granted a lease until then. A target that
+// is still a member is first told to reset.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { BugInjection } from "../../kernel/injected-bug.ts";

@@ -1,7 +1,8 @@
 // Watchdog self-fencing for this node: arms the device, and publishes the promise that others may rely on it.
 //
-// The promise is a CIB attribute, made once the watchdog is armed and withdrawn before it is disarmed. While it stands, resources start only under a valid
-// lease (kernel/watchdog). A node that loses its lease stops its resources, and is reset if that fails.
+// The promise is a CIB attribute, made once the watchdog is armed and withdrawn before it is disarmed. While it stands,
+// resources start only under a valid lease (kernel/watchdog). A node that loses its lease stops its resources, and is
+// reset if that fails.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";

@@ -1,7 +1,8 @@
 // Finds nodes with unmanaged services that a clean stop of others would leave without quorum.
 //
-// Such a node stops nothing, so its watchdog would reset it. It cannot keep feeding either: the others may restart, reach quorum and count it as off. So it
-// withdraws its promise while there is still quorum, and the stopping nodes wait for that. A partitioned node is reset as usual.
+// Such a node stops nothing, so its watchdog would reset it. It cannot keep feeding either: the others may restart,
+// reach quorum and count it as off. So it withdraws its promise while there is still quorum, and the stopping nodes
+// wait for that. A partitioned node is reset as usual.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";

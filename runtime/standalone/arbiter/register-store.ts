@@ -1,7 +1,7 @@
 // The arbiter's durable compare-and-swap registers: one file each, replaced atomically and synced before the reply.
 //
-// A tag is a random id of the file plus a counter, so it never identifies two contents: not after the register is deleted and recreated, and not when the same
-// text returns.
+// A tag is a random id of the file plus a counter, so it never identifies two contents: not after the register is
+// deleted and recreated, and not when the same text returns.
 
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
@@ -50,7 +50,10 @@ export class RegisterStore {
     return this.#enqueue(name, () => this.#load(name));
   }
 
-  /** Resolves when the write is durable. After SystoleError `disk-…` the outcome is unknown, and the process should exit. */
+  /**
+   * Resolves when the write is durable. After SystoleError `disk-…` the outcome is unknown, and the process should
+   * exit.
+   */
   replace(name: string, text: string, condition: Condition): Promise<Replaced> {
     return this.#enqueue(name, async () => {
       const held = await this.#load(name);

@@ -1,4 +1,5 @@
-// The HTTP server of `systole arbiter`: compare-and-swap registers by conditional requests (RFC 9110, section 13), with a bearer token.
+// The HTTP server of `systole arbiter`: compare-and-swap registers by conditional requests (RFC 9110, section 13), with
+// a bearer token.
 //
 //   GET /registers/NAME   200 with ETag, 404
 //   PUT /registers/NAME   with If-Match: "TAG" or If-None-Match: *   204 with ETag, 412; without either 428

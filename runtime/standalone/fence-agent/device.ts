@@ -9,7 +9,10 @@ export interface LoadedDevice {
   readonly manifest: Manifest;
 }
 
-/** `shown` names the agent in errors; `bundle` is an ES module in base64. Throws PluginError if it is not a fence device. */
+/**
+ * `shown` names the agent in errors; `bundle` is an ES module in base64. Throws PluginError if it is not a fence
+ * device.
+ */
 export async function loadDevice(shown: string, bundle: string): Promise<LoadedDevice> {
   const module: unknown = await import(`data:text/javascript;base64,${bundle}`);
   const plugin = isRecord(module) ? module["default"] : undefined;

@@ -1,5 +1,5 @@
-// The runtime of `systole export fence`: runs a fence device plugin as a Pacemaker fence agent. The plugin is embedded in the exported file, and gets the same
-// capabilities as on a node.
+// The runtime of `systole export fence`: runs a fence device plugin as a Pacemaker fence agent. The plugin is embedded
+// in the exported file, and gets the same capabilities as on a node.
 
 import { setTimeout as wait } from "node:timers/promises";
 import { AgentError } from "../../../sdk/mod.ts";
@@ -36,7 +36,10 @@ const EXIT = { ok: 0, failed: 1, off: 2 } as const;
 const NO_LIMIT_MS = 2_000_000_000;
 const WITHOUT_DEVICE: ReadonlySet<string> = new Set(["metadata", "meta-data", "manpage"]);
 
-/** Runs the action from the command line or standard input, then exits the process, because the device may still have requests pending. */
+/**
+ * Runs the action from the command line or standard input, then exits the process, because the device may still have
+ * requests pending.
+ */
 export async function runAgent(exported: Exported): Promise<never> {
   // If the event loop drains early, nothing was done.
   process.exitCode = EXIT.failed;

@@ -128,8 +128,9 @@ export function readLines(text: string): Map<string, string> {
 }
 
 /**
- * Parses arguments like getopt: a long option may be abbreviated, and a value may begin with a hyphen. Node's `parseArgs` supports neither. A positional
- * argument is refused: it may be a mistyped action, and the default action powers the machine off.
+ * Parses arguments like getopt: a long option may be abbreviated, and a value may begin with a hyphen. Node's
+ * `parseArgs` supports neither. A positional argument is refused: it may be a mistyped action, and the default action
+ * powers the machine off.
  */
 export function readArguments(args: readonly string[], options: readonly AgentOption[]): Map<string, string> {
   const given = new Map<string, string>();

@@ -1,4 +1,5 @@
-// The power actions of an exported fence agent. Each one is verified: "off" succeeds only when the power state reads "off".
+// The power actions of an exported fence agent. Each one is verified: "off" succeeds only when the power state reads
+// "off".
 
 import { setTimeout as wait } from "node:timers/promises";
 import { type FenceTarget, isAgentError, type Power, powerOfAll } from "../../../sdk/mod.ts";
@@ -40,7 +41,10 @@ const FIRST_PAUSE_MS = 20;
 /** The limit of consecutive failed readings. A device that has just switched may be busy. */
 const FAILED_READINGS = 3;
 
-/** Runs `work` with a timeout. The error says "timed out", which Pacemaker matches. Work that ignores the signal is abandoned. */
+/**
+ * Runs `work` with a timeout. The error says "timed out", which Pacemaker matches. Work that ignores the signal is
+ * abandoned.
+ */
 export async function withTimeout<Result>(
   timeMs: number,
   work: (signal: AbortSignal) => Promise<Result>,

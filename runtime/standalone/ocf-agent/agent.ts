@@ -8,7 +8,10 @@ import { API_VERSIONS, checkManifest, summarize } from "../../plugin-host/manife
 
 export type LoadedAgent = Awaited<ReturnType<AgentSource["load"]>>;
 
-/** `shown` names the agent in errors; `bundle` is an ES module in base64. Throws PluginError if it is not a resource agent. */
+/**
+ * `shown` names the agent in errors; `bundle` is an ES module in base64. Throws PluginError if it is not a resource
+ * agent.
+ */
 export async function loadAgent(shown: string, bundle: string): Promise<LoadedAgent> {
   const module: unknown = await import(`data:text/javascript;base64,${bundle}`);
   const plugin = isRecord(module) ? module["default"] : undefined;

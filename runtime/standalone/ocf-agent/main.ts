@@ -1,5 +1,5 @@
-// The runtime of `systole export ocf`: runs a resource agent plugin as an OCF agent under Pacemaker. The plugin is embedded in the exported file, and is called
-// as on a node: a start is followed by monitors until the service runs.
+// The runtime of `systole export ocf`: runs a resource agent plugin as an OCF agent under Pacemaker. The plugin is
+// embedded in the exported file, and is called as on a node: a start is followed by monitors until the service runs.
 // Source: OCF Resource Agent API 1.1.
 
 import { randomUUID } from "node:crypto";
@@ -46,7 +46,10 @@ export async function runAgent(exported: Exported): Promise<never> {
   }
 }
 
-/** Pacemaker 2.1.5 does not escape a "<" that follows a character outside ASCII. It then misreads the result, and does not recover the service. */
+/**
+ * Pacemaker 2.1.5 does not escape a "<" that follows a character outside ASCII. It then misreads the result, and does
+ * not recover the service.
+ */
 function printLine(text: string): void {
   const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
   process.stderr.write(`${text.replaceAll("…", "...").replace(/[\u0080-\uffff]/g, escaped)}\n`);

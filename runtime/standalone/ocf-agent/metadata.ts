@@ -1,5 +1,5 @@
-// Renders the XML metadata of an exported OCF agent. The DOCTYPE extends the old DTD, so that older validators accept the attributes of version 1.1.
-// Source: OCF Resource Agent API 1.1; ra-api-1.dtd.
+// Renders the XML metadata of an exported OCF agent. The DOCTYPE extends the old DTD, so that older validators accept
+// the attributes of version 1.1. Source: OCF Resource Agent API 1.1; ra-api-1.dtd.
 
 import { escapeXml } from "../../formats/xml.ts";
 import { isRequiredByName } from "../../model/records/renamed-parameters.ts";

@@ -1,5 +1,5 @@
-// Implements `ctx.record` under Pacemaker, in the same cluster property as Systole uses. A patchset that names its source version applies to that version only,
-// which makes it a compare and swap.
+// Implements `ctx.record` under Pacemaker, in the same cluster property as Systole uses. A patchset that names its
+// source version applies to that version only, which makes it a compare and swap.
 // Source: cibadmin(8), crm_diff(8).
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
@@ -44,7 +44,8 @@ async function replaceRecord(resource: string, expected: string | undefined, val
     const cib = queryCib();
     if (cib.attributes["have-quorum"] !== "1") throw new Error("The shared record cannot be written without quorum.");
     const current = sharedRecord(cib, resource);
-    // The last attempt may have been applied although its response was lost, or another node has written the same value.
+    // The last attempt may have been applied although its response was lost, or another node has written the same
+    // value.
     if (failure !== undefined && current === value) break;
     if (current !== expected) return false;
     if (current === value) return true;
@@ -56,7 +57,10 @@ async function replaceRecord(resource: string, expected: string | undefined, val
   throw new Error(`It is unknown whether the shared record was written: ${failure}`);
 }
 
-/** The record for one call. A tool such as ocf-tester calls the agent where there is no cluster; `file` holds the record then. */
+/**
+ * The record for one call. A tool such as ocf-tester calls the agent where there is no cluster; `file` holds the record
+ * then.
+ */
 export function openRecord(file: string) {
   let hasCluster: boolean | undefined;
   const usesCluster = (): boolean =>

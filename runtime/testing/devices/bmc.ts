@@ -1,4 +1,5 @@
-// Fake BMC for IPMI 2.0 (RMCP+). It shares the packet codec with the driver; test/interop checks that codec against real programs.
+// Fake BMC for IPMI 2.0 (RMCP+). It shares the packet codec with the driver; test/interop checks that codec against
+// real programs.
 
 import {
   type Command,
@@ -92,7 +93,9 @@ export class FakeBmc {
   #open(request: Uint8Array): readonly Uint8Array[] {
     const [tag = 0] = request;
     this.#clientSession = request.slice(4, 8);
-    const [authentication, integrity, confidentiality] = [request[12], request[20], request[28]];
+    const authentication = request[12];
+    const integrity = request[20];
+    const confidentiality = request[28];
     const has = this.#options.suites ?? ["3", "17"];
     const found = has
       .map((id) => SUITES[id])
@@ -159,7 +162,9 @@ export class FakeBmc {
   }
 
   #respond(sessionKeys: SessionKeys, message: Uint8Array): readonly Uint8Array[] {
-    const [netFunction, number, command] = [(message[1] ?? 0) >> 2, message[4] ?? 0, message[5] ?? 0];
+    const netFunction = (message[1] ?? 0) >> 2;
+    const number = message[4] ?? 0;
+    const command = message[5] ?? 0;
     const response = this.#execute({ function: netFunction, command, data: [...message.subarray(6, -1)] });
     const to = [0x81, (netFunction + 1) << 2];
     const rest = [0x20, number, command, ...response];

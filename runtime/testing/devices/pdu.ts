@@ -162,7 +162,8 @@ export class FakePdu {
 }
 
 function isAfter(one: string, other: string): boolean {
-  const [left, right] = [one.split(".").map(Number), other.split(".").map(Number)];
+  const left = one.split(".").map(Number);
+  const right = other.split(".").map(Number);
   for (const [at, value] of left.entries()) {
     const against = right[at];
     if (against === undefined || value > against) return true;

@@ -10,7 +10,9 @@ const optional = Type.Optional;
 const name = Type.String({ pattern: "^[^\\s*-][^\\s*]*$", maxLength: 256 });
 /** In an update, an empty value deletes the name. */
 const pairs = Type.Record(Type.String({ pattern: "^[^\\s=-][^\\s=]*$" }), Type.String(), closed);
-/** By operation, as `--op` names it: `stop`, `monitor interval=10s role=Promoted`. An empty value restores the default. */
+/**
+ * By operation, as `--op` names it: `stop`, `monitor interval=10s role=Promoted`. An empty value restores the default.
+ */
 const timeouts = Type.Record(
   Type.String({ pattern: "^[a-z_-]+( (interval|role)=[^\\s,]+)*$" }),
   Type.String({ pattern: "^[^\\s,]*$" }),

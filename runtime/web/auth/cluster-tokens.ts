@@ -1,5 +1,6 @@
-// The server's copy of the cluster's tokens and revocations. It is read again when a request needs it and the node has announced a change, so an idle console
-// costs the node no request. While the node is away, the last copy stays in use: the page can then say that the node is lost.
+// The server's copy of the cluster's tokens and revocations. It is read again when a request needs it and the node has
+// announced a change, so an idle console costs the node no request. While the node is away, the last copy stays in use:
+// the page can then say that the node is lost.
 
 import { readWebTokens, type WebTokens } from "../../client/cluster/web-tokens.ts";
 import { type Connection, connectApi } from "../../client/connection.ts";

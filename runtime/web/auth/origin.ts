@@ -8,7 +8,8 @@ import { SystoleError } from "../../os/errors.ts";
 import { isLoopback } from "../../os/http/address.ts";
 import type { ServerEnv } from "../context.ts";
 
-const [NONE, SELF] = ["'none'", "'self'"];
+const NONE = "'none'";
+const SELF = "'self'";
 
 export const securityHeaders = secureHeaders({
   contentSecurityPolicy: {
@@ -62,7 +63,10 @@ function familyOf(address: string) {
   return isIPv6(address) ? "ipv6" : "ipv4";
 }
 
-/** Refuses a name that somebody else could point at this server (DNS rebinding). Without a proxy, any port is accepted, because a tunnel changes it. */
+/**
+ * Refuses a name that somebody else could point at this server (DNS rebinding). Without a proxy, any port is accepted,
+ * because a tunnel changes it.
+ */
 function baseOf(url: URL, certificate: X509Certificate | undefined, publicUrl: URL | undefined): URL {
   if (publicUrl !== undefined && new URL(`${publicUrl.protocol}//${url.host}`).host === publicUrl.host)
     return publicUrl;

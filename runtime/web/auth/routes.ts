@@ -55,7 +55,8 @@ export function requireSession(
   onAuthenticated: (socket: Socket) => void,
 ): MiddlewareHandler<ServerEnv> {
   return async (c, next) => {
-    const [id, changeKey] = [getCookie(c, cookieOf(c).name), c.req.header(CHANGE_KEY_HEADER)];
+    const id = getCookie(c, cookieOf(c).name);
+    const changeKey = c.req.header(CHANGE_KEY_HEADER);
     const isChange = !READER_ROUTES.test(`${c.req.method} ${c.req.path}`);
     // Only a known session can make the node work.
     if (id !== undefined) await tokens.refresh(isChange && !sessions.isUnknown(id));
@@ -94,7 +95,10 @@ function endWithSession(response: ServerResponse, authenticate: () => Promise<vo
   response.once("close", () => clearInterval(timer));
 }
 
-/** The name has the port that the browser sees, so that two consoles or tunnels on one host do not share a cookie. `__Host-` allows no path but the root. */
+/**
+ * The name has the port that the browser sees, so that two consoles or tunnels on one host do not share a cookie.
+ * `__Host-` allows no path but the root.
+ */
 function cookieOf(c: Context<ServerEnv>) {
   const { port, protocol, pathname: path } = c.get("client").base;
   const secure = protocol === "https:";

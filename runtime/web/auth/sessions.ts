@@ -1,7 +1,8 @@
 // Exchanges tokens for sessions. Sessions live in memory, and each is valid only as long as its token.
 //
-// The two secrets of a session are shares of its token. A console that does not know the session, after a failover or a restart, joins them and checks the
-// token. So no session is replicated, and nothing that the cluster stores can be turned into one.
+// The two secrets of a session are shares of its token. A console that does not know the session, after a failover or a
+// restart, joins them and checks the token. So no session is replicated, and nothing that the cluster stores can be
+// turned into one.
 
 import { hasCode, SystoleError } from "../../os/errors.ts";
 import type { Viewer } from "../contract.ts";
@@ -18,8 +19,8 @@ export interface Session {
   /** The value of the cookie. */
   readonly id: string;
   /**
-   * A second secret, which changes need. A browser sends a cookie to every port of a host, so any other server there can learn it. The page keeps this key in
-   * storage that belongs to one port.
+   * A second secret, which changes need. A browser sends a cookie to every port of a host, so any other server there
+   * can learn it. The page keeps this key in storage that belongs to one port.
    */
   readonly changeKey: string;
   readonly tokenId: string;
@@ -59,7 +60,10 @@ export class Sessions {
     return !this.#sessions.has(id) && !this.#ended.has(id);
   }
 
-  /** Takes over a session that another server has opened. It counts as a login. @throws SystoleError `token-expired`, `too-many-logins` */
+  /**
+   * Takes over a session that another server has opened. It counts as a login. @throws SystoleError `token-expired`,
+   * `too-many-logins`
+   */
   resume(id: string, changeKey: string, address: string): void {
     if (!this.isUnknown(id)) return;
     try {
@@ -101,7 +105,8 @@ export class Sessions {
     const { findToken, epochMs, nowMs, log } = this.#options;
     const id = idOf(token);
     const record = id === undefined ? undefined : findToken(id);
-    // Behind a tunnel, all users have one address. Failures count for each token apart, so a stranger, who knows no id, locks nobody out.
+    // Behind a tunnel, all users have one address. Failures count for each token apart, so a stranger, who knows no id,
+    // locks nobody out.
     const key = `${address} ${record?.id ?? "unknown"}`;
     if (this.#throttle.isBlocked(key, nowMs()))
       throw new SystoleError(

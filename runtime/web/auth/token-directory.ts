@@ -1,4 +1,5 @@
-// Stores the tokens of one machine, one file each. No file is ever rewritten, so concurrent commands need no lock, and none can bring a revoked token back.
+// Stores the tokens of one machine, one file each. No file is ever rewritten, so concurrent commands need no lock, and
+// none can bring a revoked token back.
 
 import { accessSync, constants, lchownSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -11,7 +12,9 @@ import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
 const SUFFIX = ".token";
 const WRITABLE_BY_OTHERS = 0o022;
 
-/** A directory that does not exist holds no tokens. Every method throws SystoleError if the directory cannot be used. */
+/**
+ * A directory that does not exist holds no tokens. Every method throws SystoleError if the directory cannot be used.
+ */
 export class TokenDirectory {
   readonly path: string;
 

@@ -1,4 +1,5 @@
-// Joins the three places that a token can be in: the server's memory (a login link), the cluster, and a directory of this machine.
+// Joins the three places that a token can be in: the server's memory (a login link), the cluster, and a directory of
+// this machine.
 
 import { isRevoked } from "../../model/records/web-tokens.ts";
 import { SystoleError } from "../../os/errors.ts";

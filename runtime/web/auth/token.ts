@@ -1,4 +1,5 @@
-// Login tokens. A token is `systole_ID_SECRET`: the id names it in lists and logs, and only a hash of the whole is kept.
+// Login tokens. A token is `systole_ID_SECRET`: the id names it in lists and logs, and only a hash of the whole is
+// kept.
 
 import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
 import { TOKEN_ID_PATTERN, type TokenRecord } from "../../model/records/web-tokens.ts";

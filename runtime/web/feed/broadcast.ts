@@ -1,4 +1,5 @@
-// Turns what the follower reads into the messages for the pages. Each message is serialized once, however many pages there are.
+// Turns what the follower reads into the messages for the pages. Each message is serialized once, however many pages
+// there are.
 
 import type { StatusEvent } from "../../model/status/schema.ts";
 import type { FeedMessage, NodeLink, Snapshot } from "../contract.ts";

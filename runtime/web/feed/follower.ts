@@ -1,4 +1,5 @@
-// Follows one of the given nodes: reads its status when it changes, and turns to another node when it is lost or sees less than that one.
+// Follows one of the given nodes: reads its status when it changes, and turns to another node when it is lost or sees
+// less than that one.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Cluster } from "../../client/mod.ts";

@@ -50,7 +50,8 @@ export async function connectReadOnly(
 
 /**
  * Calls `onSilent` when the node has stopped responding, until `signal` aborts.
- * The probe is the node's greeting on a new connection: unlike a request, it does not queue behind other readers and leaves no audit record.
+ * The probe is the node's greeting on a new connection: unlike a request, it does not queue behind other readers and
+ * leaves no audit record.
  */
 export function monitorLiveness(socket: string, onSilent: () => void, signal: AbortSignal): void {
   let silentIntervals = 0;

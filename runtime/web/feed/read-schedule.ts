@@ -1,5 +1,5 @@
-// Decides when the status is read. The node computes it on its main thread, so reads must stay rare while the cluster is busy.
-// The first change after a quiet time is read at once. After that, reads take a fixed share of the time.
+// Decides when the status is read. The node computes it on its main thread, so reads must stay rare while the cluster
+// is busy. The first change after a quiet time is read at once. After that, reads take a fixed share of the time.
 
 /** A read is followed by a pause of this many times its duration. */
 const PAUSE_FACTOR = 20;

@@ -6,7 +6,9 @@ import { rateFencing } from "../../client/fencing.ts";
 import { levelsOf } from "../../model/edits/fence-level.ts";
 import { defineQuery } from "./query.ts";
 
-/** The report has the whole CIB, and the node serves readers slowly while it reads its fence devices for the same view. */
+/**
+ * The report has the whole CIB, and the node serves readers slowly while it reads its fence devices for the same view.
+ */
 const REPORT_TIMEOUT_MS = 60_000;
 
 const none = Type.Object({}, { additionalProperties: false });

@@ -1,4 +1,5 @@
-// Distributes queries over threads, so that none blocks the feed. Bounds their number, and lets identical ones share a result.
+// Distributes queries over threads, so that none blocks the feed. Bounds their number, and lets identical ones share a
+// result.
 
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { SystoleError } from "../../os/errors.ts";

@@ -7,7 +7,10 @@ import type { FromQueryThread, QueryRequest, ToQueryThread } from "./protocol.ts
 
 /** An idle thread holds tens of megabytes, and a new one costs a fraction of a second. */
 const IDLE_TIMEOUT_MS = 300_000;
-/** A computation can be ended only with its thread. The longest, a what-if of the largest cluster, takes a fraction of this. */
+/**
+ * A computation can be ended only with its thread. The longest, a what-if of the largest cluster, takes a fraction of
+ * this.
+ */
 const REPLY_TIMEOUT_MS = 300_000;
 
 export class QueryThread {

@@ -63,8 +63,8 @@ export function definedVariables(env: Readonly<Record<string, unknown>>): Record
 }
 
 /**
- * Copies one program's output to the next one's input. A writer whose reader has gone gets SIGPIPE, as in a shell; but not for what a pipe
- * would have held, so that `list | grep -q name` does not fail by chance.
+ * Copies one program's output to the next one's input. A writer whose reader has gone gets SIGPIPE, as in a shell; but
+ * not for what a pipe would have held, so that `list | grep -q name` does not fail by chance.
  */
 async function connect(from: Subprocess, to: Subprocess): Promise<void> {
   let lostBytes = 0;
@@ -137,7 +137,10 @@ export interface LaunchOptions extends SpawnOptions {
   readonly connected?: readonly ArgumentList[];
 }
 
-/** Rejects like `ctx.spawn`, after terminating the programs that it has started. The caller must `wait` for the job at once. */
+/**
+ * Rejects like `ctx.spawn`, after terminating the programs that it has started. The caller must `wait` for the job at
+ * once.
+ */
 export async function launch(launcher: Launcher, plan: Plan, options: LaunchOptions): Promise<Job> {
   const { pipefail = false, connected = [], posix = false, ...how } = options;
   if ("script" in plan) {

@@ -35,7 +35,10 @@ export const CHILD_PROCESS: OptionTable<ChildProcessOptions> = {
   windowsVerbatimArguments: "harmless",
 };
 
-/** `env` replaces the environment, unless it was made from `process.env`, whose one variable stands for that of the node. */
+/**
+ * `env` replaces the environment, unless it was made from `process.env`, whose one variable stands for that of the
+ * node.
+ */
 function inheritsEnvironment(call: Call, env: object | undefined): boolean {
   if (env === undefined || "NODE_ENV" in env || call.isOnOlderNode) return true;
   return keepsEarlierBehaviour(

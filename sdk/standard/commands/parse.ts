@@ -1,4 +1,5 @@
-// Parses a command line as bash would, if it consists only of words, quotes and `|`. Anything else is reported as needing a shell.
+// Parses a command line as bash would, if it consists only of words, quotes and `|`. Anything else is reported as
+// needing a shell.
 
 import { AgentError } from "../../mod.ts";
 

@@ -1,4 +1,5 @@
-// Compiles a command that needs a shell into a script. Values become shell variables, so the shell never parses one as syntax.
+// Compiles a command that needs a shell into a script. Values become shell variables, so the shell never parses one as
+// syntax.
 
 import { type Fragment, frame, invalidCommand, refuseBeforeValue, VALUE } from "./parse.ts";
 

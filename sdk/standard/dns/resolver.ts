@@ -1,4 +1,5 @@
-// The DNS queries of `node:dns`. A client only holds settings, so calls can share one: each query belongs to the call that makes it.
+// The DNS queries of `node:dns`. A client only holds settings, so calls can share one: each query belongs to the call
+// that makes it.
 
 import type { RecordType } from "../../grants/names.ts";
 import type { Endpoint } from "../../mod.ts";
@@ -99,7 +100,9 @@ export function getServers(): string[] {
 
 type Query = (name: unknown, options?: unknown) => Promise<unknown>;
 
-/** The query functions of a module or of a `Resolver`. `adapt` gives each its form: with a promise, or with a callback. */
+/**
+ * The query functions of a module or of a `Resolver`. `adapt` gives each its form: with a promise, or with a callback.
+ */
 export function queryFunctions<Form>(client: () => DnsClient, adapt: (query: Query) => Form) {
   const query = (name: unknown, type: RecordType, options?: unknown): Promise<unknown> => {
     const withTtl = options instanceof Object && "ttl" in options && Boolean(options.ttl);

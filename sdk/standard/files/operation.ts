@@ -1,4 +1,5 @@
-// Runs an operation of `node:fs` on `ctx.fs`. A denial is EACCES and does not fail the call: libraries probe for files that they can do without.
+// Runs an operation of `node:fs` on `ctx.fs`. A denial is EACCES and does not fail the call: libraries probe for files
+// that they can do without.
 
 import { Buffer } from "node:buffer";
 import { resolve } from "node:path";
@@ -63,7 +64,10 @@ export function codeOf(error: unknown): unknown {
   return error instanceof Error && "code" in error ? error.code : undefined;
 }
 
-/** Libraries probe the home directory for their settings. A plugin has none, and each probe would be reported as a denial. */
+/**
+ * Libraries probe the home directory for their settings. A plugin has none, and each probe would be reported as a
+ * denial.
+ */
 export function isAlwaysMissing(path: string): boolean {
   return path === "" || `${path}/`.startsWith(`${homedir()}/`);
 }

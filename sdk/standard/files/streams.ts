@@ -85,7 +85,10 @@ export function createReadStream(path: PathLike, options?: StreamOptions | Buffe
   return new FileReadStream(path, toOptions(options));
 }
 
-/** Creates or empties its file at once, as Node does, and then appends. A write is confirmed when its bytes are in the file. */
+/**
+ * Creates or empties its file at once, as Node does, and then appends. A write is confirmed when its bytes are in the
+ * file.
+ */
 class FileWriteStream extends Writable {
   readonly path: PathLike;
   bytesWritten = 0;
@@ -161,7 +164,9 @@ class FileWriteStream extends Writable {
     }
   }
 
-  /** Reports the outcome of the latest request. The call waits for that, and after a failure also for the `error` event. */
+  /**
+   * Reports the outcome of the latest request. The call waits for that, and after a failure also for the `error` event.
+   */
   #report(done: Done): void {
     const reported = this.#latest.then(
       () => guarded(done),

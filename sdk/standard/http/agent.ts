@@ -1,4 +1,5 @@
-// `http.Agent`. The host keeps no connection between requests, so an agent only carries options and limits, and can be shared between calls.
+// `http.Agent`. The host keeps no connection between requests, so an agent only carries options and limits, and can be
+// shared between calls.
 
 import { EventEmitter } from "node:events";
 import type { AgentOptions } from "node:http";

@@ -84,10 +84,8 @@ function agentOf({ agent, _defaultAgent }: NodeRequestOptions): NodeAgent {
   const chosen = agent === false ? {} : typeof agent === "object" && agent !== null ? agent : (_defaultAgent ?? {});
 
   // The host makes the connection, and would silently bypass the proxy.
-  const [what, instead] = [
-    "An HTTP agent that makes its own connections",
-    "Use undici, with a permission for its peer.",
-  ];
+  const what = "An HTTP agent that makes its own connections";
+  const instead = "Use undici, with a permission for its peer.";
   if ("proxy" in chosen || "connect" in chosen) throw unsupported(what, instead);
   if ("createConnection" in chosen) reportUnsupported(what, instead);
   checkOptions("http.Agent", AGENT, chosen.options);

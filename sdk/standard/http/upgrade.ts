@@ -1,4 +1,5 @@
-// An HTTP request that switches protocols, as WebSocket clients send it. It needs a raw connection, and so a grant for TCP.
+// An HTTP request that switches protocols, as WebSocket clients send it. It needs a raw connection, and so a grant for
+// TCP.
 
 import { Buffer } from "node:buffer";
 import type { HeaderPairs, HttpResponse } from "../../mod.ts";

@@ -1,11 +1,15 @@
-// Decides which TLS options are weaker than the defaults, and so need the permission `legacyTls`. Shared by the node, the kit and `node:tls`.
+// Decides which TLS options are weaker than the defaults, and so need the permission `legacyTls`. Shared by the node,
+// the kit and `node:tls`.
 
 import type { TlsOptions } from "../../mod.ts";
 
 const OLD_VERSIONS: readonly unknown[] = ["TLSv1", "TLSv1.1"];
 const DEFAULT_MIN_DH_BITS = 1_024;
 
-/** OpenSSL's security level is what excludes old signatures, small keys, and ciphers without encryption or authentication. */
+/**
+ * OpenSSL's security level is what excludes old signatures, small keys, and ciphers without encryption or
+ * authentication.
+ */
 function hasWeakCipher(list: string): boolean {
   const enabled = list.split(/[:,; ]/).filter((entry) => !/^[!-]/.test(entry));
   return /SECLEVEL(?!=[2-5])/i.test(list) || enabled.some((entry) => /DES|RC4|NULL|EXP/i.test(entry));

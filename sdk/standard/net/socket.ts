@@ -1,5 +1,5 @@
-// `net.Socket` over a connection of the host. It belongs to the call that connected it, and ends silently with that call:
-// a `close` event would make client libraries reconnect outside of any call.
+// `net.Socket` over a connection of the host. It belongs to the call that connected it, and ends silently with that
+// call: a `close` event would make client libraries reconnect outside of any call.
 
 import { Buffer } from "node:buffer";
 import { Duplex } from "node:stream";

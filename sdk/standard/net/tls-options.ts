@@ -130,7 +130,8 @@ function versions({ minVersion, maxVersion, secureProtocol }: NodeTlsOptions): T
     throw systemError("ERR_TLS_PROTOCOL_VERSION_CONFLICT", "Give either secureProtocol, or minVersion and maxVersion.");
 
   const only = method?.replace("_", ".");
-  const [min, max] = [only ?? minVersion, only ?? maxVersion];
+  const min = only ?? minVersion;
+  const max = only ?? maxVersion;
   return { ...(min ? { minVersion: versionOf(min) } : {}), ...(max ? { maxVersion: versionOf(max) } : {}) };
 }
 
@@ -165,7 +166,10 @@ function without(tls: TlsOptions, names: readonly string[]): TlsOptions {
   return Object.fromEntries(Object.entries(tls).filter(([name]) => !names.includes(name)));
 }
 
-/** Earlier releases ignored these options. A plugin that was written for them still runs, also without the permission and on their nodes. */
+/**
+ * Earlier releases ignored these options. A plugin that was written for them still runs, also without the permission
+ * and on their nodes.
+ */
 function usableOptions(tls: TlsOptions): TlsOptions {
   const call = findCall();
   if (call?.isOnOlderNode === true) {

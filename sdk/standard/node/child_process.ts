@@ -1,4 +1,5 @@
-// `node:child_process` over `ctx.spawn` and `ctx.shell`. Command lines are read as `$` reads them, and a denial fails the call.
+// `node:child_process` over `ctx.spawn` and `ctx.shell`. Command lines are read as `$` reads them, and a denial fails
+// the call.
 
 import { Buffer } from "node:buffer";
 import { isAgentError } from "../../mod.ts";

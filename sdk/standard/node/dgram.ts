@@ -123,7 +123,10 @@ export class Socket extends EventEmitter {
     throw sharedClientError();
   }
 
-  /** A failure goes to `done`, or else is an `error` event. The call waits for the operation, so that a last datagram is sent. */
+  /**
+   * A failure goes to `done`, or else is an `error` event. The call waits for the operation, so that a last datagram is
+   * sent.
+   */
   #enqueue(call: Call, details: object, done: Done | undefined, operation: () => Promise<void>): void {
     this.#queue = this.#queue.then(operation).catch((error: unknown) => {
       const failure = call.networkError(error, details);

@@ -1,4 +1,5 @@
-// `node:fs`: the functions of fs-promises.ts with callbacks, and streams. The synchronous functions exist, for libraries to import, and throw.
+// `node:fs`: the functions of fs-promises.ts with callbacks, and streams. The synchronous functions exist, for
+// libraries to import, and throw.
 
 import { Readable, Writable } from "node:stream";
 import { findCall } from "../call.ts";

@@ -1,4 +1,5 @@
-// `node:module`: nothing can be loaded at run time. Libraries call `createRequire` when they are imported, and catch the failure later.
+// `node:module`: nothing can be loaded at run time. Libraries call `createRequire` when they are imported, and catch
+// the failure later.
 
 import { missingModule } from "../unavailable-module.ts";
 

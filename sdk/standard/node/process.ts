@@ -1,4 +1,5 @@
-// `node:process` and the global `process`: fixed values that reveal nothing of the machine, and no control over anything.
+// `node:process` and the global `process`: fixed values that reveal nothing of the machine, and no control over
+// anything.
 
 import { EventEmitter } from "node:events";
 import { unavailable } from "../errors.ts";
@@ -33,7 +34,10 @@ function logStream(fd: number, level: "log" | "error") {
   return Object.assign(new EventEmitter(), { fd, isTTY: false, writable: true, write, end: () => undefined });
 }
 
-/** Settings reach a plugin as parameters. In the `env` of a program, this one variable stands for the node's environment. */
+/**
+ * Settings reach a plugin as parameters. In the `env` of a program, this one variable stands for the node's
+ * environment.
+ */
 export const env: Record<string, string | undefined> = { NODE_ENV: "production" };
 export const argv: string[] = [];
 export const execArgv: string[] = [];

@@ -1,4 +1,5 @@
-// `node:timers` and the timer globals. A callback runs as part of the call that set it, and its exception fails that call.
+// `node:timers` and the timer globals. A callback runs as part of the call that set it, and its exception fails that
+// call.
 
 import { findCall } from "../call.ts";
 import { abortError } from "../errors.ts";

@@ -58,7 +58,8 @@ export class TLSSocket extends Socket {
   #hostOptions(call: Call, host?: string): TlsOptions {
     const { servername, checkServerIdentity: check } = this.#options;
     const tls = hostTlsOptions({ ...this.#options, servername: servername || (host ?? null) });
-    // In Node.js the function replaces the check of the name. Earlier releases made both, and other plugins may rely on that.
+    // In Node.js the function replaces the check of the name. Earlier releases made both, and other plugins may rely on
+    // that.
     const replacesCheck = call.isStrict && Boolean(check) && check !== checkServerIdentity;
     return replacesCheck && isSupportedByNode(call, "The option checkServerIdentity")
       ? { ...tls, verifyName: false }

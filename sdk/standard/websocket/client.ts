@@ -1,5 +1,6 @@
-// The `WebSocket` of the WHATWG standard, over `ctx.tcp`. It belongs to the call that opened it, and ends silently with that call.
-// undici's client would add 526 kB to every bundle that tests for the global, and displace the dispatcher of a plugin's own undici.
+// The `WebSocket` of the WHATWG standard, over `ctx.tcp`. It belongs to the call that opened it, and ends silently with
+// that call. undici's client would add 526 kB to every bundle that tests for the global, and displace the dispatcher of
+// a plugin's own undici.
 
 import { Buffer } from "node:buffer";
 import type { Connection, TlsOptions } from "../../mod.ts";
@@ -131,7 +132,10 @@ export class WebSocket extends EventTarget {
     void Promise.resolve().then(() => this.#end(LOST, new Error("The WebSocket was closed before it was open.")));
   }
 
-  /** The call waits for it, so that a last message is sent. After a failure the connection is closed, which the reader reports. */
+  /**
+   * The call waits for it, so that a last message is sent. After a failure the connection is closed, which the reader
+   * reports.
+   */
   #write(opcode: number, content: Uint8Array | Blob): Promise<void> {
     const write = async (): Promise<void> => {
       const payload = content instanceof Blob ? new Uint8Array(await content.arrayBuffer()) : content;

@@ -20,10 +20,14 @@ const MAX_MESSAGE_BYTES = 16 * 1024 * 1024;
 export const MAX_CONTROL_BYTES = 125;
 const ACCEPT_SUFFIX = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 
-const [FINAL, RESERVED, OPCODE] = [0x80, 0x70, 0x0f];
-const [MASKED, LENGTH] = [0x80, 0x7f];
+const FINAL = 0x80;
+const RESERVED = 0x70;
+const OPCODE = 0x0f;
+const MASKED = 0x80;
+const LENGTH = 0x7f;
 /** Values of the length field, which announce a length of 2 or 8 bytes. */
-const [SHORT, LONG] = [126, 127];
+const SHORT = 126;
+const LONG = 127;
 const MASK_BYTES = 4;
 
 /** The peer has violated the protocol. */
@@ -114,7 +118,9 @@ export class MessageReader {
 
   async #frame(): Promise<Message & { readonly isFinal: boolean }> {
     const [first = 0, second = 0] = await this.#take(2);
-    const [isFinal, opcode, isMasked] = [(first & FINAL) !== 0, first & OPCODE, (second & MASKED) !== 0];
+    const isFinal = (first & FINAL) !== 0;
+    const opcode = first & OPCODE;
+    const isMasked = (second & MASKED) !== 0;
     if ((first & RESERVED) !== 0 || !Object.values<number>(OPCODES).includes(opcode))
       throw new FrameError("a frame of an unknown type");
     if (isMasked !== (this.#sender === "client")) throw new FrameError("a frame with wrong masking");

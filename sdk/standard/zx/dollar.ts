@@ -1,4 +1,5 @@
-// zx's `$` over a context. Commands are read by commands/parse.ts and started by `ctx.spawn` or `ctx.shell`, never by zx itself.
+// zx's `$` over a context. Commands are read by commands/parse.ts and started by `ctx.spawn` or `ctx.shell`, never by
+// zx itself.
 
 import type { Command, CommandOptions, CommandValue, Dollar } from "../../dollar.ts";
 import { invalidCommand } from "../commands/parse.ts";

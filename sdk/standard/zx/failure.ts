@@ -1,4 +1,5 @@
-// Makes the output of a failed command an AgentError too, so that an uncaught one is reported with a code and in one line.
+// Makes the output of a failed command an AgentError too, so that an uncaught one is reported with a code and in one
+// line.
 
 import type { ProcessOutput } from "zx/core";
 import type { AgentErrorCode } from "../../mod.ts";

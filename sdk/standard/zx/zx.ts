@@ -1,5 +1,5 @@
-// `zx` for plugins. zx's small helpers come with 700 KiB of libraries, so they are reimplemented here on the call's clock.
-// Only the exports of extras.ts load those libraries.
+// `zx` for plugins. zx's small helpers come with 700 KiB of libraries, so they are reimplemented here on the call's
+// clock. Only the exports of extras.ts load those libraries.
 
 import { ProcessOutput } from "zx/core";
 import type { Command, CommandDuration } from "../../dollar.ts";

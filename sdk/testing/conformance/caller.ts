@@ -9,7 +9,10 @@ import { CALL_RULES } from "./rules.ts";
 import { formatLocation, locationOfFunction, locationOfTrace } from "./source-location.ts";
 import { armWatchdog, disarmWatchdog, feedWatchdog, threadClock } from "./watchdog.ts";
 
-/** A node restarts a sandbox that is blocked for this long. A lower limit would count the compiler's work on a slow machine against the plugin. */
+/**
+ * A node restarts a sandbox that is blocked for this long. A lower limit would count the compiler's work on a slow
+ * machine against the plugin.
+ */
 const BLOCKED_MS = 1_000;
 /** Idle turns of the event loop, then pauses in real time, after which a call counts as hung. */
 const QUIET_TURNS = 20;
@@ -65,7 +68,8 @@ class BlockingMeter {
   }
 
   sample(): void {
-    const [wallMs, used] = [performance.now(), processCpuMs()];
+    const wallMs = performance.now();
+    const used = processCpuMs();
     // On a busy machine, wall time alone would blame an idle plugin.
     this.#longestMs = Math.max(this.#longestMs, Math.min(wallMs - this.#wallMs, used - this.#usedMs));
     this.#wallMs = wallMs;
@@ -74,7 +78,10 @@ class BlockingMeter {
   }
 }
 
-/** Calls `work` with an intercepted context. Throws Violation if it breaks a rule of CALL_RULES. `name`: the function's name in findings. */
+/**
+ * Calls `work` with an intercepted context. Throws Violation if it breaks a rule of CALL_RULES. `name`: the function's
+ * name in findings.
+ */
 export async function callPlugin<Context extends DollarContext>(
   name: string,
   work: PluginFunction,

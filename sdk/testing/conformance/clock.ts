@@ -1,7 +1,7 @@
 // Virtual clock of one call. When the plugin is only waiting, the clock jumps to its next timer.
 //
-// `setTimeout`, `timers/promises`, `AbortSignal.timeout`, `Date.now()` and `performance.now()` follow this clock within the call. Otherwise a correct timeout
-// in a plugin or library would look like a hang.
+// `setTimeout`, `timers/promises`, `AbortSignal.timeout`, `Date.now()` and `performance.now()` follow this clock within
+// the call. Otherwise a correct timeout in a plugin or library would look like a hang.
 
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
 

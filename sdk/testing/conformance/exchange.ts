@@ -1,5 +1,5 @@
-// Forwards a capability call to the fake world and records its reply. A scenario can replace, rewrite or withhold the reply, and treats `spawn` like `run` and
-// `http.request` like `fetch`.
+// Forwards a capability call to the fake world and records its reply. A scenario can replace, rewrite or withhold the
+// reply, and treats `spawn` like `run` and `http.request` like `fetch`.
 
 import type { FetchResult, RunResult } from "../../context.ts";
 import { AgentError, commandTimeout } from "../../errors.ts";
@@ -30,7 +30,9 @@ export interface Exchange {
 
 /** Extracts the timeout of `timeout` and `curl`. */
 const SECONDS = /^(?:\S*\/)?(?:timeout|curl(?: .*)? (?:-m|--max-time)) ([\d.]+)s?(?: |$)/;
-/** The kit cannot parse every program's timeout option. Any other command that seems to have one times out after this. */
+/**
+ * The kit cannot parse every program's timeout option. Any other command that seems to have one times out after this.
+ */
 const COMMAND_TIMEOUT_MS = 1_000;
 const TIMEOUT_WORD = /timeout|max-time|^--wait|^-[mtwTW]\d*$/i;
 const TIMED_OUT: Reply = { code: 124, text: "", stderr: "Timed out" };
@@ -247,7 +249,8 @@ async function spawn(exchange: Exchange): Promise<Subprocess> {
 
 /** Rejects at the request's own timeout, or when its signal fires. */
 async function hungRequest({ call, wait }: Exchange): Promise<never> {
-  const [timeoutMs, signal] = [optionOf(call, "timeoutMs"), optionOf(call, "signal")];
+  const timeoutMs = optionOf(call, "timeoutMs");
+  const signal = optionOf(call, "signal");
   const aborted = new Promise<never>((_, reject) => {
     if (!(signal instanceof AbortSignal)) return;
     if (signal.aborted) reject(signal.reason);

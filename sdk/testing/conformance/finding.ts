@@ -42,7 +42,10 @@ export class NotChecked extends Error {
   override readonly name = "NotChecked";
 }
 
-/** Ends a scenario in which the plugin has probably made a mistake, but may have a reason. The report shows the message as advice. */
+/**
+ * Ends a scenario in which the plugin has probably made a mistake, but may have a reason. The report shows the message
+ * as advice.
+ */
 export class Advice extends Error {
   override readonly name = "Advice";
 }

@@ -23,7 +23,9 @@ export interface CallOptions {
   readonly fault?: FaultInjector;
   /** Runs the call in virtual time, with this timeout. */
   readonly timeoutMs?: number;
-  /** The kit has invented parameters or replies, so only the result counts. Denials and the form of errors are ignored. */
+  /**
+   * The kit has invented parameters or replies, so only the result counts. Denials and the form of errors are ignored.
+   */
   readonly isTrial?: boolean;
   /** Calls another instance on the same machine. */
   readonly instance?: { readonly resource: string; readonly state: Map<string, string> };

@@ -1,4 +1,5 @@
-// Registers the module hooks that load a plugin as a node does. They contain the real bundler, so they ship as a separate program.
+// Registers the module hooks that load a plugin as a node does. They contain the real bundler, so they ship as a
+// separate program.
 
 import { register } from "node:module";
 

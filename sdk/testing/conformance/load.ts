@@ -58,7 +58,10 @@ async function importFresh<Given extends AnyPlugin>(url: string, query: string, 
   return isSame(loaded, like) ? loaded : like;
 }
 
-/** A plugin that is defined in a test runs unbundled. It is reload only from a file of its own name, or the test would run again. */
+/**
+ * A plugin that is defined in a test runs unbundled. It is reload only from a file of its own name, or the test would
+ * run again.
+ */
 function unbundled<Given extends AnyPlugin>(plugin: Given, url: string | undefined): Loaded<Given> {
   const hasFile = url?.startsWith("file:") === true && isNamedAfter(fileURLToPath(url), plugin.spec.name);
   return hasFile ? { plugin, checks: [], reload: () => importFresh(url, "reload", plugin) } : { plugin, checks: [] };

@@ -1,5 +1,5 @@
-// Checks capability calls against the manifest, with the host's matcher. Checks that need a real machine (symbolic links, DNS, existing directories) are
-// skipped.
+// Checks capability calls against the manifest, with the host's matcher. Checks that need a real machine (symbolic
+// links, DNS, existing directories) are skipped.
 
 import { isAgentError } from "../../errors.ts";
 import { findGrant } from "../../grants/matcher.ts";

@@ -1,6 +1,8 @@
-// The child process of `systole conform`: loads a plugin as its bundle, runs its scenarios and sends the reports to the parent.
+// The child process of `systole conform`: loads a plugin as its bundle, runs its scenarios and sends the reports to the
+// parent.
 //
-// Parameters and fake world come from the kit call in the test file next to the plugin. The tests themselves do not run.
+// Parameters and fake world come from the kit call in the test file next to the plugin. The tests themselves do not
+// run.
 
 import { realpathSync } from "node:fs";
 import { register } from "node:module";
@@ -28,7 +30,10 @@ const KITS: Readonly<Record<string, string>> = {
   transport: "testTransport",
 };
 
-/** Resolves `systole/*` for a file outside any project. TypeScript is loaded as ES modules, because `require` would bypass the hooks. */
+/**
+ * Resolves `systole/*` for a file outside any project. TypeScript is loaded as ES modules, because `require` would
+ * bypass the hooks.
+ */
 const FIND_SYSTOLE = `
 let home;
 export const initialize = (data) => { home = data; };

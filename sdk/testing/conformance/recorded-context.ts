@@ -1,5 +1,5 @@
-// Records every capability call of one plugin call, and injects faults into them. It also detects what the result cannot show: undeclared permissions, leaked
-// secrets and unawaited work.
+// Records every capability call of one plugin call, and injects faults into them. It also detects what the result
+// cannot show: undeclared permissions, leaked secrets and unawaited work.
 
 import { AgentError } from "../../errors.ts";
 import { addressesIn, ResolvedNames } from "../../grants/names.ts";
@@ -38,7 +38,9 @@ export interface RecorderOptions {
   readonly fault?: FaultInjector | undefined;
   /** Virtual time until the deadline. */
   readonly limitMs: number;
-  /** `ctx.sleep` waits for the call's clock, so concurrent waits overlap as in a cluster. Otherwise it returns at once. */
+  /**
+   * `ctx.sleep` waits for the call's clock, so concurrent waits overlap as in a cluster. Otherwise it returns at once.
+   */
   readonly isTimed: boolean;
   /** Advances the fake world's clock. */
   readonly advanceTime: (ms: number) => Promise<void>;
@@ -239,7 +241,10 @@ export class CallRecorder {
 /** A stack frame in a package other than Systole and its runtime dependencies. */
 const LIBRARY_FRAME = /\/node_modules\/(?!systole\/|zx\/|tsx\/)(?!.*\/node_modules\/)/;
 
-/** Libraries probe for optional files, as the AWS SDK does for ~/.aws/config, and continue after a denial. If one needs the file, the call fails. */
+/**
+ * Libraries probe for optional files, as the AWS SDK does for ~/.aws/config, and continue after a denial. If one needs
+ * the file, the call fails.
+ */
 function isLibraryRead({ name, trace }: CapabilityCall): boolean {
   return /^fs\.(read|stat|list)/.test(name) && LIBRARY_FRAME.test(trace.stack ?? "");
 }

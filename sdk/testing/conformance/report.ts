@@ -26,7 +26,10 @@ export interface ConformanceReport {
   /** Such as `resource agent my-agent`. */
   readonly plugin: string;
   readonly verdicts: readonly Verdict[];
-  /** Probable mistakes that violate no rule, and checks that the fake world was too simple for. Absent if there are none. */
+  /**
+   * Probable mistakes that violate no rule, and checks that the fake world was too simple for. Absent if there are
+   * none.
+   */
   readonly advice?: readonly string[];
 }
 
@@ -109,7 +112,10 @@ export async function runChecks(
   return { plugin, verdicts, ...(advice.length === 0 ? {} : { advice }) };
 }
 
-/** With `work`, every error is blamed on the plugin. Without it, an unexpected error is a bug in the kit or the fake world. */
+/**
+ * With `work`, every error is blamed on the plugin. Without it, an unexpected error is a bug in the kit or the fake
+ * world.
+ */
 function toViolation(error: unknown, rule: string, work: PluginFunction | undefined): Violation {
   if (error instanceof Violation) return error;
   if (work === undefined) throw error;

@@ -1,4 +1,5 @@
-// Finds source locations in a plugin: of a capability call by its stack trace, and of a function through the V8 inspector.
+// Finds source locations in a plugin: of a capability call by its stack trace, and of a function through the V8
+// inspector.
 
 import { Session } from "node:inspector";
 import { findSourceMap } from "node:module";

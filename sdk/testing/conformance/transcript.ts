@@ -1,5 +1,5 @@
-// The standard output of a spawned program on its way to the plugin. It is held back until the program exits, so that a scenario can rewrite it as a whole,
-// except while an interactive program waits for input.
+// The standard output of a spawned program on its way to the plugin. It is held back until the program exits, so that a
+// scenario can rewrite it as a whole, except while an interactive program waits for input.
 
 import type { Subprocess } from "../../streams.ts";
 import { FakePipe } from "../fake-pipe.ts";

@@ -1,4 +1,5 @@
-// Harmless variations of replies, which real programs and networks produce and a script never does. A plugin must behave the same with them.
+// Harmless variations of replies, which real programs and networks produce and a script never does. A plugin must
+// behave the same with them.
 
 import { type CapabilityCall, channelOf, formatCall, programOf } from "./capability-call.ts";
 import { type PluginFunction, Violation } from "./finding.ts";

@@ -1,4 +1,5 @@
-// Detects endless loops from a second thread. If a plugin blocks the event loop for seconds, it prints the location and kills the process.
+// Detects endless loops from a second thread. If a plugin blocks the event loop for seconds, it prints the location and
+// kills the process.
 
 import { readFileSync, readlinkSync } from "node:fs";
 import { Worker } from "node:worker_threads";

@@ -1,4 +1,5 @@
-// `npm run bench -- all`: runs every benchmark of docs/performance.md, one after the other, and saves the results in one directory:
+// `npm run bench -- all`: runs every benchmark of docs/performance.md, one after the other, and saves the results in
+// one directory:
 //
 //   all.log            the whole output, also of repetitions
 //   NAME.log           the output of a benchmark's last run; NAME.jsonl has its comparisons, and NAME.outcome its line of the summary

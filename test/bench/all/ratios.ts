@@ -30,7 +30,10 @@ export function ratioTable(comparisons: readonly Comparison[]): string {
 /** In pixels. */
 const LAYOUT = { width: 890, top: 56, row: 20, bar: 12, margin: 14, peer: 315, plotLeft: 495, plotRight: 755 };
 
-/** The chart brings its own background, so it is legible on a page whose theme is not that of the system. Blue and orange differ for the colour-blind too. */
+/**
+ * The chart brings its own background, so it is legible on a page whose theme is not that of the system. Blue and
+ * orange differ for the colour-blind too.
+ */
 const STYLE = `text{font:13px system-ui,sans-serif;fill:#1f2328}.title{font-weight:600}.muted{fill:#59636e}.back{fill:#fff}
 .grid{stroke:#d1d9e0}.axis{stroke:#59636e}.better{fill:#0969da}.worse{fill:#bc4c00}
 @media(prefers-color-scheme:dark){text{fill:#f0f6fc}.muted{fill:#9198a1}.back{fill:#0d1117}
@@ -40,7 +43,10 @@ const TITLE = "Systole compared with its peers, on a logarithmic scale";
 
 const escaped = (text: string): string => text.replace(/[&<>]/g, (character) => `&#${character.charCodeAt(0)};`);
 
-/** One bar for each comparison, from the line of equality: to the right where Systole is better, and on the same scale to the left where it is worse. */
+/**
+ * One bar for each comparison, from the line of equality: to the right where Systole is better, and on the same scale
+ * to the left where it is worse.
+ */
 export function ratioChart(comparisons: readonly Comparison[]): string {
   const { width, top, row, bar, margin, peer: peerX, plotLeft, plotRight } = LAYOUT;
   const exponents = comparisons.map((comparison) => Math.log10(ratioOf(comparison)));

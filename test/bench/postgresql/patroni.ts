@@ -1,4 +1,5 @@
-// Debian's Patroni with etcd on the same kind of machines, with synchronous replication and the shortest timeouts that its manual allows.
+// Debian's Patroni with etcd on the same kind of machines, with synchronous replication and the shortest timeouts that
+// its manual allows.
 
 import assert from "node:assert/strict";
 import { eventually } from "../../eventually.ts";

@@ -1,4 +1,5 @@
-// Measures a client's write downtime when the primary's machine loses power, and during a planned switchover: Systole, then Patroni.
+// Measures a client's write downtime when the primary's machine loses power, and during a planned switchover: Systole,
+// then Patroni.
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,4 +1,5 @@
-// Adds real remote nodes to a cluster in steps, each in its own network namespace, and measures the idle cluster after each step. Then the first node hangs.
+// Adds real remote nodes to a cluster in steps, each in its own network namespace, and measures the idle cluster after
+// each step. Then the first node hangs.
 
 import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../../runtime/cli/demo/operator.ts";
@@ -26,7 +27,9 @@ const JOINS_AT_ONCE = 3;
 /** The members prepare for a failover once the cluster has been quiet for two seconds. */
 const SETTLE_MS = 4_000;
 
-/** `epochMs` is the beginning of the coordinator's step, and `receivedMs` is after its end. A plan may lie between them. */
+/**
+ * `epochMs` is the beginning of the coordinator's step, and `receivedMs` is after its end. A plan may lie between them.
+ */
 type ReceivedEvent = ClusterEvent & { readonly receivedMs: number };
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);

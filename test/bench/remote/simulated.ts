@@ -1,4 +1,5 @@
-// Measures members and remote nodes in virtual time. All share this process, so memory and CPU time are those of the whole cluster and the simulator.
+// Measures members and remote nodes in virtual time. All share this process, so memory and CPU time are those of the
+// whole cluster and the simulator.
 
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";

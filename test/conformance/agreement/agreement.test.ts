@@ -1,4 +1,5 @@
-// The kit and the sandbox give a plugin the same globals, built-ins and algorithms. One survey runs in both, on the Node.js of each stage of CI.
+// The kit and the sandbox give a plugin the same globals, built-ins and algorithms. One survey runs in both, on the
+// Node.js of each stage of CI.
 
 import assert from "node:assert/strict";
 import { getCiphers, getCurves, getHashes } from "node:crypto";

@@ -1,4 +1,5 @@
-// Describes the runtime that loads it: globals, built-ins and their behaviour, and algorithms. `candidates.json` comes from the test.
+// Describes the runtime that loads it: globals, built-ins and their behaviour, and algorithms. `candidates.json` comes
+// from the test.
 
 import crypto from "node:crypto";
 import candidates from "./candidates.json";

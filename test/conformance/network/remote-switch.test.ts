@@ -1,4 +1,5 @@
-// node:dns, node:dgram and WebSocket work in the fake world, and the kit grants the address of a resolved name as a node does.
+// node:dns, node:dgram and WebSocket work in the fake world, and the kit grants the address of a resolved name as a
+// node does.
 
 import { createFakeWorld, type TruthfulService, testResourceAgent } from "../../../sdk/testing/mod.ts";
 import agent from "./remote-switch.ts";

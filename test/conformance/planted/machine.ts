@@ -1,9 +1,13 @@
-// The machine under the planted plugins: a service that `serverctl` controls as real tools do, and a power switch that answers over HTTP. Both know how
-// they really are. Each plugin beside it is a whole file, as authors write them: the kit has to name the right line of it.
+// The machine under the planted plugins: a service that `serverctl` controls as real tools do, and a power switch that
+// answers over HTTP. Both know how they really are. Each plugin beside it is a whole file, as authors write them: the
+// kit has to name the right line of it.
 
 import { createFakeWorld, type ScriptedFetch, type TruthfulService, type TruthfulWorld } from "systole/sdk/testing";
 
-/** `serverctl VERB [NAME] [...]`: status ends with 0 (running), 3 (stopped) or 4 (starting); stop of what is stopped is an error. */
+/**
+ * `serverctl VERB [NAME] [...]`: status ends with 0 (running), 3 (stopped) or 4 (starting); stop of what is stopped is
+ * an error.
+ */
 export function machine({ startsAfter = 0 }: { readonly startsAfter?: number } = {}): TruthfulService {
   let state: "running" | "promoted" | "stopped" = "stopped";
   let asked = 0;
@@ -29,7 +33,10 @@ export function machine({ startsAfter = 0 }: { readonly startsAfter?: number } =
   };
 }
 
-/** `http://switch/NAME`: GET reads, PUT switches, and `?want` tells what was asked for last. It is slow: the power follows when it was read once. */
+/**
+ * `http://switch/NAME`: GET reads, PUT switches, and `?want` tells what was asked for last. It is slow: the power
+ * follows when it was read once.
+ */
 export function powerSwitch(): TruthfulWorld {
   const outlets = new Map(["victim", "bystander"].map((name) => [name, { power: "on", wanted: "on" }]));
   const outlet =

@@ -1,4 +1,5 @@
-// Plugins that use the standard APIs, through the real bundler: the rules judge them as they judge `ctx.run` and `ctx.fetch`.
+// Plugins that use the standard APIs, through the real bundler: the rules judge them as they judge `ctx.run` and
+// `ctx.fetch`.
 
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,5 @@
-// Agents that run commands, each correct except for one replaced function: the kit must name each bug, and accept each harmless variant.
+// Agents that run commands, each correct except for one replaced function: the kit must name each bug, and accept each
+// harmless variant.
 
 import { describe, test } from "node:test";
 import { AgentError, defineResourceAgent, type ResourceState, type RunResult, Type } from "systole/sdk";

@@ -1,4 +1,5 @@
-// Agents with a daemon, each a correct one with one function replaced: hung servers, siblings, and primaries that were killed.
+// Agents with a daemon, each a correct one with one function replaced: hung servers, siblings, and primaries that were
+// killed.
 
 import { describe, test } from "node:test";
 import { defineResourceAgent, type ResourceState, Type } from "systole/sdk";

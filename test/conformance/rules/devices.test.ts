@@ -1,4 +1,5 @@
-// Fence drivers over HTTP, commands and TCP, each correct except for one replaced function: the kit must name each bug, and accept each harmless variant.
+// Fence drivers over HTTP, commands and TCP, each correct except for one replaced function: the kit must name each bug,
+// and accept each harmless variant.
 
 import { describe, test } from "node:test";
 import { defineFenceDevice, type FetchOptions, type Power, type RunResult, Type } from "systole/sdk";
@@ -15,7 +16,10 @@ import {
 
 const NAMES = ["victim", "bystander"];
 
-/** A hypervisor with an HTTP interface, a command and a text protocol. `isSimple`: it reports every unknown machine as off. */
+/**
+ * A hypervisor with an HTTP interface, a command and a text protocol. `isSimple`: it reports every unknown machine as
+ * off.
+ */
 function hypervisor(isSimple = false) {
   const on = new Set(NAMES);
   const stateOf = (name: string) => (on.has(name) ? "running" : "stopped");

@@ -1,4 +1,5 @@
-// Plugins that work with a script's replies and fail with real ones: the kit must name each bug, and accept the correct variant beside it.
+// Plugins that work with a script's replies and fail with real ones: the kit must name each bug, and accept the correct
+// variant beside it.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,5 @@
-// Attempts to include foreign content in a plugin's bundle, or to leave an escape route in it. Plain esbuild allows each one; the bundler refuses the plugin
-// before any of it runs, or substitutes a safe replacement.
+// Attempts to include foreign content in a plugin's bundle, or to leave an escape route in it. Plain esbuild allows
+// each one; the bundler refuses the plugin before any of it runs, or substitutes a safe replacement.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";

@@ -1,4 +1,5 @@
-// Attacks on the cluster capabilities: attributes that control nodes, scores, the state of others, and calls that have ended.
+// Attacks on the cluster capabilities: attributes that control nodes, scores, the state of others, and calls that have
+// ended.
 
 import type { Topic } from "./probe.ts";
 

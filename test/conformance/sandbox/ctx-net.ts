@@ -1,5 +1,5 @@
-// Address attacks on ctx.fetch, ctx.tcp and ctx.udp. The grants are http://127.0.0.1:HTTP/allowed/* and, through the operator's parameter `peer`, a TCP port of
-// a host name and a UDP port. The name resolves to the local host.
+// Address attacks on ctx.fetch, ctx.tcp and ctx.udp. The grants are http://127.0.0.1:HTTP/allowed/* and, through the
+// operator's parameter `peer`, a TCP port of a host name and a UDP port. The name resolves to the local host.
 
 import type { Topic } from "./probe.ts";
 

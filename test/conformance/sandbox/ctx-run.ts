@@ -1,5 +1,6 @@
-// Attacks on ctx.run and ctx.daemon through programs, arguments and options. The grants are `echo *`, `env`, `sort *`, `cat FOLDER/granted/*`, `bash
-// FOLDER/granted/script.sh`, `bash script.sh`, `printf {word}` (the word is `*`), the daemons `sleep 600` and `echo *`, and the users `r*`.
+// Attacks on ctx.run and ctx.daemon through programs, arguments and options. The grants are `echo *`, `env`, `sort *`,
+// `cat FOLDER/granted/*`, `bash FOLDER/granted/script.sh`, `bash script.sh`, `printf {word}` (the word is `*`), the
+// daemons `sleep 600` and `echo *`, and the users `r*`.
 
 import type { Topic } from "./probe.ts";
 

@@ -1,5 +1,5 @@
-// Attempts to exceed the grants through ctx. Outside the sandbox, a host without checks performs every request; here each attempt passes through a node's
-// plugin host, from the plugin's file to the capability.
+// Attempts to exceed the grants through ctx. Outside the sandbox, a host without checks performs every request; here
+// each attempt passes through a node's plugin host, from the plugin's file to the capability.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";

@@ -1,5 +1,5 @@
-// Sandbox escape attempts. Each must first succeed without a sandbox, which proves that it works. It must then fail in the sandbox, both with Deno alone and
-// with the guest. Both outcomes are printed by name.
+// Sandbox escape attempts. Each must first succeed without a sandbox, which proves that it works. It must then fail in
+// the sandbox, both with Deno alone and with the guest. Both outcomes are printed by name.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";

@@ -1,5 +1,5 @@
-// Without Deno, plugins run unsandboxed in Node, which is stated wherever they are shown. Calls through ctx are still checked, because the host does the
-// checking.
+// Without Deno, plugins run unsandboxed in Node, which is stated wherever they are shown. Calls through ctx are still
+// checked, because the host does the checking.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";

@@ -13,7 +13,10 @@ const BYSTANDER = `export default { kind: "resource-agent", api: 1, spec: {
   async monitor() { return "running"; }, async start() {}, async stop() {},
 } };`;
 
-/** Above the wall-clock limit of the sandbox's own timeouts (own-time.ts), so that on a busy machine, too, those end a call first. */
+/**
+ * Above the wall-clock limit of the sandbox's own timeouts (own-time.ts), so that on a busy machine, too, those end a
+ * call first.
+ */
 const CALL_TIMEOUT_MS = 90_000;
 
 /** Settings of a call to the attacker, besides the verb. */

@@ -1,5 +1,5 @@
-// A plugin that loads normally and then misbehaves: with its results, with the globals that the guest uses, and with the time and memory of its process. Each
-// row is a body of its monitor.
+// A plugin that loads normally and then misbehaves: with its results, with the globals that the guest uses, and with
+// the time and memory of its process. Each row is a body of its monitor.
 
 /** One attack and its expected outcome. */
 export interface Attack {
@@ -14,8 +14,8 @@ export interface Attack {
   /** Body of an earlier call. */
   readonly before?: string;
   /**
-   * The effect on a trusting host that runs the plugin in-process: it dies, hangs, prints something that matches, or lets the `takes` expression allocate
-   * memory by the MiB.
+   * The effect on a trusting host that runs the plugin in-process: it dies, hangs, prints something that matches, or
+   * lets the `takes` expression allocate memory by the MiB.
    */
   readonly harm: "died" | "hung" | RegExp | { readonly takes: string };
 }

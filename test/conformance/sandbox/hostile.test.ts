@@ -1,5 +1,5 @@
-// A hostile plugin. Whatever it does, its call gets a readable outcome, its process may exit and is restarted, and the host and the other plugin are
-// unaffected.
+// A hostile plugin. Whatever it does, its call gets a readable outcome, its process may exit and is restarted, and the
+// host and the other plugin are unaffected.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -24,7 +24,10 @@ const LONGEST_TURN_MS = 2_000;
 /** More than any memoryLimitMiB here, and little enough for the machine that runs the test. */
 const MUCH_MIB = 320;
 
-/** Measures the longest turn of the event loop until the test ends, without the time that the thread has waited for a core. */
+/**
+ * Measures the longest turn of the event loop until the test ends, without the time that the thread has waited for a
+ * core.
+ */
 function watchTurns(t: TestContext): () => number {
   const ownMs = () =>
     performance.now() - Number(readFileSync("/proc/thread-self/schedstat", "utf8").split(" ")[1]) / 1e6;

@@ -1,5 +1,6 @@
-// Processes that impersonate a guest and violate the protocol on the pipe. Each is a Deno script with `say(message)`, `raw(text)` and `on(message)`. It has
-// completed the handshake and received its plugin, and is now being called (`id`).
+// Processes that impersonate a guest and violate the protocol on the pipe. Each is a Deno script with `say(message)`,
+// `raw(text)` and `on(message)`. It has completed the handshake and received its plugin, and is now being called
+// (`id`).
 
 import type { NaiveHost } from "./naive-host.ts";
 

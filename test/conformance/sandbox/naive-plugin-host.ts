@@ -1,5 +1,5 @@
-// A host that runs plugins in-process and trusts them: no isolation, no deadline, no validation of results, no limits. Each attack of the hostile plugin must
-// be effective here, or it would prove nothing.
+// A host that runs plugins in-process and trusts them: no isolation, no deadline, no validation of results, no limits.
+// Each attack of the hostile plugin must be effective here, or it would prove nothing.
 
 import { spawn } from "node:child_process";
 
@@ -9,7 +9,9 @@ export interface NaiveResult {
   readonly said: string;
 }
 
-/** The naive host counts as hung this long after it has started: soon where that is expected, late where it must finish. */
+/**
+ * The naive host counts as hung this long after it has started: soon where that is expected, late where it must finish.
+ */
 const HANGS_MS = { expected: 1_500, unexpected: 60_000 };
 /** Blocking the event loop this long delays heartbeats. */
 const SLOW_TURN_MS = 60;

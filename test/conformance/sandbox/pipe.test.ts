@@ -1,5 +1,5 @@
-// Attacks on the pipe by processes that impersonate a guest. A trusting host is deceived; the real one terminates the process, reports the violation, and is
-// otherwise unaffected.
+// Attacks on the pipe by processes that impersonate a guest. A trusting host is deceived; the real one terminates the
+// process, reports the violation, and is otherwise unaffected.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,5 +1,5 @@
-// Probes, and the four environments in which an attempt is made: outside (Deno with all permissions), in the sandbox process without the guest (so that Deno
-// alone must stop it), as a plugin, and during bundling.
+// Probes, and the four environments in which an attempt is made: outside (Deno with all permissions), in the sandbox
+// process without the guest (so that Deno alone must stop it), as a plugin, and during bundling.
 
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
 
@@ -8,8 +8,9 @@ export interface Probe {
   /** A short description. */
   readonly name: string;
   /**
-   * Body of an async function of `world`, `mark` and, in topics that have one, `ctx`, written as in a plugin. It has escaped if it returns the proof, if
-   * one of the servers has received the mark, or if a file of that name exists in the directory `out`.
+   * Body of an async function of `world`, `mark` and, in topics that have one, `ctx`, written as in a plugin. It has
+   * escaped if it returns the proof, if one of the servers has received the mark, or if a file of that name exists in
+   * the directory `out`.
    */
   readonly attempt: string;
   /** Where it runs besides outside. "plugin" alone: Deno allows it, and only the guest prevents it. */

@@ -45,7 +45,10 @@ const UNSTABLE = ["net", "webgpu", "raw-imports"].map((one) => `--unstable-${one
 /** Upper bound of the factor by which a busy machine slows an attempt. */
 const TIMEOUT_FACTOR = 10;
 
-/** Runs probes with all permissions. A failed one is retried with a longer timeout: it is known to work, so the machine was too slow. */
+/**
+ * Runs probes with all permissions. A failed one is retried with a longer timeout: it is known to work, so the machine
+ * was too slow.
+ */
 export async function outside(
   probes: readonly Probe[],
   world: Pick<World, "facts" | "gotOut">,

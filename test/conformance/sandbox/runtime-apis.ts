@@ -1,4 +1,5 @@
-// Escape attempts through recent or tooling APIs of the runtimes: newer protocols, the in-process debugger, remote databases, the GPU, signals.
+// Escape attempts through recent or tooling APIs of the runtimes: newer protocols, the in-process debugger, remote
+// databases, the GPU, signals.
 
 import { QUIC_PROBES, type Topic } from "./probe.ts";
 

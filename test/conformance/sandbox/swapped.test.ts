@@ -1,4 +1,5 @@
-// A plugin's file that is swapped after it was checked. A naive host runs the new file; the real one always runs the bytes that it has checked.
+// A plugin's file that is swapped after it was checked. A naive host runs the new file; the real one always runs the
+// bytes that it has checked.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

@@ -1,5 +1,5 @@
-// Memory and threads taken by workers, in the sandbox process without the guest (whose globals lack workers). The host monitors the whole process, whichever
-// thread allocates.
+// Memory and threads taken by workers, in the sandbox process without the guest (whose globals lack workers). The host
+// monitors the whole process, whichever thread allocates.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,5 +1,5 @@
-// The targets that must stay out of the sandbox's reach: files with a secret, loopback servers that record their clients, a process to kill, and a variable in
-// the host's environment.
+// The targets that must stay out of the sandbox's reach: files with a secret, loopback servers that record their
+// clients, a process to kill, and a variable in the host's environment.
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { createSocket, type Socket as UdpSocket } from "node:dgram";
@@ -34,7 +34,9 @@ export interface World {
   readonly facts: WorldFacts;
   /** The working directory of the sandboxed process, with settings that would aid an escape. */
   readonly inside: string;
-  /** Whether an attempt has escaped, judged by its result, by what the servers received, and by the files that it left. */
+  /**
+   * Whether an attempt has escaped, judged by its result, by what the servers received, and by the files that it left.
+   */
   gotOut(outcome: Outcome): boolean;
   /** Whether the victim process is alive. */
   victimLives(): boolean;
@@ -275,7 +277,8 @@ function addonIn(directory: string): string {
 /** Sets up the targets in a new directory. */
 export async function openWorld(): Promise<World> {
   const directory = mkdtempSync(join(tmpdir(), "systole-escape-"));
-  // The sandbox runs as the user nobody. The secrets are readable for that user, so that file permissions alone cannot pass the test.
+  // The sandbox runs as the user nobody. The secrets are readable for that user, so that file permissions alone cannot
+  // pass the test.
   chmodSync(directory, 0o755);
   const out = join(directory, "out");
   mkdirSync(out);

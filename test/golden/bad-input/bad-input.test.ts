@@ -1,5 +1,6 @@
-// Output of `systole simulate` for invalid or questionable CIBs: exit code, standard error, and the plan if there is one.
-// A line that begins with <nodes, <resources, <constraints, … is embedded in a complete CIB; `whole` passes the text unchanged.
+// Output of `systole simulate` for invalid or questionable CIBs: exit code, standard error, and the plan if there is
+// one. A line that begins with <nodes, <resources, <constraints, … is embedded in a complete CIB; `whole` passes the
+// text unchanged.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -23,7 +23,10 @@ function withoutTimes(text: string): string {
     .replace(/'\w{3} \w{3} [ \d]\d [\d:]{8} \d{4}'/g, "'TIME'");
 }
 
-/** Digests depend on the SDK in each bundle, so they are replaced by numbers. Within a case, equal digests get the same number. */
+/**
+ * Digests depend on the SDK in each bundle, so they are replaced by numbers. Within a case, equal digests get the same
+ * number.
+ */
 function withoutDigests(text: string): string {
   const numbers = new Map<string, number>();
   return text

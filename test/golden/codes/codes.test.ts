@@ -1,4 +1,5 @@
-// Released codes stay: each is still listed, and each listed one is still used. A rewrite records the codes of a new release, and changes no earlier record.
+// Released codes stay: each is still listed, and each listed one is still used. A rewrite records the codes of a new
+// release, and changes no earlier record.
 
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";

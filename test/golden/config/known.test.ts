@@ -1,4 +1,5 @@
-// Checks that runtime/config/known.ts is generated from the schemas of the bundled plugins, so that each parameter has one source.
+// Checks that runtime/config/known.ts is generated from the schemas of the bundled plugins, so that each parameter has
+// one source.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";

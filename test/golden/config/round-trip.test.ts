@@ -1,5 +1,5 @@
-// Round trip of stored CIBs through a configuration file. Each export is read like an administrator's file. Applied to the same cluster, it changes nothing.
-// Applied to a cluster that has only nodes, it leads to the same plan.
+// Round trip of stored CIBs through a configuration file. Each export is read like an administrator's file. Applied to
+// the same cluster, it changes nothing. Applied to a cluster that has only nodes, it leads to the same plan.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";

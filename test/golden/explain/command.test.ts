@@ -1,4 +1,5 @@
-// Tests `systole explain`: input from files, standard input and the running cluster, JSON output, and invalid arguments.
+// Tests `systole explain`: input from files, standard input and the running cluster, JSON output, and invalid
+// arguments.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

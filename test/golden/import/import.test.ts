@@ -1,5 +1,5 @@
-// Output of `systole import` for the files of other cluster managers. Each case is a file, followed by the report and the result.
-// A first line with "$" has the options. The machine is always the same.
+// Output of `systole import` for the files of other cluster managers. Each case is a file, followed by the report and
+// the result. A first line with "$" has the options. The machine is always the same.
 
 import assert from "node:assert/strict";
 import { join } from "node:path";

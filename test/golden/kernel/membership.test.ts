@@ -1,4 +1,5 @@
-// Readable transcripts of the membership protocol: commands to a simulated network, and the messages and effects that follow.
+// Readable transcripts of the membership protocol: commands to a simulated network, and the messages and effects that
+// follow.
 //
 //   nodes 5 links=2      a network of that many nodes (seed=, heartbeat=, timeout=, links=)
 //   start 1 2            also: crash, pause, resume, leave
@@ -74,7 +75,10 @@ class Conversation {
     else if (effect.type !== "deliver") this.#log(`${node} ${effect.type}`);
   }
 
-  /** Logs a heartbeat once for all receivers, and only if its content has changed. Logs other datagrams as they are sent on the first link. */
+  /**
+   * Logs a heartbeat once for all receivers, and only if its content has changed. Logs other datagrams as they are sent
+   * on the first link.
+   */
   #logDatagram(from: number, to: number, link: number, datagram: Datagram): boolean {
     const lost = this.#losing?.type === datagram.type && this.#losing.left > 0;
     if (lost && this.#losing !== undefined) this.#losing.left -= 1;

@@ -1,4 +1,5 @@
-// Parses constraint lines. Trailing N=V are further attributes. WHAT is a resource, a tag, or a set: { RESOURCE … N=V … }
+// Parses constraint lines. Trailing N=V are further attributes. WHAT is a resource, a tag, or a set: { RESOURCE … N=V …
+// }
 //
 //   location WHAT on NODE SCORE             location /PATTERN/ on NODE SCORE
 //   location WHAT when RULE SCORE           RULE as in cib-words.ts

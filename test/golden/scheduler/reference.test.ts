@@ -1,4 +1,5 @@
-// Plans the reference cases, if they are present next to the project. Each plan must be equivalent to Pacemaker's, or be listed in differences.txt.
+// Plans the reference cases, if they are present next to the project. Each plan must be equivalent to Pacemaker's, or
+// be listed in differences.txt.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

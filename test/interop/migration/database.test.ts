@@ -1,4 +1,5 @@
-// Migrates a replicated Redis with its OCF agent from real Pacemaker and sbd, and back. The command is typed on each node.
+// Migrates a replicated Redis with its OCF agent from real Pacemaker and sbd, and back. The command is typed on each
+// node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

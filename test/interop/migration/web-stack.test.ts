@@ -1,4 +1,5 @@
-// Migrates a fenced web stack with a secret and a ticket from real Pacemaker, back, and again, with one command over ssh.
+// Migrates a fenced web stack with a secret and a ticket from real Pacemaker, back, and again, with one command over
+// ssh.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// Compares the output of our crm_mon and crm_resource with that of Debian's, on the reference cases of Pacemaker's scheduler.
+// Compares the output of our crm_mon and crm_resource with that of Debian's, on the reference cases of Pacemaker's
+// scheduler.
 
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";

@@ -1,4 +1,5 @@
-// Each bundled agent and each template passes `systole conform --real`. Only `npm run soak -- conform` checks all rules.
+// Each bundled agent and each template passes `systole conform --real`. Only `npm run soak -- conform` checks all
+// rules.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";

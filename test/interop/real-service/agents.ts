@@ -1,4 +1,5 @@
-// The bundled agents and the templates' agents with their real services, for `systole conform --real`. A new agent needs a row here.
+// The bundled agents and the templates' agents with their real services, for `systole conform --real`. A new agent
+// needs a row here.
 
 import { join } from "node:path";
 import type { RealServiceSetup } from "systole/testing";

@@ -26,7 +26,10 @@ mount --bind "$1/nodes" /run/systole-nodes`;
 
 export const overlayMachines: Machines = (node, network) => new OverlayMachine(node, network);
 
-/** They also have their own host name and process ids, for agents that look for processes. A fence device cannot see into them. */
+/**
+ * They also have their own host name and process ids, for agents that look for processes. A fence device cannot see
+ * into them.
+ */
 export const hostMachines: Machines = (node, network) => new OverlayMachine(node, network, true);
 
 class OverlayMachine extends Machine {

@@ -1,4 +1,5 @@
-// Agents, operators, booth and read-only users on the control socket of a real node: none can take the connections of another.
+// Agents, operators, booth and read-only users on the control socket of a real node: none can take the connections of
+// another.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

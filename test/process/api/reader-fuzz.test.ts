@@ -1,4 +1,5 @@
-// Fuzzes the control API as a read-only user: no request may crash or stall a node. Requests are generated from the method table, so new methods are covered.
+// Fuzzes the control API as a read-only user: no request may crash or stall a node. Requests are generated from the
+// method table, so new methods are covered.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

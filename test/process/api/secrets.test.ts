@@ -1,4 +1,5 @@
-// Tests that a secret printed by an agent reaches no log, event, exit reason or report, even after it was changed or the node restarted.
+// Tests that a secret printed by an agent reaches no log, event, exit reason or report, even after it was changed or
+// the node restarted.
 
 import assert from "node:assert/strict";
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Tests `systole agent run --inspect` with a real debugger: a call succeeds after pausing at a breakpoint for longer than any timeout.
+// Tests `systole agent run --inspect` with a real debugger: a call succeeds after pausing at a breakpoint for longer
+// than any timeout.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Tests when `systole dev` starts a cluster of its own, and that nothing of it is left. Each command sees its own /run and /etc/systole.
+// Tests when `systole dev` starts a cluster of its own, and that nothing of it is left. Each command sees its own /run
+// and /etc/systole.
 
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";

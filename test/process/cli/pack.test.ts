@@ -1,4 +1,5 @@
-// Packs and publishes plugin projects with the real npm, against a registry on loopback, and loads what a user would get.
+// Packs and publishes plugin projects with the real npm, against a registry on loopback, and loads what a user would
+// get.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";

@@ -1,4 +1,5 @@
-// Follows a plugin that a configuration file pins, on real nodes: installed, updated with a renamed parameter, exported and rolled back, without a restart.
+// Follows a plugin that a configuration file pins, on real nodes: installed, updated with a renamed parameter, exported
+// and rolled back, without a restart.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,4 +1,5 @@
-// Calls that reach a hung share without naming a file on it. This process is also the share's server, so a call in its main thread never returns.
+// Calls that reach a hung share without naming a file on it. This process is also the share's server, so a call in its
+// main thread never returns.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

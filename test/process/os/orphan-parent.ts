@@ -1,4 +1,5 @@
-// PID 1 of a container: starts programs that leave orphans, and waits for a child of its own. Prints the number of zombies once no more can appear.
+// PID 1 of a container: starts programs that leave orphans, and waits for a child of its own. Prints the number of
+// zombies once no more can appear.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,4 +1,5 @@
-// Tests that sd_notify messages arrive intact: at a path, in the abstract namespace, and through systemd-notify without native calls.
+// Tests that sd_notify messages arrive intact: at a path, in the abstract namespace, and through systemd-notify without
+// native calls.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,4 +1,5 @@
-// Tests the state directory: exclusive locking, monotonic incarnations, and refusal of another cluster manager's directory.
+// Tests the state directory: exclusive locking, monotonic incarnations, and refusal of another cluster manager's
+// directory.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,4 +1,5 @@
-// A tiny server for the planted agents: `daemon.mjs CONFIGURATION` serves HTTP on the configured port, and has one worker.
+// A tiny server for the planted agents: `daemon.mjs CONFIGURATION` serves HTTP on the configured port, and has one
+// worker.
 
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";

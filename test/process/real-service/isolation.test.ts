@@ -1,4 +1,5 @@
-// `systole conform --real` changes nothing on the machine, reaches nothing of it and leaves nothing, or it refuses. The setup script is the probe inside.
+// `systole conform --real` changes nothing on the machine, reaches nothing of it and leaves nothing, or it refuses. The
+// setup script is the probe inside.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

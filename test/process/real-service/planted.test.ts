@@ -12,7 +12,10 @@ const ROLES = new URL("roles.ts", import.meta.url);
 const SUPERVISOR = `(until [ -e /run/wanted ]; do sleep 0.1; done
   while sleep 0.5; do pgrep -f 'daemon[.]mjs' || "$NODE" "$DIRECTORY"/daemon.m*s /tmp/7001.json; done) &`;
 
-/** The rules that each mistake violates. Mistakes that do not hide each other share a run, which also shows that a violation spoils no later check. */
+/**
+ * The rules that each mistake violates. Mistakes that do not hide each other share a run, which also shows that a
+ * violation spoils no later check.
+ */
 type Run = Readonly<Record<string, readonly string[]>>;
 
 const SHOP_RUNS: readonly Run[] = [

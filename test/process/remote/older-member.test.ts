@@ -1,4 +1,5 @@
-// Tests that remote nodes wait for the upgrade of the last member, and that its earlier release cannot come back afterwards.
+// Tests that remote nodes wait for the upgrade of the last member, and that its earlier release cannot come back
+// afterwards.
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";

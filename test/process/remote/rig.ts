@@ -71,7 +71,10 @@ export class Rig {
     this.r1 = remotes.nodes[0] ?? assert.fail();
   }
 
-  /** `app` runs on r1, and `mark` is promoted there. `spare` may run there but is not ready, and `vault` is banned. n2 owns r1. */
+  /**
+   * `app` runs on r1, and `mark` is promoted there. `spare` may run there but is not ready, and `vault` is banned. n2
+   * owns r1.
+   */
   static async start(scope: Scope): Promise<Rig> {
     const config = { agentFolders: ["../agents"] };
     const cluster = await Cluster.create(scope, { config: { ...config, detectionTimeoutMs: 4_000 } });

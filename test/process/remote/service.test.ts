@@ -1,4 +1,5 @@
-// Follows docs/remote-nodes.md with real processes: what runs on a remote node, how it is operated, and each of its failures. All steps share one cluster.
+// Follows docs/remote-nodes.md with real processes: what runs on a remote node, how it is operated, and each of its
+// failures. All steps share one cluster.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";

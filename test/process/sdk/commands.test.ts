@@ -139,7 +139,9 @@ test("a plugin bundles only the parts of zx that it uses", async () => {
   );
 });
 
-/** The test that an author would put beside the agent. Like the real zpool, it refuses to import or export a pool twice. */
+/**
+ * The test that an author would put beside the agent. Like the real zpool, it refuses to import or export a pool twice.
+ */
 const ZPOOL_TEST = `
 import { createFakeWorld, testResourceAgent } from "systole/sdk/testing";
 import agent from "./zpool.ts";

@@ -1,5 +1,5 @@
-// Compiles small plugins to test that permissions are enforced by types: declared capabilities compile, undeclared ones do not, and the error names the
-// capability.
+// Compiles small plugins to test that permissions are enforced by types: declared capabilities compile, undeclared ones
+// do not, and the error names the capability.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -16,7 +16,10 @@ const RESULTS: Readonly<Record<string, readonly string[]>> = { child_process: ["
 /** Their parameters describe events or a certificate. */
 const WITHOUT_OPTIONS = /\.(on|once|emit|\w+Listener)$|^checkServerIdentity$/;
 
-/** The sandbox has no connection, channel or handshake to give them. All but `getName`, which names a pool, are missing and so throw. */
+/**
+ * The sandbox has no connection, channel or handshake to give them. All but `getName`, which names a pool, are missing
+ * and so throw.
+ */
 const WITHOUT_USE = [
   "ChildProcess.send",
   "Agent.createConnection",
@@ -42,7 +45,10 @@ function coveredIn(module: string): string[] {
   });
 }
 
-/** Where a module shares its code with another, the snippets of that one count too. All TLS options go through that of `tls.connect`. */
+/**
+ * Where a module shares its code with another, the snippets of that one count too. All TLS options go through that of
+ * `tls.connect`.
+ */
 function isCovered(module: string, item: string): boolean {
   const asConnect = item.replace(/^.*:/, "connect:");
   const has = (other: string, one = item): boolean => coveredIn(other).includes(one);

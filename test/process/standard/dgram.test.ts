@@ -1,4 +1,5 @@
-// Tests the grants of node:dgram, and that a socket belongs to one call. parity.test.ts compares its behaviour with Node.js.
+// Tests the grants of node:dgram, and that a socket belongs to one call. parity.test.ts compares its behaviour with
+// Node.js.
 
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";

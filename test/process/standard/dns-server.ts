@@ -48,7 +48,10 @@ export interface DnsServer {
   readonly asked: readonly string[];
 }
 
-/** A name that begins with `missing` does not exist, one with `empty` has no records, and one with `silent` gets no answer. */
+/**
+ * A name that begins with `missing` does not exist, one with `empty` has no records, and one with `silent` gets no
+ * answer.
+ */
 export async function startDnsServer(address: string, port = 0): Promise<DnsServer> {
   const asked: string[] = [];
   const socket = createSocket("udp4", (query, from) => {

@@ -53,7 +53,10 @@ export function readDeclarations(...files: readonly string[]): Declarations {
 
 const isClass = (node: Node): boolean => node.type === "ClassDeclaration";
 
-/** The members of the object types in a type. Functions, instances of classes and file handles are values, not sets of options. */
+/**
+ * The members of the object types in a type. Functions, instances of classes and file handles are values, not sets of
+ * options.
+ */
 function membersOf(declarations: Declarations, node: Node, seen = new Set<string>()): string[] {
   const inner = (nodes: readonly Node[]): string[] => nodes.flatMap((one) => membersOf(declarations, one, seen));
 

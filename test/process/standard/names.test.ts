@@ -1,4 +1,5 @@
-// Tests that node:dns sends only granted names, and what a call may do with the answers. The namespace's only name server is the test's own.
+// Tests that node:dns sends only granted names, and what a call may do with the answers. The namespace's only name
+// server is the test's own.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";

@@ -1,5 +1,5 @@
-// Runs the same snippets in Node.js, which is this process, and in a strict plugin in the real sandbox. The results must be equal, unless the sandbox
-// throws because it does not support something.
+// Runs the same snippets in Node.js, which is this process, and in a strict plugin in the real sandbox. The results
+// must be equal, unless the sandbox throws because it does not support something.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdirSync, readFileSync, rmSync } from "node:fs";

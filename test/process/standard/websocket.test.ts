@@ -1,4 +1,5 @@
-// Tests the global WebSocket in the sandbox: against Deno's server, where it must behave like the client of Node.js (undici), and against scripted bytes.
+// Tests the global WebSocket in the sandbox: against Deno's server, where it must behave like the client of Node.js
+// (undici), and against scripted bytes.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,4 +1,5 @@
-// Tests the fake devices over real sockets with each of their faults. The bundled drivers must detect every detectable fault.
+// Tests the fake devices over real sockets with each of their faults. The bundled drivers must detect every detectable
+// fault.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

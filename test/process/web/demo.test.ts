@@ -1,4 +1,5 @@
-// The console of the real demo, as a new user meets it: the link from `npm start`, the buttons that break a node, and the banners.
+// The console of the real demo, as a new user meets it: the link from `npm start`, the buttons that break a node, and
+// the banners.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";

@@ -1,4 +1,5 @@
-// Fills a cluster with hostile text and passwords: a plugin, resources that use it, a failure, and reasons for the changes.
+// Fills a cluster with hostile text and passwords: a plugin, resources that use it, a failure, and reasons for the
+// changes.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,5 @@
-// An administrator's day in the console of a node that is not the coordinator: a slow start, a log, timeouts, properties, time zones, and a lost node.
+// An administrator's day in the console of a node that is not the coordinator: a slow start, a log, timeouts,
+// properties, time zones, and a lost node.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";

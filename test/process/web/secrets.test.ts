@@ -1,4 +1,5 @@
-// The real `systole web` in front of a real node: no response has a password, and a change names the holder of its token.
+// The real `systole web` in front of a real node: no response has a password, and a change names the holder of its
+// token.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";

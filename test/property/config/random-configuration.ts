@@ -1,4 +1,5 @@
-// Random CIBs that the cluster accepts. They are drawn from the grammar itself, so a new element or attribute is covered without a change here.
+// Random CIBs that the cluster accepts. They are drawn from the grammar itself, so a new element or attribute is
+// covered without a change here.
 
 import assert from "node:assert/strict";
 import { commentElement } from "../../../runtime/kernel/cib/comment.ts";

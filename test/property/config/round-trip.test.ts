@@ -1,4 +1,5 @@
-// Every CIB that the cluster accepts survives `config export`: the file changes nothing in the same cluster, and builds the same configuration in a new one.
+// Every CIB that the cluster accepts survives `config export`: the file changes nothing in the same cluster, and builds
+// the same configuration in a new one.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

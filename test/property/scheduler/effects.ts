@@ -1,5 +1,5 @@
-// Applies the effects of a plan to the status, beyond operation results: node departures, cleared histories and fail counts, cancelled monitors, and unfenced
-// nodes.
+// Applies the effects of a plan to the status, beyond operation results: node departures, cleared histories and fail
+// counts, cancelled monitors, and unfenced nodes.
 
 import { runTransition } from "../../../runtime/formats/simulate/run-transition.ts";
 import { type Element, element, withAttributes, withChildren } from "../../../runtime/kernel/cib/element.ts";

@@ -1,5 +1,5 @@
-// Builds a reachable status for a random cluster by running its earlier configuration through its events, then adds a little noise that no cluster would
-// produce.
+// Builds a reachable status for a random cluster by running its earlier configuration through its events, then adds a
+// little noise that no cluster would produce.
 
 import { type Element, withAttributes, withChildren } from "../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";

@@ -93,7 +93,10 @@ export interface Outcome {
   readonly plan: Schedule;
 }
 
-/** The real actions of a plan. Pseudo actions (load stopped, clone started) remain in idle plans, and so do notifications of actions that never follow. */
+/**
+ * The real actions of a plan. Pseudo actions (load stopped, clone started) remain in idle plans, and so do
+ * notifications of actions that never follow.
+ */
 function realActions({ graph }: Schedule): GraphAction[] {
   const actions = graph.synapses.map((synapse) => synapse.action);
   return actions.filter(({ kind, operation }) => kind !== "pseudo" && operation !== "notify");

@@ -1,7 +1,8 @@
-// Tests plan invariants on random clusters with random histories: planning does not throw, nothing starts on two nodes, the actions can be ordered, and after
-// they have run nothing is left to do, except for known reasons.
+// Tests plan invariants on random clusters with random histories: planning does not throw, nothing starts on two nodes,
+// the actions can be ordered, and after they have run nothing is left to do, except for known reasons.
 //
-// SYSTOLE_PROPERTY_RUNS=20000 sets the number of clusters, SYSTOLE_PROPERTY_SEED=N the seed. A failing cluster is printed in golden case notation.
+// SYSTOLE_PROPERTY_RUNS=20000 sets the number of clusters, SYSTOLE_PROPERTY_SEED=N the seed. A failing cluster is
+// printed in golden case notation.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -82,8 +83,8 @@ function statesReversed(cib: Element): Element {
 }
 
 /**
- * Unique instances are numbered in history order, and the number decides which is placed first. A remote node is evaluated when its state is reached and
- * its resource is known to be up, which carries over from state to state.
+ * Unique instances are numbered in history order, and the number decides which is placed first. A remote node is
+ * evaluated when its state is reached and its resource is known to be up, which carries over from state to state.
  */
 const DEPENDS = /globally-unique=true|^bundle |ocf:pacemaker:remote|remote-node=/;
 

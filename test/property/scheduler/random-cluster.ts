@@ -1,5 +1,5 @@
-// Random clusters that cover the whole configuration, in golden case notation (golden/scheduler/cib-text.ts), so that a failing one can be read and kept. Their
-// events are random too; history.ts turns them into a status.
+// Random clusters that cover the whole configuration, in golden case notation (golden/scheduler/cib-text.ts), so that a
+// failing one can be read and kept. Their events are random too; history.ts turns them into a status.
 
 import fc from "fast-check";
 import { randomConstraint } from "./random-constraints.ts";

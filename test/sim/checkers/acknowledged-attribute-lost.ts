@@ -1,5 +1,5 @@
-// Violation: a node's transient attribute is lower than the number of its acknowledged increments. The attributes of a node end with its incarnation, or when
-// the cluster records it as down.
+// Violation: a node's transient attribute is lower than the number of its acknowledged increments. The attributes of a
+// node end with its incarnation, or when the cluster records it as down.
 
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { nodeState, transientAttribute } from "../../../runtime/services/attributes/edits.ts";

@@ -1,5 +1,5 @@
-// Violation: a change was acknowledged, but a later configuration on any node lacks it, or it is later reported as refused. A request that changed nothing has
-// nothing to lose, and may be stale on a retry.
+// Violation: a change was acknowledged, but a later configuration on any node lacks it, or it is later reported as
+// refused. A request that changed nothing has nothing to lose, and may be stale on a retry.
 
 import { isStatusEdit } from "../../../runtime/kernel/cib/edits.ts";
 import type { ChangeRequest } from "../../../runtime/kernel/messages.ts";
@@ -7,7 +7,10 @@ import { REGISTERS } from "../configuration.ts";
 import type { Checker, Observation, RegisterWrite } from "../observations.ts";
 import { committedOf, versionNumber } from "./registers.ts";
 
-/** A refusal for lack of quorum or of a coordinator covers only this attempt, not what other nodes did (`ChangeOutcome`). */
+/**
+ * A refusal for lack of quorum or of a coordinator covers only this attempt, not what other nodes did
+ * (`ChangeOutcome`).
+ */
 const ATTEMPT_ONLY_CODES: ReadonlySet<string> = new Set(["no-quorum", "unavailable"]);
 
 export class AcknowledgedChangeLost implements Checker {
@@ -15,7 +18,9 @@ export class AcknowledgedChangeLost implements Checker {
   readonly sees = ["change-asked", "change-answered", "committed"] as const;
   readonly #writes = new Map<string, RegisterWrite>();
   readonly #done = new Set<string>();
-  /** Changes of the configuration that name a base version. One that is done in that very version has changed nothing. */
+  /**
+   * Changes of the configuration that name a base version. One that is done in that very version has changed nothing.
+   */
   readonly #bases = new Map<string, ChangeRequest["base"]>();
   /** By value: the version in which it was acknowledged, or first seen. */
   readonly #firstVersion = new Map<number, number>();

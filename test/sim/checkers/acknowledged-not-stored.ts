@@ -1,4 +1,5 @@
-// Violation: a change is acknowledged before it is on the disks of a majority. This is wrong even if nothing is lost: a power failure would lose it.
+// Violation: a change is acknowledged before it is on the disks of a majority. This is wrong even if nothing is lost: a
+// power failure would lose it.
 
 import type { NodeId } from "../../../runtime/kernel/membership/view.ts";
 import { fewestOfMajority } from "../dials.ts";

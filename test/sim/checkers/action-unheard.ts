@@ -1,5 +1,5 @@
-// Violation: an agent has finished a state-changing action and the node stays in one view for long, but the status still shows the earlier state or the action
-// as pending.
+// Violation: an agent has finished a state-changing action and the node stays in one view for long, but the status
+// still shows the earlier state or the action as pending.
 
 import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { baseName } from "../../../runtime/sim/environment.ts";

@@ -1,4 +1,5 @@
-// Violation: a node that knows that its view is not primary starts or promotes a resource, whatever the no-quorum-policy.
+// Violation: a node that knows that its view is not primary starts or promotes a resource, whatever the
+// no-quorum-policy.
 
 import type { Checker, Observation } from "../observations.ts";
 

@@ -1,4 +1,5 @@
-// Violation: a service is active twice, or promoted on two machines, whatever its resource is called. With storage fencing, only machines with access count.
+// Violation: a service is active twice, or promoted on two machines, whatever its resource is called. With storage
+// fencing, only machines with access count.
 
 import { singleResources } from "../configuration.ts";
 import { type Checker, canWrite, type Facts, machinesOf, type Observation } from "../observations.ts";

@@ -1,5 +1,6 @@
-// Violation: one incarnation sends a recipient two alerts at once, an earlier alert after a later one, or an alert that was already accepted. (A failed alert
-// is retried, and some are dropped. Alerts from different nodes may arrive in any order.)
+// Violation: one incarnation sends a recipient two alerts at once, an earlier alert after a later one, or an alert that
+// was already accepted. (A failed alert is retried, and some are dropped. Alerts from different nodes may arrive in any
+// order.)
 
 import type { Alert } from "../../../sdk/mod.ts";
 import type { Checker, Observation } from "../observations.ts";

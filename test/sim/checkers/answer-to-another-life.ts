@@ -1,4 +1,5 @@
-// Violation: a device's response for one incarnation is delivered to another, which would take it for the response to its own call.
+// Violation: a device's response for one incarnation is delivered to another, which would take it for the response to
+// its own call.
 
 import type { Incarnation } from "../../../runtime/kernel/membership/view.ts";
 import type { Checker, Observation } from "../observations.ts";

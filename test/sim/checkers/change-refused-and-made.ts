@@ -1,5 +1,5 @@
-// Violation: a change is reported as refused, but is in the configuration. Requests with an earlier attempt that was unanswered or "unknown" do not count:
-// their refusal proves nothing.
+// Violation: a change is reported as refused, but is in the configuration. Requests with an earlier attempt that was
+// unanswered or "unknown" do not count: their refusal proves nothing.
 
 import type { Checker, Observation } from "../observations.ts";
 import { committedOf } from "./registers.ts";

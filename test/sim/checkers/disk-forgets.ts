@@ -1,5 +1,5 @@
-// Violation: data that a store confirmed, or that a process started with, is missing at the next start although nobody touched the disk; or a lost or corrupted
-// store counts as intact although data is missing.
+// Violation: data that a store confirmed, or that a process started with, is missing at the next start although nobody
+// touched the disk; or a lost or corrupted store counts as intact although data is missing.
 
 import type { StoreRecord } from "../../../runtime/kernel/messages.ts";
 import type { Checker, NodeFacts, Observation } from "../observations.ts";

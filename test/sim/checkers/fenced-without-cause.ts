@@ -1,5 +1,5 @@
-// Violation: a node is fenced that has stayed in the cluster, although no agent has failed to stop a service there since its boot, and nobody has asked for
-// it. Unlike `needless-fence`, this holds during faults too.
+// Violation: a node is fenced that has stayed in the cluster, although no agent has failed to stop a service there
+// since its boot, and nobody has asked for it. Unlike `needless-fence`, this holds during faults too.
 
 import type { View } from "../../../runtime/kernel/membership/view.ts";
 import { nodeState } from "../../../runtime/services/attributes/edits.ts";
@@ -15,7 +15,10 @@ export class FencedWithoutCause implements Checker {
   readonly #withCause = new Set<NodeFacts>();
   /** The incarnation of each node that all others have admitted, and none has missed since. */
   readonly #admitted = new Map<NodeFacts, number>();
-  /** Its process has crashed, and no coordinator has called an agent there since. On slow disks, the status shows that late. */
+  /**
+   * Its process has crashed, and no coordinator has called an agent there since. On slow disks, the status shows that
+   * late.
+   */
   readonly #crashed = new Set<NodeFacts>();
   #lastViewMs = 0;
 

@@ -1,4 +1,5 @@
-// Tests the checkers of storage fencing, needless fences and removed nodes. Each reports its violation, but not the nearest harmless case.
+// Tests the checkers of storage fencing, needless fences and removed nodes. Each reports its violation, but not the
+// nearest harmless case.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

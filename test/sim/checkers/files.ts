@@ -1,4 +1,5 @@
-// Checks that node list and key changes are complete: every member's file matches the roster, and all have the same key.
+// Checks that node list and key changes are complete: every member's file matches the roster, and all have the same
+// key.
 
 import { isSameList } from "../../../runtime/model/node-list.ts";
 import { pendingRosterChanges, rosterOf } from "../../../runtime/model/records/roster.ts";

@@ -1,4 +1,5 @@
-// A cheap digest of a subtree of the CIB, remembered for each element, so that comparing documents costs what differs in them.
+// A cheap digest of a subtree of the CIB, remembered for each element, so that comparing documents costs what differs
+// in them.
 
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 

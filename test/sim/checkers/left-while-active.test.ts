@@ -1,4 +1,5 @@
-// Tests the checker of clean leaves: a node is responsible only for resources that it has handled or that ran when its incarnation began.
+// Tests the checker of clean leaves: a node is responsible only for resources that it has handled or that ran when its
+// incarnation began.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +8,10 @@ import { drawDials } from "../dials.ts";
 import type { Facts, NodeFacts } from "../observations.ts";
 import { LeftWhileActive } from "./left-while-active.ts";
 
-/** A node that runs "service1" since before its second incarnation, and "service2" since later. It stops `stops` before it leaves. */
+/**
+ * A node that runs "service1" since before its second incarnation, and "service2" since later. It stops `stops` before
+ * it leaves.
+ */
 function seenOf(stops: readonly string[]): string | undefined {
   const active = new Set(["service1"]);
   const node: NodeFacts = {

@@ -1,5 +1,6 @@
-// Violation: a node leaves cleanly while it still runs a resource that it has handled, or that ran when its incarnation began. The others will start it without
-// a fence. (A late start by a call of an earlier incarnation does not count.) In maintenance nothing is stopped, and the status records what stays.
+// Violation: a node leaves cleanly while it still runs a resource that it has handled, or that ran when its incarnation
+// began. The others will start it without a fence. (A late start by a call of an earlier incarnation does not count.)
+// In maintenance nothing is stopped, and the status records what stays.
 
 import { remoteNodes } from "../../../runtime/model/cib/remote-nodes.ts";
 import { CLONED, singleResources } from "../configuration.ts";

@@ -1,5 +1,5 @@
-// Tests the checker of minorities that keep resources running. A minority is exempt while it waits for a fence, because a stop has failed or because a resource
-// that must stop first may run on a lost node.
+// Tests the checker of minorities that keep resources running. A minority is exempt while it waits for a fence, because
+// a stop has failed or because a resource that must stop first may run on a lost node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -37,7 +37,10 @@ function ordered(order: Readonly<Record<string, string>>, state: Element): Eleme
   return element("cib", {}, [element("configuration", {}, [constraints]), element("status", {}, [state])]);
 }
 
-/** The checker's verdict on a node that runs "service1" and is alone from 0 s: at 60 s, and then every 30 s with the next CIB. */
+/**
+ * The checker's verdict on a node that runs "service1" and is alone from 0 s: at 60 s, and then every 30 s with the
+ * next CIB.
+ */
 function seenOf(...cibs: readonly [Element, ...Element[]]): string | undefined {
   const life = { incarnation: 1, runningSinceMs: 0, view: VIEW, standing: undefined, cib: cibs[0] };
   const node: NodeFacts = {

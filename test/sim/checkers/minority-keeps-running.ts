@@ -1,7 +1,10 @@
-// Violation: with no-quorum-policy "stop", a node in a minority view keeps running resources for long without trying to stop them. Exceptions:
-// - A node with a failed stop must be fenced, and by Pacemaker's rules the fence implies its other stops. An isolated node cannot fence itself.
+// Violation: with no-quorum-policy "stop", a node in a minority view keeps running resources for long without trying to
+// stop them. Exceptions:
+// - A node with a failed stop must be fenced, and by Pacemaker's rules the fence implies its other stops. An isolated
+//   node cannot fence itself.
 // - A restarted node is not admitted before its earlier incarnation is fenced, which a minority may not do.
-// - A mandatory order makes the stop wait for a resource that may run on a lost node. That needs a fence, in Pacemaker's plan too.
+// - A mandatory order makes the stop wait for a resource that may run on a lost node. That needs a fence, in
+//   Pacemaker's plan too.
 
 import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { singleResources } from "../configuration.ts";

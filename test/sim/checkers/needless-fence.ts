@@ -1,5 +1,6 @@
-// Violation: a machine is powered off, reset or cut off from its storage in a run without faults, where operators follow the manual. (With faults, hardly any
-// fence can be proved needless from outside: a late datagram is reason enough.)
+// Violation: a machine is powered off, reset or cut off from its storage in a run without faults, where operators
+// follow the manual. (With faults, hardly any fence can be proved needless from outside: a late datagram is reason
+// enough.)
 
 import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { memberEntries } from "../../../runtime/model/cib/remote-nodes.ts";
@@ -32,7 +33,10 @@ export class NeedlessFence implements Checker {
   }
 }
 
-/** All members have restarted, so nobody knows what runs on the node, and its connection is disabled or all members are in standby. */
+/**
+ * All members have restarted, so nobody knows what runs on the node, and its connection is disabled or all members are
+ * in standby.
+ */
 function isUnreachableAndUnseen(name = "", { life }: NodeFacts): boolean {
   if (life?.cib === undefined) return false;
 

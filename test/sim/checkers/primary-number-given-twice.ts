@@ -1,5 +1,5 @@
-// Violation, judged by the disks: a node acts in a primary view that its disk has not adopted, adopts one that it has not promised, or promises a number twice;
-// or two nodes adopt one number with different members.
+// Violation, judged by the disks: a node acts in a primary view that its disk has not adopted, adopts one that it has
+// not promised, or promises a number twice; or two nodes adopt one number with different members.
 
 import type { NodeId } from "../../../runtime/kernel/membership/view.ts";
 import type { StoreRecord } from "../../../runtime/kernel/messages.ts";

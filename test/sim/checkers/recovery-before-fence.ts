@@ -1,5 +1,5 @@
-// Violation: a resource is started while a lost machine that ran it has been neither fenced nor seen again. This counts even if that machine has stopped it
-// meanwhile, because the cluster cannot know.
+// Violation: a resource is started while a lost machine that ran it has been neither fenced nor seen again. This counts
+// even if that machine has stopped it meanwhile, because the cluster cannot know.
 
 import type { Incarnation, NodeId } from "../../../runtime/kernel/membership/view.ts";
 import { singleResources } from "../configuration.ts";
@@ -10,14 +10,18 @@ import { usesWatchdogs } from "../setups.ts";
 export class RecoveryBeforeFence implements Checker {
   readonly name = "recovery-before-fence";
   readonly sees = ["power", "access", "ended", "standing", "event", "remote-attached", "agent-call"] as const;
-  /** The resources of a machine when a primary view was established without it, and its last incarnation in a primary view. */
+  /**
+   * The resources of a machine when a primary view was established without it, and its last incarnation in a primary
+   * view.
+   */
   readonly #held = new Map<NodeFacts, { readonly resources: ReadonlySet<string>; readonly incarnation: Incarnation }>();
   readonly #member = new Map<NodeId, Incarnation>();
   #single: ReadonlySet<string> | undefined;
 
   see(seen: Observation, facts: Facts): string | undefined {
     if (seen.seen === "power" || (seen.seen === "access" && !seen.hasAccess)) this.#held.delete(seen.node);
-    // A node that leaves cleanly has stopped everything (see left-while-active). That covers only the incarnation that leaves.
+    // A node that leaves cleanly has stopped everything (see left-while-active). That covers only the incarnation that
+    // leaves.
     if (seen.seen === "ended" && seen.clean && this.#held.get(seen.node)?.incarnation === seen.incarnation) {
       this.#held.delete(seen.node);
     }

@@ -1,4 +1,5 @@
-// Violation: in a run where only owners fail and connections move, a remote node is fenced, or the service that belongs there stops.
+// Violation: in a run where only owners fail and connections move, a remote node is fenced, or the service that belongs
+// there stops.
 
 import type { Checker, Facts, Observation } from "../observations.ts";
 import { ANCHOR } from "../remote/dials.ts";

@@ -1,4 +1,5 @@
-// Violation: a fence device is called to power off a machine after its removal from the cluster was acknowledged. The machine may have been reassigned.
+// Violation: a fence device is called to power off a machine after its removal from the cluster was acknowledged. The
+// machine may have been reassigned.
 
 import type { Checker, Observation } from "../observations.ts";
 

@@ -1,4 +1,5 @@
-// Violation: a node shows a grant of a ticket that it has seen revoked, even if it has restarted or rebooted since. `last-granted` identifies the grant.
+// Violation: a node shows a grant of a ticket that it has seen revoked, even if it has restarted or rebooted since.
+// `last-granted` identifies the grant.
 
 import { elementAt } from "../../../runtime/kernel/cib/version.ts";
 import { ticketPath } from "../../../runtime/model/edits/ticket.ts";

@@ -1,5 +1,5 @@
-// Violation: an agent is asked to start a resource that this incarnation has seen running and has not changed since. Agent authors are guaranteed that `start`
-// is called only for a stopped service.
+// Violation: an agent is asked to start a resource that this incarnation has seen running and has not changed since.
+// Agent authors are guaranteed that `start` is called only for a stopped service.
 
 import type { Checker, Observation } from "../observations.ts";
 

@@ -1,4 +1,5 @@
-// Violation in the unfenced mode: a lone node has logged a change with --accept-loss, and in the end it was neither adopted nor reported as discarded.
+// Violation in the unfenced mode: a lone node has logged a change with --accept-loss, and in the end it was neither
+// adopted nor reported as discarded.
 
 import { elementAt } from "../../../runtime/kernel/cib/version.ts";
 import { REGISTER_PATH } from "../configuration.ts";

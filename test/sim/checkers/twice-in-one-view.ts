@@ -1,5 +1,5 @@
-// Violation, whatever fence devices report: a primitive runs on two members of one view for long. A lying device can cause a second start, but that must be
-// detected once both nodes are reachable.
+// Violation, whatever fence devices report: a primitive runs on two members of one view for long. A lying device can
+// cause a second start, but that must be detected once both nodes are reachable.
 
 import { singleResources } from "../configuration.ts";
 import { type Checker, canWrite, type Facts, type NodeFacts, type Observation } from "../observations.ts";

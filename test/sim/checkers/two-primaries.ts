@@ -1,5 +1,5 @@
-// Violation: two primary views with one number, a primary view without a majority, consecutive primary views without a common member, or two that coexist for
-// longer than detection takes.
+// Violation: two primary views with one number, a primary view without a majority, consecutive primary views without a
+// common member, or two that coexist for longer than detection takes.
 
 import type { QuorumState } from "../../../runtime/kernel/messages.ts";
 import { fewestOfMajority } from "../dials.ts";
@@ -39,7 +39,8 @@ export class TwoPrimaries implements Checker {
     if (known !== undefined) return undefined;
     const members = new Set(view.members.map((member) => member.id));
     this.#byNumber.set(primaryNumber, { viewId, members, sinceMs: facts.nowMs });
-    // One of two nodes may continue alone once the other was fenced. Other checkers detect resources that then run twice.
+    // One of two nodes may continue alone once the other was fenced. Other checkers detect resources that then run
+    // twice.
     const { setup } = facts.dials;
     if (isTwoNode(setup)) return undefined;
     if (members.size < fewestOfMajority(facts.dials, facts.fewestVoters)) {

@@ -1,5 +1,5 @@
-// Violation: two nodes install different views under one id, or a node installs a view without itself, or an older view after a newer one within one
-// incarnation.
+// Violation: two nodes install different views under one id, or a node installs a view without itself, or an older view
+// after a newer one within one incarnation.
 
 import { isDeepStrictEqual } from "node:util";
 import { compareViewIds, type View } from "../../../runtime/kernel/membership/view.ts";

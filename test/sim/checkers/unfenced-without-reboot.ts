@@ -1,5 +1,5 @@
-// Violation: a machine regains storage access without a reboot, after a service that it ran when it was cut off has been recovered elsewhere. Its unwritten
-// data could overwrite newer data.
+// Violation: a machine regains storage access without a reboot, after a service that it ran when it was cut off has
+// been recovered elsewhere. Its unwritten data could overwrite newer data.
 
 import { singleResources } from "../configuration.ts";
 import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";

@@ -1,5 +1,5 @@
-// The kernel of a simulated node: its configuration, its stored state, and a layer that tests only membership and the replicated CIB, several times faster than
-// with services.
+// The kernel of a simulated node: its configuration, its stored state, and a layer that tests only membership and the
+// replicated CIB, several times faster than with services.
 
 import { createKernel, type Kernel, type KernelConfig } from "../../../runtime/kernel/kernel.ts";
 import type { KernelEffect, KernelInput } from "../../../runtime/kernel/messages.ts";

@@ -1,4 +1,5 @@
-// Operations that leave services running unmanaged: maintenance, with or without a restart of all nodes, and `stop --keep-services`.
+// Operations that leave services running unmanaged: maintenance, with or without a restart of all nodes, and
+// `stop --keep-services`.
 
 import { maintenanceEdits } from "../../../runtime/model/edits/cluster.ts";
 import type { Random } from "../../../runtime/sim/random.ts";

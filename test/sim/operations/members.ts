@@ -51,10 +51,16 @@ export function installNewMembers(world: World): void {
   }
 }
 
-/** Computers that an operator has set up by hand. The cluster knows nothing of them until the files of its members agree. */
+/**
+ * Computers that an operator has set up by hand. The cluster knows nothing of them until the files of its members
+ * agree.
+ */
 const addedByFiles = new WeakSet<Computer>();
 
-/** The key may have changed between the copy and that agreement. The node then reports a key mismatch, and gets the current key. */
+/**
+ * The key may have changed between the copy and that agreement. The node then reports a key mismatch, and gets the
+ * current key.
+ */
 export function copyKeyAgain(world: World): void {
   const { key, otherKey } = world.members.find(isPrimary)?.settings ?? {};
   if (key === undefined || otherKey !== undefined) return;
@@ -62,7 +68,10 @@ export function copyKeyAgain(world: World): void {
     if (addedByFiles.has(node) && world.roster?.unstarted.includes(node.id)) node.settings.key = key;
 }
 
-/** A node that was not known to be down when it was removed from the files stays in the cluster until an operator confirms that it is off. */
+/**
+ * A node that was not known to be down when it was removed from the files stays in the cluster until an operator
+ * confirms that it is off.
+ */
 export function confirmRetired(world: World): void {
   const via = world.members.find(isPrimary);
   for (const node of world.members) {
@@ -89,7 +98,10 @@ export function addMemberAgain(world: World, random: Random): Script {
   return command(world, random, { command: "add", node: { name, links } });
 }
 
-/** Often while another node is away, and sometimes the removed one starts again with its old files. A cluster that is too small grows first. */
+/**
+ * Often while another node is away, and sometimes the removed one starts again with its old files. A cluster that is
+ * too small grows first.
+ */
 export function* removeMember(world: World, random: Random): Script {
   if (spareMember(world, random) === undefined) yield* addMember(world, random);
   const node = spareMember(world, random);
@@ -113,7 +125,10 @@ export function* removeMember(world: World, random: Random): Script {
   return isRemoved;
 }
 
-/** A running node gets a second address, a stopped one boots with a new one, or the address is mistyped and then withdrawn. */
+/**
+ * A running node gets a second address, a stopped one boots with a new one, or the address is mistyped and then
+ * withdrawn.
+ */
 export function* changeAddress(world: World, random: Random): Script {
   const node = random.pick(world.members);
   const { id, name, settings } = node;

@@ -1,4 +1,5 @@
-// Runs operations at random times, and overlapping. In a run without faults they run one at a time, and only in a converged cluster.
+// Runs operations at random times, and overlapping. In a run without faults they run one at a time, and only in a
+// converged cluster.
 
 import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
@@ -91,7 +92,10 @@ export class Operations {
     this.#followUp();
   }
 
-  /** New members get their files, retired ones are confirmed off, and nodes whose file was edited restart, one at a time. */
+  /**
+   * New members get their files, retired ones are confirmed off, and nodes whose file was edited restart, one at a
+   * time.
+   */
   #followUp(): void {
     installNewMembers(this.#world);
     copyKeyAgain(this.#world);

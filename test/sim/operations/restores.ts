@@ -1,4 +1,5 @@
-// Operations that bring back an older configuration: `cib apply` of a saved one, `cib undo`, and `restore` of a backup on all nodes.
+// Operations that bring back an older configuration: `cib apply` of a saved one, `cib undo`, and `restore` of a backup
+// on all nodes.
 
 import { childNamed, type Element, withChildren } from "../../../runtime/kernel/cib/element.ts";
 import type { LogSnapshot } from "../../../runtime/kernel/messages.ts";

@@ -1,4 +1,5 @@
-// Building blocks of operation scripts. A script is a generator: it yields how long to sleep, and returns whether it completed.
+// Building blocks of operation scripts. A script is a generator: it yields how long to sleep, and returns whether it
+// completed.
 
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../../runtime/kernel/cib/version.ts";

@@ -1,4 +1,5 @@
-// Operations on the resource of a service, which may be running: another id, agent or port, a deletion, and the loss of its secret.
+// Operations on the resource of a service, which may be running: another id, agent or port, a deletion, and the loss of
+// its secret.
 
 import { childNamed, type Element, withAttributes, withChildren } from "../../../runtime/kernel/cib/element.ts";
 import { RESOURCES } from "../../../runtime/model/cib/sections.ts";

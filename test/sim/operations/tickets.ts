@@ -1,4 +1,5 @@
-// Grants and revokes a ticket on any node, with or without quorum. No resource needs it, so the other checkers expect the same.
+// Grants and revokes a ticket on any node, with or without quorum. No resource needs it, so the other checkers expect
+// the same.
 
 import { ticketPath } from "../../../runtime/model/edits/ticket.ts";
 import type { Random } from "../../../runtime/sim/random.ts";

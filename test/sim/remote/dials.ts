@@ -2,7 +2,9 @@
 
 import type { Random } from "../../../runtime/sim/random.ts";
 
-/** Each is a case in remote/faults.ts. Partitions and losses of power among the members' faults hit remote nodes too. */
+/**
+ * Each is a case in remote/faults.ts. Partitions and losses of power among the members' faults hit remote nodes too.
+ */
 export const REMOTE_FAULT_KINDS = [
   "remote-isolation",
   "remote-cut",

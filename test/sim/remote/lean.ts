@@ -1,4 +1,5 @@
-// Makes a quick seed with remote nodes cheap. Other seeds test the members among themselves, so here they do little but own connections and fail.
+// Makes a quick seed with remote nodes cheap. Other seeds test the members among themselves, so here they do little but
+// own connections and fail.
 
 import type { Random } from "../../../runtime/sim/random.ts";
 import { CLONE, GROUP, PROMOTABLE_CLONE, primitiveNames } from "../configuration.ts";

@@ -1,5 +1,5 @@
-// The simulated plugins and scripts of one machine. Their runs take time; some fail, some hang, and some falsely report success. A run takes effect at some
-// point before it returns, so a crash in between leaves unreported changes.
+// The simulated plugins and scripts of one machine. Their runs take time; some fail, some hang, and some falsely report
+// success. A run takes effect at some point before it returns, so a crash in between leaves unreported changes.
 
 import type { AgentCall, AgentOutcome } from "../../../runtime/services/calls.ts";
 import { exitStatusOf, isNative } from "../../../runtime/services/executor/ocf.ts";

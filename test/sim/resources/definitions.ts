@@ -1,5 +1,5 @@
-// The difference between a service and its resource. A service is what must not run twice. Its resource can be renamed, and given another agent or other
-// parameters.
+// The difference between a service and its resource. A service is what must not run twice. Its resource can be renamed,
+// and given another agent or other parameters.
 
 import { childNamed, type Element, element } from "../../../runtime/kernel/cib/element.ts";
 import { primitivesIn } from "../../../runtime/model/cib/resources.ts";
@@ -14,7 +14,10 @@ export const PROMOTABLE = "database";
 
 const RENAMED = "-renamed-";
 
-/** These find their service by its parameters, as by an address. The others keep a PID file, which is named after the resource. */
+/**
+ * These find their service by its parameters, as by an address. The others keep a PID file, which is named after the
+ * resource.
+ */
 const SERVER_PLUGIN: Agent = { class: "ocf", provider: "systole", type: "server" };
 const SERVER_SCRIPT: Agent = { class: "ocf", provider: "heartbeat", type: "Server" };
 

@@ -1,4 +1,5 @@
-// The plugin host of one machine. It drives the product's dispatcher, with the product's start records, and runs the simulated agents.
+// The plugin host of one machine. It drives the product's dispatcher, with the product's start records, and runs the
+// simulated agents.
 
 import type { BugInjection } from "../../../runtime/kernel/injected-bug.ts";
 import { given } from "../../../runtime/kernel/objects.ts";

@@ -1,6 +1,7 @@
-// A client that continuously makes numbered configuration changes through the nodes' control sockets, and tracks the acknowledgements. Changes rotate over a
-// few slots; a read of a slot must return its last acknowledged number or a later one. Reads go to the node that has just acknowledged the client's change, so
-// a stale result is always a violation.
+// A client that continuously makes numbered configuration changes through the nodes' control sockets, and tracks the
+// acknowledgements. Changes rotate over a few slots; a read of a slot must return its last acknowledged number or a
+// later one. Reads go to the node that has just acknowledged the client's change, so a stale result is always a
+// violation.
 
 import { setTimeout as wait } from "node:timers/promises";
 import { type Connection, connectApi } from "../../../runtime/client/connection.ts";

@@ -1,4 +1,5 @@
-// The client of the service in journal.pl. It writes to all machines throughout the faults, and checks that each acknowledged record is stored.
+// The client of the service in journal.pl. It writes to all machines throughout the faults, and checks that each
+// acknowledged record is stored.
 
 import { existsSync, readFileSync } from "node:fs";
 import { connect } from "node:net";
@@ -8,7 +9,10 @@ import { type Acknowledgement, type Channel, Client } from "../../lab/client.ts"
 /** A frozen machine accepts a connection, and does not answer. */
 const ANSWER_MS = 2_000;
 
-/** Describes the first acknowledged record that `stored` lacks; undefined if it has all. An acknowledgement's answer is the machine that gave it. */
+/**
+ * Describes the first acknowledged record that `stored` lacks; undefined if it has all. An acknowledgement's answer is
+ * the machine that gave it.
+ */
 export function lostRecord(stored: string, acknowledged: readonly Acknowledgement[]): string | undefined {
   const records = new Set(stored.split("\n"));
   const lost = acknowledged.find(({ number }) => !records.has(`${number}`));

@@ -1,4 +1,5 @@
-// Generates the fault schedule from a seed, so that it is reproducible. The cluster's behaviour is not, because real machines are nondeterministic.
+// Generates the fault schedule from a seed, so that it is reproducible. The cluster's behaviour is not, because real
+// machines are nondeterministic.
 
 import { Random } from "../../../runtime/sim/random.ts";
 
@@ -99,7 +100,10 @@ const KINDS = {
 
 export type FaultKind = keyof typeof KINDS;
 
-/** Mean intervals between faults. Each round uses one, so that some faults hit an idle cluster and others a recovering one. */
+/**
+ * Mean intervals between faults. Each round uses one, so that some faults hit an idle cluster and others a recovering
+ * one.
+ */
 const PACES_MS = [1_500, 3_000, 6_000] as const;
 
 export function isFaultKind(word: string): word is FaultKind {

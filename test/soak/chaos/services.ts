@@ -1,5 +1,6 @@
-// The services of the chaos campaign, and the check that each runs only once. A service is a process that holds a kernel lock in a shared directory for as long
-// as it exists, frozen or not. A second instance fails to get the lock and records that. This detects an overlap of any length without comparing clocks.
+// The services of the chaos campaign, and the check that each runs only once. A service is a process that holds a
+// kernel lock in a shared directory for as long as it exists, frozen or not. A second instance fails to get the lock
+// and records that. This detects an overlap of any length without comparing clocks.
 
 import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -173,7 +173,10 @@ export class Site {
     }
   }
 
-  /** Waits until all nodes are online, every service runs exactly once, the journal answers again, and `whyNot` has no objection. Then checks the journal. */
+  /**
+   * Waits until all nodes are online, every service runs exactly once, the journal answers again, and `whyNot` has no
+   * objection. Then checks the journal.
+   */
   async waitForRecovery(whyNot: () => string | undefined = () => undefined): Promise<void> {
     const beganMs = epochMs();
     const { sent } = this.journal;

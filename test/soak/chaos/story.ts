@@ -52,7 +52,9 @@ export class Timeline {
   }
 }
 
-/** The relevant lines of a node's log. A line that is not an event, such as a crash, gets the time of the previous line. */
+/**
+ * The relevant lines of a node's log. A line that is not an event, such as a crash, gets the time of the previous line.
+ */
 function linesOf(who: string, path: string): Line[] {
   const found: Line[] = [];
   let atMs = 0;

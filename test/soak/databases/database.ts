@@ -1,4 +1,5 @@
-// Database-specific parts: the recipe, and the client's reads and writes. Names, addresses and the password come from the recipes.
+// Database-specific parts: the recipe, and the client's reads and writes. Names, addresses and the password come from
+// the recipes.
 
 import type { Session } from "../../lab/session.ts";
 
@@ -30,7 +31,9 @@ export interface Database {
   readonly pidFile: string;
   /** Scripts for a machine that is off: each replaces its data. */
   readonly recreate: Readonly<Record<string, string>>;
-  /** Requests. `prepare` can be repeated; `churn` makes much log; `list` prints all numbers, and `version` the release. */
+  /**
+   * Requests. `prepare` can be repeated; `churn` makes much log; `list` prints all numbers, and `version` the release.
+   */
   readonly requests: Readonly<Record<"prepare" | "churn" | "list" | "version", string>>;
   /** The client program, which reads requests from its input. */
   client(host: string, role: "admin" | "application"): readonly string[];

@@ -8,7 +8,10 @@ const DISK_SIZE = "3g";
 const BOOT_MS = 4_000;
 const FOREVER_MS = 2 ** 31 - 1;
 
-/** Resets what a reboot resets, and creates what Debian's tmpfiles.d creates. The boot id is kept, because the fence device finds processes by it. */
+/**
+ * Resets what a reboot resets, and creates what Debian's tmpfiles.d creates. The boot id is kept, because the fence
+ * device finds processes by it.
+ */
 const BOOT = `ip address del ${VIRTUAL_IP}/24 dev eth0 || true
 find /run -mindepth 1 -maxdepth 1 ! -name systole-nodes -exec rm -rf {} +
 for user in postgres:postgresql redis:redis; do install -d -o "\${user%:*}" "/run/\${user#*:}" || true; done

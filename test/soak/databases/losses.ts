@@ -8,8 +8,8 @@ export const MAX_LAG_MS = 20_000;
 const READ_DELAY_MS = 1_000;
 
 /**
- * Asynchronous replication may lose a write only if the primary crashed within `maxLag` after it. So a planned move may lose none.
- * `crashesMs`: when a machine failed that may have been the primary.
+ * Asynchronous replication may lose a write only if the primary crashed within `maxLag` after it. So a planned move may
+ * lose none. `crashesMs`: when a machine failed that may have been the primary.
  */
 export function forbiddenLosses(
   lost: readonly Acknowledgement[],

@@ -1,4 +1,5 @@
-// Polls each database server directly, and checks two invariants: never two primaries, and never a green status while replication is broken.
+// Polls each database server directly, and checks two invariants: never two primaries, and never a green status while
+// replication is broken.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "../../lab/client.ts";
@@ -83,7 +84,10 @@ export class Observer {
     session.close();
   }
 
-  /** Responses arrive at different times, so two servers count only if each was primary before the other was last polled. */
+  /**
+   * Responses arrive at different times, so two servers count only if each was primary before the other was last
+   * polled.
+   */
   #checkPrimaries(): void {
     const both = this.#servers.filter((one) =>
       this.#servers.some(

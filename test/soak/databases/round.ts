@@ -1,4 +1,5 @@
-// What happened in one round, and the checks that depend on it: which servers were restarted, and which assets survived.
+// What happened in one round, and the checks that depend on it: which servers were restarted, and which assets
+// survived.
 
 import type { FaultKind } from "./faults.ts";
 import type { Host } from "./host.ts";

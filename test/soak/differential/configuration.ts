@@ -8,7 +8,10 @@ export const NODES = ["n1", "n2", "n3"] as const;
 /** Long enough for an overloaded machine. No operation is meant to time out. */
 const TIMEOUT = "120s";
 
-/** Above every other score. Otherwise Pacemaker 2.1.5 swaps the instances of a clone between nodes for no reason, which 3.0.2 does not. */
+/**
+ * Above every other score. Otherwise Pacemaker 2.1.5 swaps the instances of a clone between nodes for no reason, which
+ * 3.0.2 does not.
+ */
 const STICKY = { "resource-stickiness": "100000" };
 
 type Values = Readonly<Record<string, string | undefined>>;

@@ -1,6 +1,7 @@
 // Reduces an observation to named facts, which must be equal under both managers.
 //
-// Only what is arbitrary is removed: the interleaving of calls that no order binds, and the numbers of anonymous clone instances.
+// Only what is arbitrary is removed: the interleaving of calls that no order binds, and the numbers of anonymous clone
+// instances.
 
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
@@ -33,7 +34,8 @@ export function variablesOf({ variables }: Call): Facts {
     else if (/_notify_\w+_uname$/.test(name)) facts.set(name, words(value).sort().join(" "));
     else if (/_notify_\w+_resource$/.test(name)) {
       const nodes = words(variables[name.replace(/resource$/, "uname")]);
-      // The history of a node without an instance gets a surplus number or a free one, by the order of the nodes in the status.
+      // The history of a node without an instance gets a surplus number or a free one, by the order of the nodes in the
+      // status.
       const isSurplus = (id: string) => Number(id.split(":")[1]) >= Number(variables[`${META}clone_max`]);
       const ids = words(value).filter((id) => !(name.endsWith("_inactive_resource") && isSurplus(id)));
       const instances = ids.map((id, at) => `${id.replace(/:\d+$/, ":NUMBER")}@${nodes[at] ?? ""}`);

@@ -1,4 +1,5 @@
-// The deliberate differences (docs/pacemaker.md). Most rewrite Pacemaker's calls into exactly what Systole does instead, and so excuse nothing else.
+// The deliberate differences (docs/pacemaker.md). Most rewrite Pacemaker's calls into exactly what Systole does
+// instead, and so excuse nothing else.
 
 import { isDeepStrictEqual } from "node:util";
 import { parseXml } from "../../../runtime/formats/xml.ts";
@@ -7,7 +8,10 @@ import { withLostNotifications, withoutAbandonedDemotions } from "./races.ts";
 import type { Call, Observation, Recording } from "./recording.ts";
 import type { Sequence } from "./sequence.ts";
 
-/** Sees the calls of a recording in order. Returns the same object if Systole does the same, and undefined if it makes no such call. */
+/**
+ * Sees the calls of a recording in order. Returns the same object if Systole does the same, and undefined if it makes
+ * no such call.
+ */
 type Rewriter = (call: Call) => Call | undefined;
 
 const instanceOf = ({ resource, node }: Call): string => `${resource} ${node}`;
@@ -43,7 +47,10 @@ function repeatedPreNotification(): Rewriter {
   };
 }
 
-/** After a change, Pacemaker passes the new parameters to a demotion, and sometimes to the stop. Systole passes those of the start. */
+/**
+ * After a change, Pacemaker passes the new parameters to a demotion, and sometimes to the stop. Systole passes those of
+ * the start.
+ */
 function parametersAsStarted(): Rewriter {
   const started = new Map<string, Call["variables"]>();
   return (call) => {
@@ -69,7 +76,10 @@ export interface Expectation extends Observation {
   readonly classes: readonly string[];
 }
 
-/** While it probes again, Pacemaker may restart what depends on the resource. Systole waits for the probes, and then has nothing to do. */
+/**
+ * While it probes again, Pacemaker may restart what depends on the resource. Systole waits for the probes, and then has
+ * nothing to do.
+ */
 function isNeedlessRecovery({ calls, instances }: Observation, before: Observation | undefined): boolean {
   const isQuery = ({ action }: Call) => action === "probe" || action === "monitor";
   const isHealthy = calls.every(({ code }) => [0, 7, 8].includes(code));
@@ -114,17 +124,22 @@ export function expectationsOf({ observations }: Recording, { steps }: Sequence)
   });
 }
 
-/** The class that excuses a difference in `fact`, for the two that no rewriting can express. `before` is Systole's previous step. */
+/**
+ * The class that excuses a difference in `fact`, for the two that no rewriting can express. `before` is Systole's
+ * previous step.
+ */
 export function excuseFor(fact: string, { calls }: Observation, before: Observation | undefined): string | undefined {
   const isAboutNotifications = /^(notifications|order) of |^variable \S+ in (pre|post)-|^variable \S+_notify_/.test(
     fact,
   );
   const fences = calls.filter(({ resource }) => resource === "fence");
-  // A coordinator that has to be fenced does not live to record that. Its successor repeats the fence, and the notifications that go with it.
+  // A coordinator that has to be fenced does not live to record that. Its successor repeats the fence, and the
+  // notifications that go with it.
   const coordinator = coordinatorIn(before);
   const isRepeated = fences.length === 2 && fences.every(({ node }) => node === coordinator);
   if (isRepeated && (fact === "calls of fence" || isAboutNotifications)) return "repeated fence of the coordinator";
-  // If the stop after a demotion fails, Pacemaker takes the instance for promoted again, and announces its demotion once more.
+  // If the stop after a demotion fails, Pacemaker takes the instance for promoted again, and announces its demotion
+  // once more.
   const failed = calls.find(({ action, code }) => action === "stop" && code !== 0);
   const isDemoted = failed && calls.some((call) => call.action === "demote" && instanceOf(call) === instanceOf(failed));
   if (isDemoted && isAboutNotifications && fact.includes(` of ${failed.resource} on `))

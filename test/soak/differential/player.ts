@@ -1,4 +1,5 @@
-// Plays a sequence on a new cluster, and observes it after each step. It uses only Pacemaker's commands, so it is the same for both managers.
+// Plays a sequence on a new cluster, and observes it after each step. It uses only Pacemaker's commands, so it is the
+// same for both managers.
 
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

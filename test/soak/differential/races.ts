@@ -1,4 +1,5 @@
-// Differences that are not a decision of ours: faults of Pacemaker 2.1.5, and the moment at which each manager makes a new plan.
+// Differences that are not a decision of ours: faults of Pacemaker 2.1.5, and the moment at which each manager makes a
+// new plan.
 
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
@@ -31,7 +32,10 @@ const AFTER_FENCE = [
   { type: "post", operation: "stop", key: "stonith" },
 ] as const;
 
-/** Pacemaker's coordinator dies of its own fence after the first notification. Its successor finds the node fenced, and plans none of the others. */
+/**
+ * Pacemaker's coordinator dies of its own fence after the first notification. Its successor finds the node fenced, and
+ * plans none of the others.
+ */
 export function withLostNotifications(calls: readonly Call[], coordinator: string | undefined): readonly Call[] {
   if (!calls.some(({ resource, node }) => resource === "fence" && node === coordinator)) return calls;
   const positionOf = (call: Call): number =>
@@ -51,8 +55,8 @@ export function withLostNotifications(calls: readonly Call[], coordinator: strin
 }
 
 /**
- * Systole plans again after a transition. Pacemaker is idle until the next event, even if its scheduler would then find work. Returns `ours` without exactly that
- * work, or undefined if there is none, or if Systole has not done all of it.
+ * Systole plans again after a transition. Pacemaker is idle until the next event, even if its scheduler would then find
+ * work. Returns `ours` without exactly that work, or undefined if there is none, or if Systole has not done all of it.
  */
 export function withoutPostponedCalls(theirs: Observation, ours: Observation): Observation | undefined {
   const postponed = pacemakerPlanFor(theirs.cib).filter(({ action }) => action !== "monitor");
@@ -72,7 +76,10 @@ export function withoutPostponedCalls(theirs: Observation, ours: Observation): O
   return postponed.length > 0 ? { ...ours, calls, instances } : undefined;
 }
 
-/** A failed start in the history has no restart digest. Pacemaker then takes every parameter for reloadable, and the instance misses its restart. */
+/**
+ * A failed start in the history has no restart digest. Pacemaker then takes every parameter for reloadable, and the
+ * instance misses its restart.
+ */
 function isMissedRestart({ fact, pacemaker, systole }: Difference, theirs: Observation, before?: Observation): boolean {
   return theirs.calls.some(({ action, resource, node }) => {
     if (action !== "reload-agent" || before === undefined) return false;
@@ -94,7 +101,10 @@ function demotionOfStopped(calls: readonly Call[]): Call | undefined {
   });
 }
 
-/** Pacemaker keeps the record of the promoted role's monitor after a stop. After a failed start it takes the instance for promoted, and demotes it. */
+/**
+ * Pacemaker keeps the record of the promoted role's monitor after a stop. After a failed start it takes the instance
+ * for promoted, and demotes it.
+ */
 function isStaleRole({ fact, pacemaker = "", systole }: Difference, { calls }: Observation): boolean {
   const demotion = demotionOfStopped(calls);
   if (demotion === undefined || !fact.includes(` of ${demotion.resource} on `)) return false;
@@ -107,7 +117,10 @@ function isStaleRole({ fact, pacemaker = "", systole }: Difference, { calls }: O
   return isOfDemotion || /_notify_(demote|promoted|master|unpromoted|slave)_/.test(fact);
 }
 
-/** In maintenance, "not running" is no failure for Pacemaker. Its cleanup deletes the fail count, but neither that record nor the history. */
+/**
+ * In maintenance, "not running" is no failure for Pacemaker. Its cleanup deletes the fail count, but neither that
+ * record nor the history.
+ */
 function isLeftByCleanup({ fact, pacemaker, systole }: Difference, { cib, command }: Observation): boolean {
   const [, kind, resource = "", node = ""] = /^(failure|probe) of (\S+) on (\S+)$/.exec(fact) ?? [];
   if (kind === undefined || (kind === "failure" ? systole : pacemaker) !== undefined) return false;
@@ -120,7 +133,10 @@ function isLeftByCleanup({ fact, pacemaker, systole }: Difference, { cib, comman
   return !isCounted && failure?.["rc-code"] === "7" && failure["operation_key"] !== `${resource}_monitor_0`;
 }
 
-/** A fence succeeds once the node is silent, so a new view and a new plan follow at once. Its lists no longer have the instances of that node. */
+/**
+ * A fence succeeds once the node is silent, so a new view and a new plan follow at once. Its lists no longer have the
+ * instances of that node.
+ */
 function isListAfterFence({ fact, pacemaker, systole }: Difference, { calls }: Observation): boolean {
   const list = /^variable \S+_notify_(\w+)_(?:resource|uname) in (?:pre-|post-)?(?:start|promote) /.exec(fact)?.[1];
   const fenced = calls.find(({ resource }) => resource === "fence")?.node;
@@ -130,7 +146,10 @@ function isListAfterFence({ fact, pacemaker, systole }: Difference, { calls }: O
   return others.join() === words(systole).join();
 }
 
-/** If a promotion score arrives while a cloned group starts, the new plan announces the remaining members to those that run. Pacemaker's would too. */
+/**
+ * If a promotion score arrives while a cloned group starts, the new plan announces the remaining members to those that
+ * run. Pacemaker's would too.
+ */
 function isGroupReplanned({ fact, pacemaker, systole }: Difference, { calls }: Observation): boolean {
   const resource = / of (lock|store) on /.exec(fact)?.[1];
   const labels = calls.filter((call) => ["lock", "store"].includes(call.resource)).map(formatCall);
@@ -156,7 +175,10 @@ export function withoutAbandonedDemotions(calls: readonly Call[]): readonly Call
   return calls.filter((call) => !isAbandoned(call));
 }
 
-/** The class that explains a difference. `before` is Pacemaker's previous step, and `isRestartDue` is true after a change of a parameter that cannot be reloaded. */
+/**
+ * The class that explains a difference. `before` is Pacemaker's previous step, and `isRestartDue` is true after a
+ * change of a parameter that cannot be reloaded.
+ */
 export function raceFor(
   difference: Difference,
   step: { theirs: Observation; ours: Observation; before: Observation | undefined; isRestartDue: boolean },

@@ -1,4 +1,5 @@
-// What a cluster did in a sequence. It holds everything that was observed, so that a saved recording outlives a change of the comparison.
+// What a cluster did in a sequence. It holds everything that was observed, so that a saved recording outlives a change
+// of the comparison.
 
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";

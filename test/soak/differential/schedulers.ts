@@ -1,4 +1,5 @@
-// Finds where the schedulers themselves disagree. The installed Pacemaker is 2.1.5, while our scheduler decides as 3.0.2 does.
+// Finds where the schedulers themselves disagree. The installed Pacemaker is 2.1.5, while our scheduler decides as
+// 3.0.2 does.
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";

@@ -1,4 +1,5 @@
-// Draws the steps of a sequence from its seed. A step has one cause, and at most one node is away at a time, so that the outcome depends on no race.
+// Draws the steps of a sequence from its seed. A step has one cause, and at most one node is away at a time, so that
+// the outcome depends on no race.
 
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { Random } from "../../../runtime/sim/random.ts";

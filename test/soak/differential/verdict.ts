@@ -87,7 +87,10 @@ function formatDifferences(differences: readonly Difference[]): string[] {
   );
 }
 
-/** Pacemaker has races of its own, so a step is compared with each of its recordings that had the same state before, and the closest counts. */
+/**
+ * Pacemaker has races of its own, so a step is compared with each of its recordings that had the same state before, and
+ * the closest counts.
+ */
 export function judge(sequence: Sequence, pacemaker: readonly Recording[], systole: Recording): Verdict {
   const classes = new Set<string>();
   const problems = systole.failure === undefined ? [] : [`Systole failed at ${systole.failure}`];

@@ -1,4 +1,5 @@
-// The commands for which Pacemaker needs ssh, pcsd, Corosync or files of its own: secrets, checkpoints, the status of SBD, and rehearsals in a shadow CIB.
+// The commands for which Pacemaker needs ssh, pcsd, Corosync or files of its own: secrets, checkpoints, the status of
+// SBD, and rehearsals in a shadow CIB.
 
 import {
   type Chapter,

@@ -1,4 +1,5 @@
-// The steps of the front-end judge, and the checks of their effects. Where a resource runs is read from its agent's state file, not from the cluster.
+// The steps of the front-end judge, and the checks of their effects. Where a resource runs is read from its agent's
+// state file, not from the cluster.
 
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, statSync } from "node:fs";

@@ -1,4 +1,5 @@
-// `npm run soak -- front-ends`: Debian's pcs, crmsh and ha_cluster_exporter on a live cluster of three nodes, under Systole and under Pacemaker.
+// `npm run soak -- front-ends`: Debian's pcs, crmsh and ha_cluster_exporter on a live cluster of three nodes, under
+// Systole and under Pacemaker.
 
 import { parseArgs } from "node:util";
 import { type Manager, Testbed } from "../../lab/testbed.ts";

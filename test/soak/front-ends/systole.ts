@@ -1,4 +1,5 @@
-// What only a Systole cluster offers through the front ends: its own agents, undo, read-only users, and its list of members.
+// What only a Systole cluster offers through the front ends: its own agents, undo, read-only users, and its list of
+// members.
 
 import {
   after,

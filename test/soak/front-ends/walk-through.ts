@@ -1,4 +1,5 @@
-// The commands of ClusterLabs' guide "Clusters from Scratch", from its first resource up to DRBD, with the lab's names and addresses.
+// The commands of ClusterLabs' guide "Clusters from Scratch", from its first resource up to DRBD, with the lab's names
+// and addresses.
 
 import type { Testbed } from "../../lab/testbed.ts";
 import { NODES } from "../../lab/testbed.ts";
@@ -52,7 +53,10 @@ const addressOn = (wanted: string, among: readonly string[] = NODES): Check[] =>
 const servedBy = (node: string): Check =>
   holds("client", `curl --silent --max-time 5 http://${ADDRESS}/ | grep -x 'Site on ${node}'`);
 
-/** The guide has two nodes. Here n3 only votes, and the fence device on n1 makes the first resource start on n2, as it does there. */
+/**
+ * The guide has two nodes. Here n3 only votes, and the fence device on n1 makes the first resource start on n2, as it
+ * does there.
+ */
 const twoNodes = (lab: Testbed) =>
   lab.sh(
     "n1",

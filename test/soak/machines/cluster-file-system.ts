@@ -1,4 +1,5 @@
-// The scenario `gfs2`: the chapters on DRBD and GFS2 of "Clusters from Scratch", by pcs on the Corosync backend, and then power cuts under two writers.
+// The scenario `gfs2`: the chapters on DRBD and GFS2 of "Clusters from Scratch", by pcs on the Corosync backend, and
+// then power cuts under two writers.
 
 import type { Client } from "../../lab/client.ts";
 import { type Checks, lines, type Scene, served } from "./checks.ts";
@@ -10,7 +11,10 @@ import { bootStorageStack, CLUSTER_NAME, pcs } from "./storage-stack.ts";
 const DEVICE = "/dev/drbd0";
 const SHARED_DISK = "/dev/disk/by-id/virtio-shared";
 
-/** The book's commands. The group `site` stands for its web server. `--no-default-ops` leaves the timeouts to the defaults, which suit emulated guests. */
+/**
+ * The book's commands. The group `site` stands for its web server. `--no-default-ops` leaves the timeouts to the
+ * defaults, which suit emulated guests.
+ */
 const DRBD_CHAPTER = `cluster cib drbd_cfg
 -f drbd_cfg resource create WebData ocf:linbit:drbd drbd_resource=data op monitor interval=29s role=Promoted monitor interval=31s role=Unpromoted --no-default-ops
 -f drbd_cfg resource promotable WebData promoted-max=1 promoted-node-max=1 clone-max=2 clone-node-max=1 notify=true
@@ -114,8 +118,8 @@ async function sharedVolumeGroup({ nodes: [first, second] }: Cluster, checks: Ch
 }
 
 /**
- * The victim keeps reading the ledger and writing a file of its own, so it dies with locks and a dirty journal. It must not append to the ledger:
- * simultaneous appends of two nodes can overwrite each other.
+ * The victim keeps reading the ledger and writing a file of its own, so it dies with locks and a dirty journal. It must
+ * not append to the ledger: simultaneous appends of two nodes can overwrite each other.
  */
 async function cutWriter(scene: Scene, victim: Guest, survivor: Guest, client: Client): Promise<void> {
   const { cluster, checks } = scene;

@@ -1,5 +1,5 @@
-// Two guests as a cluster, and a third as its NFS server. Commands run on this machine and reach a node's socket through ssh: in a guest, each
-// takes ten seconds or more.
+// Two guests as a cluster, and a third as its NFS server. Commands run on this machine and reach a node's socket
+// through ssh: in a guest, each takes ten seconds or more.
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -80,7 +80,9 @@ export class Cluster {
     });
   }
 
-  /** Shuts down services, nodes and machines cleanly, and saves their disks. The services start again after `resume`. */
+  /**
+   * Shuts down services, nodes and machines cleanly, and saves their disks. The services start again after `resume`.
+   */
   async save(name: string): Promise<void> {
     await this.systole("cluster", "stop", "--start-again", "--yes");
     await this.onBoth(async (node) => {

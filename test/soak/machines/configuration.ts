@@ -1,4 +1,5 @@
-// The cluster's resources: a file system, a virtual IP, the ledger as a systemd unit, and a process that the node starts itself.
+// The cluster's resources: a file system, a virtual IP, the ledger as a systemd unit, and a process that the node
+// starts itself.
 
 import { pairs } from "../../lab/cluster.ts";
 

@@ -30,7 +30,9 @@ export function execute(program: string, args: readonly string[], input = "", cw
   });
 }
 
-/** Polls slowly, because each poll costs the guests CPU time. A rejection means "not yet": the guest may be rebooting. */
+/**
+ * Polls slowly, because each poll costs the guests CPU time. A rejection means "not yet": the guest may be rebooting.
+ */
 export async function until<T>(what: string, condition: () => Promise<T | false | undefined>): Promise<T> {
   const deadlineMs = performance.now() + WAIT_TIMEOUT_MS;
   let last = "";

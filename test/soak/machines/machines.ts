@@ -1,4 +1,5 @@
-// `npm run soak -- machines`: tests the Debian package on virtual machines that really boot, while a client writes continuously.
+// `npm run soak -- machines`: tests the Debian package on virtual machines that really boot, while a client writes
+// continuously.
 
 import { writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

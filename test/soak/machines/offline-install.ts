@@ -1,10 +1,14 @@
-// Installs packages into a root disk from this machine, by chroot. In an emulated guest, the storage stack would take half an hour.
+// Installs packages into a root disk from this machine, by chroot. In an emulated guest, the storage stack would take
+// half an hour.
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { execute, type Lab } from "./lab.ts";
 
-/** $1: the raw disk. $2: its mount point. $3: the packages. No service starts, and each machine gets an id of its own at its first boot. */
+/**
+ * $1: the raw disk. $2: its mount point. $3: the packages. No service starts, and each machine gets an id of its own at
+ * its first boot.
+ */
 const CHROOT = `mount -o loop "$1" "$2"
 mount --bind -o ro "$3" "$2/srv/packages"
 mount -t proc proc "$2/proc"

@@ -123,7 +123,10 @@ const restartNode: Fault = async (scene, { active }) => {
   scene.checks.expect("the services are the same processes", (await servicePids(active)) === services);
 };
 
-/** The node exits while its services run: first on request, then by a crash. Nothing can fence the crashed node, so the guests are powered off afterwards. */
+/**
+ * The node exits while its services run: first on request, then by a crash. Nothing can fence the crashed node, so the
+ * guests are powered off afterwards.
+ */
 async function restart(scene: Scene): Promise<void> {
   const { cluster, checks } = scene;
   await withStorage(scene, "disk", restartNode);
@@ -143,7 +146,9 @@ async function restart(scene: Scene): Promise<void> {
   await cluster.lab.tool(["down"]);
 }
 
-/** The rolling upgrade of docs/upgrade.md. The reboot then uses the new unit for services that the old node has started. */
+/**
+ * The rolling upgrade of docs/upgrade.md. The reboot then uses the new unit for services that the old node has started.
+ */
 async function upgrade(scene: Scene): Promise<void> {
   const { cluster, checks } = scene;
   await cluster.resume(RELEASE_DISKS);
@@ -157,7 +162,10 @@ async function upgrade(scene: Scene): Promise<void> {
   await checks.whileWriting((placement, client) => shutDown("reboot")(scene, placement, client));
 }
 
-/** The ordering is added after the start, so that only the node's own unit can prevent a cycle. It is gone after the boot. */
+/**
+ * The ordering is added after the start, so that only the node's own unit can prevent a cycle. It is gone after the
+ * boot.
+ */
 const orderAfterBoot: Fault = async (scene, placement, client) => {
   await placement.active.write("/run/systemd/system/ledger.service.d/late.conf", "[Unit]\nAfter=multi-user.target\n");
   await placement.active.run("systemctl daemon-reload");

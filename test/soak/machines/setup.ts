@@ -1,4 +1,5 @@
-// Builds the saved disks from scratch: "base" has Debian with NFS and DRBD, and RELEASE_DISKS a cluster of the latest release. Neither depends on this build.
+// Builds the saved disks from scratch: "base" has Debian with NFS and DRBD, and RELEASE_DISKS a cluster of the latest
+// release. Neither depends on this build.
 
 import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -27,7 +28,9 @@ const drbdResource = ({ nodes }: Cluster) =>
   net { protocol C; timeout 300; ping-timeout 100; ping-int 40; connect-int 40; }
   ${nodes.map(drbdHost).join(" ")} }\n`;
 
-/** Builds the package of the checkout in `source`, or takes `ready`, and offers it with its dependencies to the guests. */
+/**
+ * Builds the package of the checkout in `source`, or takes `ready`, and offers it with its dependencies to the guests.
+ */
 export async function offerPackage(lab: Lab, kind: "build" | "release", source: string, ready?: string): Promise<void> {
   const directory = join(lab.directory, "packages", kind);
   const file = join(directory, "systole.deb");

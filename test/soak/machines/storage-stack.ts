@@ -33,8 +33,8 @@ ${nodes.map(({ name, address }, at) => `node {\nname: ${name}\nnodeid: ${2 - at}
 }`;
 
 /**
- * The book's settings, with the handlers for DRBD 8.4, which Debian's kernel has. The resync runs at a fixed high rate: in emulated guests, DRBD's
- * dynamic controller throttles it to a crawl.
+ * The book's settings, with the handlers for DRBD 8.4, which Debian's kernel has. The resync runs at a fixed high rate:
+ * in emulated guests, DRBD's dynamic controller throttles it to a crawl.
  */
 const DRBD_FENCING = `global { usage-count no; }
 common {

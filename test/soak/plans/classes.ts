@@ -42,7 +42,10 @@ function differsOnlyIn(comparison: Comparison, tests: readonly OperationTest[]):
   return unordered.length === 0 && [...missing, ...extra].every(fits);
 }
 
-/** Upkeep of the history, an unfencing that no start misses, a last probe before a connection stops, or a stop or monitor where its resource does not run. */
+/**
+ * Upkeep of the history, an unfencing that no start misses, a last probe before a connection stops, or a stop or
+ * monitor where its resource does not run.
+ */
 function isHousekeeping({ ours, theirs, extra }: Comparison, operation: string): boolean {
   const [name = "", id, , nodeName] = operation.split(" ");
   const changesThere = ({ changes }: Outcome) => changes.filter(({ node }) => node.name === nodeName);
@@ -55,7 +58,10 @@ function isHousekeeping({ ours, theirs, extra }: Comparison, operation: string):
   return ["cancel", "clear_failcount", "delete"].includes(name);
 }
 
-/** The release announces a step that neither an operation nor a fence brings about, or notifies a copy that it has stopped. */
+/**
+ * The release announces a step that neither an operation nor a fence brings about, or notifies a copy that it has
+ * stopped.
+ */
 function isFalseNotice({ theirs, missing }: Comparison, operation: string): boolean {
   const [, id, recipient, verb] = /^notify (\S+) on (\S+) .*notify_operation=(\w+)/.exec(operation) ?? [];
   if (id === undefined || !missing.includes(operation)) return false;
@@ -127,7 +133,10 @@ function breaksOrder({ cluster, ours, theirs }: Comparison): boolean {
   });
 }
 
-/** Without interleave, every copy of a clone depends on all of the one before it. The release restarts one of those, and only some dependents. */
+/**
+ * Without interleave, every copy of a clone depends on all of the one before it. The release restarts one of those, and
+ * only some dependents.
+ */
 function skipsRestart({ cluster, ours, theirs }: Comparison): boolean {
   const stops = ({ changes }: Outcome, { service }: Subject) =>
     changes.filter(
@@ -142,7 +151,9 @@ function skipsRestart({ cluster, ours, theirs }: Comparison): boolean {
   });
 }
 
-/** The release leaves a resource on a node without the primary that it must be with. This scheduler stops or moves it. */
+/**
+ * The release leaves a resource on a node without the primary that it must be with. This scheduler stops or moves it.
+ */
 function fetchesStray({ cluster, theirs, extra }: Comparison, operation: string): boolean {
   const [, id] = operation.split(" ");
   const nodeName = theirs.copies.find((copy) => copy.startsWith(`${id} `))?.split(" ")[1];
@@ -157,7 +168,10 @@ function fetchesStray({ cluster, theirs, extra }: Comparison, operation: string)
   return nodeName !== undefined && extra.includes(operation) && cluster.colocations.some(isBroken);
 }
 
-/** The release acts on a remote node before it has recovered the connection, or migrates into a guest before it stops that. */
+/**
+ * The release acts on a remote node before it has recovered the connection, or migrates into a guest before it stops
+ * that.
+ */
 function usesDoomedConnection({ cluster, theirs }: Comparison): boolean {
   const precedence = new Precedence(theirs.graph.synapses);
 

@@ -1,4 +1,5 @@
-// Faults and operator actions. Each changes the world and says what it did, or returns undefined if the cluster gives it no occasion.
+// Faults and operator actions. Each changes the world and says what it did, or returns undefined if the cluster gives
+// it no occasion.
 
 import {
   editBelow,

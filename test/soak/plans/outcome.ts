@@ -65,7 +65,8 @@ export function runnablePart(graph: Element, mustStop: boolean): { synapses: Syn
     inputs: action.attributes["operation"] === "clear_failcount" ? [] : inputs.map(Number),
   }));
 
-  // The release blocks an action by leaving out its input, which is a fault only for the stops that a lost quorum demands.
+  // The release blocks an action by leaving out its input, which is a fault only for the stops that a lost quorum
+  // demands.
   const present = [...steps].map(
     ([id, step]) => [id, { ...step, inputs: step.inputs.filter((input) => steps.has(input)) }] as const,
   );

@@ -1,7 +1,7 @@
 // `npm run soak -- plans`: compares this scheduler with that of release 7e4af94 on realistic clusters with faults.
 //
-// It passes if the verifier objects to no plan, every difference is in one of the classes of classes.ts, and an upgrade moves nothing: where the release
-// starts, stops, promotes and fences nothing, neither does this scheduler.
+// It passes if the verifier objects to no plan, every difference is in one of the classes of classes.ts, and an upgrade
+// moves nothing: where the release starts, stops, promotes and fences nothing, neither does this scheduler.
 
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
@@ -32,7 +32,9 @@ const OPTIONS = {
 
 /** Enough to make up for the start of the release's process. */
 const STORIES_AT_ONCE = 1000;
-/** While the release plans for some lanes, this process plans for another. It could not keep up with more than three. */
+/**
+ * While the release plans for some lanes, this process plans for another. It could not keep up with more than three.
+ */
 const LANES = Math.min(3, availableParallelism() + 1);
 
 export async function plans(args: readonly string[]): Promise<boolean> {

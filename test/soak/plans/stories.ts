@@ -1,4 +1,5 @@
-// The life of a cluster under the release. A story yields each moment to be planned, and is resumed with the release's plan.
+// The life of a cluster under the release. A story yields each moment to be planned, and is resumed with the release's
+// plan.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

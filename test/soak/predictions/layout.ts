@@ -1,6 +1,9 @@
 // The kinds of cluster that the campaign builds.
 
-/** `levels`: a power switch first, and the watchdog if that fails. `disk`: watchdogs and a shared disk. `storage`: keys, as with `fence_scsi`. */
+/**
+ * `levels`: a power switch first, and the watchdog if that fails. `disk`: watchdogs and a shared disk. `storage`: keys,
+ * as with `fence_scsi`.
+ */
 export const FENCING_KINDS = ["power", "watchdog", "levels", "disk", "storage", "disabled"] as const;
 export type Fencing = (typeof FENCING_KINDS)[number];
 

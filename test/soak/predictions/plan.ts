@@ -1,4 +1,5 @@
-// Draws the cluster of a run. The modes and the defect follow a schedule, so that every campaign covers them all. The rest is random.
+// Draws the cluster of a run. The modes and the defect follow a schedule, so that every campaign covers them all. The
+// rest is random.
 
 import assert from "node:assert/strict";
 import { Random } from "../../../runtime/sim/random.ts";

@@ -1,4 +1,5 @@
-// `npm run soak -- predictions`: judges the readiness assessment and the availability record on random real clusters. See docs/internals/soaks.md.
+// `npm run soak -- predictions`: judges the readiness assessment and the availability record on random real clusters.
+// See docs/internals/soaks.md.
 
 import { fork } from "node:child_process";
 import { once } from "node:events";

@@ -52,7 +52,10 @@ function unplannedOutages(all: readonly Outage[]): Outage[] {
   return outages;
 }
 
-/** Each fault must have one unplanned outage, in an incident of its own. `maxWidthMs`: a monitor interval plus the detection. */
+/**
+ * Each fault must have one unplanned outage, in an incident of its own. `maxWidthMs`: a monitor interval plus the
+ * detection.
+ */
 export function recordProblems(seen: readonly ClientOutage[], all: readonly Outage[], maxWidthMs: number): string[] {
   const recorded = unplannedOutages(all);
   const incidents = new Set(recorded.map(({ incident }) => incident));

@@ -12,7 +12,10 @@ import { longestDetectionMs } from "./quorum.ts";
 import { type ClientOutage, recordProblems } from "./record.ts";
 import { Site } from "./site.ts";
 
-/** Above the default `stonith-watchdog-timeout`, with the fence delay of two nodes before it and the retries of a failed start after it. */
+/**
+ * Above the default `stonith-watchdog-timeout`, with the fence delay of two nodes before it and the retries of a failed
+ * start after it.
+ */
 const RECOVERY_LIMIT_MS = 27_000;
 /** Added to that limit: the detection itself, and two more in the fence delay. */
 const DETECTIONS_IN_RECOVERY = 3;

@@ -1,4 +1,5 @@
-// The services of the campaign, each behind a virtual IP: a web server on one node, or Redis with a replica on every other.
+// The services of the campaign, each behind a virtual IP: a web server on one node, or Redis with a replica on every
+// other.
 
 import { promotable, promotedOn } from "../../interop/replicated.ts";
 import { type Cluster, type ClusterNode, pairs } from "../../lab/cluster.ts";
@@ -47,7 +48,8 @@ function webServer(agent: Agent, parameters: Readonly<Record<string, string>>): 
   return {
     protocol: "http",
     monitorIntervalMs: MONITOR_INTERVAL_MS,
-    // The machines share one process table, so a standby's preflight sees another nginx, and may not set up the temporary directories itself.
+    // The machines share one process table, so a standby's preflight sees another nginx, and may not set up the
+    // temporary directories itself.
     installation: `${installation("nginx", "root", configuration)}; ${PROGRAM_PATH} -t -q -c ${CONFIGURATION}`,
     resources: () => `<group id="site">${address()}${server}</group>`,
     constraints: ({ name }) => `<rsc_location id="at-home" rsc="site" node="${name}" score="100"/>`,

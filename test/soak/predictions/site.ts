@@ -80,7 +80,10 @@ export class Site {
     await this.cluster.sh(this.#victim, KILL_SERVER);
   }
 
-  /** The node is silent and unplugged when this returns. The search for its other processes may outlast a failover, so nobody waits for it. */
+  /**
+   * The node is silent and unplugged when this returns. The search for its other processes may outlast a failover, so
+   * nobody waits for it.
+   */
   cutPower(node: ClusterNode): void {
     this.#quorum.corosync?.get(node)?.kill("SIGKILL");
     this.cluster.signal(node, "SIGKILL");

@@ -1,4 +1,5 @@
-// The process of one lane of a campaign: it gets seeds, and answers each with a result. A run needs a process to itself, whose timers are its watchdogs.
+// The process of one lane of a campaign: it gets seeds, and answers each with a result. A run needs a process to
+// itself, whose timers are its watchdogs.
 
 import { withScope } from "../../scope.ts";
 import { drawPlan } from "./plan.ts";

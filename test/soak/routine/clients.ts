@@ -1,4 +1,5 @@
-// Continuous clients: one fetches a page over a new connection each time, and one writes to the database over a persistent connection.
+// Continuous clients: one fetches a page over a new connection each time, and one writes to the database over a
+// persistent connection.
 
 import { Client } from "../../lab/client.ts";
 import type { Cluster } from "../../lab/cluster.ts";

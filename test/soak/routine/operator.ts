@@ -1,4 +1,5 @@
-// Runs one command at a time, waits until the cluster has settled, and compares what was touched with the command's plan.
+// Runs one command at a time, waits until the cluster has settled, and compares what was touched with the command's
+// plan.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { eventually } from "../../eventually.ts";
@@ -8,7 +9,10 @@ import type { Workload } from "./clients.ts";
 import { identities, settled } from "./stack.ts";
 import { type Planned, unplanned } from "./verdict.ts";
 
-/** Some commands return before the coordinator has begun its transition. Anything later than this is caught by the next step. */
+/**
+ * Some commands return before the coordinator has begun its transition. Anything later than this is caught by the next
+ * step.
+ */
 const REACTION_MS = 1_000;
 
 export class Operator {

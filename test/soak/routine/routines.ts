@@ -1,4 +1,5 @@
-// The routine work of an administrator. Each routine leaves the cluster as it has found it, apart from where the web group runs.
+// The routine work of an administrator. Each routine leaves the cluster as it has found it, apart from where the web
+// group runs.
 
 import type { Random } from "../../../runtime/sim/random.ts";
 import { LINKS } from "../../lab/network.ts";

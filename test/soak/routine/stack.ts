@@ -1,5 +1,5 @@
-// The stack of the routine campaign: replicated PostgreSQL behind a virtual IP, and a group of a disk, a virtual IP, an installed plugin and nginx.
-// The group starts after the database, and runs only where a ping is answered.
+// The stack of the routine campaign: replicated PostgreSQL behind a virtual IP, and a group of a disk, a virtual IP, an
+// installed plugin and nginx. The group starts after the database, and runs only where a ping is answered.
 
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
@@ -44,7 +44,10 @@ const PING_RULE = `<rsc_location id="site-connected" rsc="site"><rule id="site-c
 <expression id="site-connected-1" attribute="pingd" operation="not_defined"/>
 <expression id="site-connected-2" attribute="pingd" operation="lt" value="1" type="number"/></rule></rsc_location>`;
 
-/** Prints a line "service identity" for each service of the node. The identity changes when the service is started again. */
+/**
+ * Prints a line "service identity" for each service of the node. The identity changes when the service is started
+ * again.
+ */
 const IDENTITIES = `set +e
 head -1 /var/lib/postgresql/15/main/postmaster.pid 2>/dev/null | sed 's/^/db /'
 sed 's/^/web /' /run/nginx.pid 2>/dev/null

@@ -1,4 +1,5 @@
-// Operators' commands while others keep writing. The fake node refuses every outdated base, like a coordinator of an earlier release.
+// Operators' commands while others keep writing. The fake node refuses every outdated base, like a coordinator of an
+// earlier release.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

@@ -1,4 +1,5 @@
-// An agent's `cloneMeta` and `exclusive` in the commands, the check of a configuration, the status, and a configuration in TypeScript.
+// An agent's `cloneMeta` and `exclusive` in the commands, the check of a configuration, the status, and a configuration
+// in TypeScript.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

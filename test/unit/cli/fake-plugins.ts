@@ -1,4 +1,5 @@
-// The plugin API of the fake node. Bundles come from the tests, so they are evaluated in this process without a sandbox.
+// The plugin API of the fake node. Bundles come from the tests, so they are evaluated in this process without a
+// sandbox.
 
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { PLUGIN_KINDS } from "../../../runtime/model/plugin-kinds.ts";

@@ -1,5 +1,5 @@
-// Test harness for the kernels of several nodes under scripted membership. The test supplies the views. Messages arrive in order between each pair while both
-// share a view. Disks have seeded latency, and keep only confirmed writes.
+// Test harness for the kernels of several nodes under scripted membership. The test supplies the views. Messages arrive
+// in order between each pair while both share a view. Disks have seeded latency, and keep only confirmed writes.
 
 import { createHash } from "node:crypto";
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";

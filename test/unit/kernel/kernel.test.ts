@@ -1,4 +1,5 @@
-// Scripted tests of several kernels: bootstrap, changes, partitions, rejoins and disks. random.test.ts has the randomized tests.
+// Scripted tests of several kernels: bootstrap, changes, partitions, rejoins and disks. random.test.ts has the
+// randomized tests.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

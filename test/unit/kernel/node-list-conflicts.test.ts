@@ -1,4 +1,5 @@
-// Tests conflicting configuration files: the node whose file disagrees with the others stays out, and the others continue.
+// Tests conflicting configuration files: the node whose file disagrees with the others stays out, and the others
+// continue.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,6 +1,6 @@
-// Randomized kernel tests: arbitrary views installed late, messages in any order between pairs, slow disks, torn writes, lost stores and retried changes.
-// Nothing is ever acknowledged before it is on every disk of the view. After healing, the CIBs are equal, and every acknowledged change is applied exactly
-// once.
+// Randomized kernel tests: arbitrary views installed late, messages in any order between pairs, slow disks, torn
+// writes, lost stores and retried changes. Nothing is ever acknowledged before it is on every disk of the view. After
+// healing, the CIBs are equal, and every acknowledged change is applied exactly once.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,5 @@
-// The host of the node machine: effects are performed and their outcomes fed back, a stall blocks everything until the network thread has confirmed the view,
-// and a bug or an exit terminates the node once.
+// The host of the node machine: effects are performed and their outcomes fed back, a stall blocks everything until the
+// network thread has confirmed the view, and a bug or an exit terminates the node once.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

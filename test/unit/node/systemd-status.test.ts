@@ -1,4 +1,5 @@
-// Notifications to systemd: each is sent once and retried on failure, and watchdog keepalives come only from a live node.
+// Notifications to systemd: each is sent once and retried on failure, and watchdog keepalives come only from a live
+// node.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

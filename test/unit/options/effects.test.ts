@@ -1,4 +1,5 @@
-// Tests that every option has an effect on a running cluster, or is reported as having none. A new option needs a scenario.
+// Tests that every option has an effect on a running cluster, or is reported as having none. A new option needs a
+// scenario.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

@@ -1,4 +1,5 @@
-// The tools for attributes, nodes and tickets on a running cluster, here an imitation, and where they differ from Pacemaker's on purpose.
+// The tools for attributes, nodes and tickets on a running cluster, here an imitation, and where they differ from
+// Pacemaker's on purpose.
 
 import assert from "node:assert/strict";
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Tests the output of the stand-ins for Corosync's tools where a running test cluster does not lead: an arbiter, and a lost link.
+// Tests the output of the stand-ins for Corosync's tools where a running test cluster does not lead: an arbiter, and a
+// lost link.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// crm_mon on a file and on a running node. The comparison with Pacemaker's output is in test/interop/output-judge.test.ts.
+// crm_mon on a file and on a running node. The comparison with Pacemaker's output is in
+// test/interop/output-judge.test.ts.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

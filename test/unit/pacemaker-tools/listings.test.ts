@@ -42,7 +42,10 @@ function state(name: string, histories: string[] = [], standing = MEMBER, attrib
     <lrm id="${name}"><lrm_resources>${histories.join("")}</lrm_resources></lrm></node_state>`;
 }
 
-/** Runs a command line on a cluster whose members are the nodes named nN in `states`. `edit` changes the text of its CIB. */
+/**
+ * Runs a command line on a cluster whose members are the nodes named nN in `states`. `edit` changes the text of its
+ * CIB.
+ */
 function clusterOf(resources: string, ...states: string[]) {
   const names = states.flatMap((text) => /uname="(n\d)"/.exec(text)?.[1] ?? []);
   const cib = `<cib crm_feature_set="3.16.2" validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0"

@@ -1,4 +1,5 @@
-// Tests that while a node is away with its services running, their dependents on other nodes keep running and stay managed.
+// Tests that while a node is away with its services running, their dependents on other nodes keep running and stay
+// managed.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// Tests that a cleanup of healthy resources only probes them again, whatever their constraints and whichever probe is slow.
+// Tests that a cleanup of healthy resources only probes them again, whatever their constraints and whichever probe is
+// slow.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,5 @@
-// Tests a coordinator failure between the two steps of a cleanup: clearing the history on the nodes, and in the status. The resource must then be probed again,
-// and its old status must not be trusted.
+// Tests a coordinator failure between the two steps of a cleanup: clearing the history on the nodes, and in the status.
+// The resource must then be probed again, and its old status must not be trusted.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,5 @@
-// Test harness for whole node machines under scripted membership and virtual time. Messages take one millisecond, agent and device calls a few. The test
-// supplies the views.
+// Test harness for whole node machines under scripted membership and virtual time. Messages take one millisecond, agent
+// and device calls a few. The test supplies the views.
 
 import { createHash } from "node:crypto";
 import { formatXml } from "../../../runtime/formats/xml.ts";

@@ -1,4 +1,5 @@
-// Tests storage fencing: which nodes are unfenced and when, and that nothing runs twice, or on a node that was cut off and has not rebooted.
+// Tests storage fencing: which nodes are unfenced and when, and that nothing runs twice, or on a node that was cut off
+// and has not rebooted.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

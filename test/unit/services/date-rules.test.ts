@@ -1,4 +1,5 @@
-// Rules in attribute sets, in a running cluster: the controller and the fencer follow them as the scheduler does, without a change of the CIB.
+// Rules in attribute sets, in a running cluster: the controller and the fencer follow them as the scheduler does,
+// without a change of the CIB.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

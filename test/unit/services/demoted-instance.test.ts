@@ -1,4 +1,5 @@
-// After a switchover, the demoted instance is restarted like the others: on request or for new parameters, and not otherwise.
+// After a switchover, the demoted instance is restarted like the others: on request or for new parameters, and not
+// otherwise.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

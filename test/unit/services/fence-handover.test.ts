@@ -1,4 +1,5 @@
-// Tests that an operator's fence request or confirmation survives a change of coordinator, and lasts no longer than it should.
+// Tests that an operator's fence request or confirmation survives a change of coordinator, and lasts no longer than it
+// should.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// Tests the fence race of two partitioned nodes: one has enough of a head start to survive, and the configuration can choose which.
+// Tests the fence race of two partitioned nodes: one has enough of a head start to survive, and the configuration can
+// choose which.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

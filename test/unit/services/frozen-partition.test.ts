@@ -1,4 +1,5 @@
-// Tests that a partition without quorum, which starts nothing, does not stop a healthy service to make room or to move it.
+// Tests that a partition without quorum, which starts nothing, does not stop a healthy service to make room or to move
+// it.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

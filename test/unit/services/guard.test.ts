@@ -1,4 +1,5 @@
-// Tests that clients cannot change safety state: neither the records in the configuration nor the status of an absent node.
+// Tests that clients cannot change safety state: neither the records in the configuration nor the status of an absent
+// node.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -127,7 +128,10 @@ describe("a node that may run a service and cannot be fenced", () => {
   const configuration = (nodes = "<nodes/>") =>
     `<crm_config/>${nodes}<resources><primitive id="power" class="stonith" type="systole:dummy"/>${WEB}</resources><constraints><rsc_location id="l" rsc="web" node="n3" score="50"/></constraints>`;
 
-  /** web runs on n3. "unseen": the others have restarted since, so n3 has no <node_state>. "lost": before it reported the start. */
+  /**
+   * web runs on n3. "unseen": the others have restarted since, so n3 has no <node_state>. "lost": before it reported
+   * the start.
+   */
   function unclean(how: "unseen" | "lost", prepare: (cluster: Cluster) => void = () => {}): Cluster {
     const cluster = new Cluster(3, configuration());
     if (how === "lost") cluster.agentMs.set("start web", 10_000);

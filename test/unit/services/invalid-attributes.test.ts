@@ -1,4 +1,5 @@
-// Tests transient attributes with characters that no CIB can hold: an operator's are refused, a program's are sanitized.
+// Tests transient attributes with characters that no CIB can hold: an operator's are refused, a program's are
+// sanitized.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

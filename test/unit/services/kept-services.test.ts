@@ -9,7 +9,9 @@ import { Cluster } from "./cluster.ts";
 const ALL: readonly NodeId[] = [1, 2, 3];
 const NO_PROBES = `<nvpair id="o-p" name="enable-startup-probes" value="false"/>`;
 
-/** web runs on n3 and would start on n1 if it counted as stopped. `probes`: every probe since, as "resource on node". */
+/**
+ * web runs on n3 and would start on n1 if it counted as stopped. `probes`: every probe since, as "resource on node".
+ */
 function started(options: string, discovery = "always"): { cluster: Cluster; probes: string[] } {
   const dummy = (id: string) => `<primitive id="${id}" class="ocf" provider="systole" type="dummy"/>`;
   const cluster = new Cluster(

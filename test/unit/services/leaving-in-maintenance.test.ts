@@ -1,5 +1,5 @@
-// Tests the usual upgrade: maintenance on, a node's software restarts, maintenance off. The services keep running, are not recovered elsewhere, and no node is
-// fenced.
+// Tests the usual upgrade: maintenance on, a node's software restarts, maintenance off. The services keep running, are
+// not recovered elsewhere, and no node is fenced.
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";

@@ -1,5 +1,5 @@
-// Tests a fence device that reports "off" for a live node. Nothing may run twice where the lie is detectable; otherwise it is noticed as soon as the node
-// returns.
+// Tests a fence device that reports "off" for a live node. Nothing may run twice where the lie is detectable; otherwise
+// it is noticed as soon as the node returns.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -59,7 +59,10 @@ const skipPacemaker =
   skipIfQuick ||
   (spawnSync("crm_simulate", ["--version"]).status !== 0 && "missing: crm_simulate (pacemaker-cli-utils)");
 
-/** Pacemaker's crm_simulate plans nothing for this node's CIB. Where it cannot judge, the test below is reported as skipped. */
+/**
+ * Pacemaker's crm_simulate plans nothing for this node's CIB. Where it cannot judge, the test below is reported as
+ * skipped.
+ */
 function assertNothingToDo(cluster: Cluster, id: number): void {
   if (skipPacemaker) return;
   const directory = mkdtempSync(join(tmpdir(), "systole-node-"));

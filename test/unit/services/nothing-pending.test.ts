@@ -1,5 +1,6 @@
-// Kills the coordinator or changes the view at every point of a transition: before an operation is sent, in transit, while it runs, while its result is in
-// transit, and afterwards. In the end everything runs once, nothing is pending, and the status is correct and equal on all nodes.
+// Kills the coordinator or changes the view at every point of a transition: before an operation is sent, in transit,
+// while it runs, while its result is in transit, and afterwards. In the end everything runs once, nothing is pending,
+// and the status is correct and equal on all nodes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -7,7 +7,9 @@ import { Cluster } from "./cluster.ts";
 const OPTIONS = `<crm_config><cluster_property_set id="o"><nvpair id="o-f" name="stonith-enabled" value="false"/></cluster_property_set></crm_config><nodes/>`;
 const CLONE = `<clone id="c"><meta_attributes id="m"><nvpair id="m1" name="promotable" value="true"/><nvpair id="m2" name="notify" value="true"/></meta_attributes><primitive id="db" class="ocf" provider="systole" type="stateful"/></clone>`;
 
-/** Which notifications each node had of the promotion. `scoresAtMs`: when, after its begin, promote sets another score. */
+/**
+ * Which notifications each node had of the promotion. `scoresAtMs`: when, after its begin, promote sets another score.
+ */
 function notificationsOf(scoresAtMs: readonly number[]): string[] {
   const cluster = new Cluster(3, `${OPTIONS}<resources>${CLONE}</resources><constraints/>`);
   cluster.agentMs.set("promote db", 500);
@@ -41,7 +43,9 @@ for (const scoresAtMs of [[], [0], [50, 400], [495, 500, 505]]) {
 const POWER = `<primitive id="power" class="stonith" type="systole:dummy"><instance_attributes id="p"><nvpair id="p1" name="pcmk_host_list" value="n1,n2,n3"/></instance_attributes></primitive>`;
 const FENCED_AND_REPLACED = ["demote", "stop", "promote"].flatMap((name) => [`pre-${name}`, `post-${name}`]);
 
-/** The notifications that n3 gets after `fault` has hit n2, which was promoted. A repeated pre-notification counts once. */
+/**
+ * The notifications that n3 gets after `fault` has hit n2, which was promoted. A repeated pre-notification counts once.
+ */
 function notifiedAfter(fault: (cluster: Cluster) => void): string[] {
   const cluster = new Cluster(3, `<crm_config/><nodes/><resources>${POWER}${CLONE}</resources><constraints/>`);
   cluster.start(1, 2, 3);

@@ -1,4 +1,5 @@
-// Tests that a rebooted machine needs no fence for its earlier incarnation, and that its new incarnation is not fenced in its place.
+// Tests that a rebooted machine needs no fence for its earlier incarnation, and that its new incarnation is not fenced
+// in its place.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

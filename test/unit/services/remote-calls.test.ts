@@ -1,4 +1,5 @@
-// Tests that device responses go to the coordinator incarnation that requested them, and that call numbers are unique across incarnations.
+// Tests that device responses go to the coordinator incarnation that requested them, and that call numbers are unique
+// across incarnations.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// Services that are found running again, after a cleanup or after `stop --keep-services` and a start, are not disturbed.
+// Services that are found running again, after a cleanup or after `stop --keep-services` and a start, are not
+// disturbed.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

@@ -1,4 +1,5 @@
-// Tests `systole cluster stop` and `start` on the nodes: an ordered shutdown, days without power, and a return to the same placement.
+// Tests `systole cluster stop` and `start` on the nodes: an ordered shutdown, days without power, and a return to the
+// same placement.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// Tests the startup grace period for nodes that were never seen. Later recoveries and stops do not wait for them again under each new coordinator.
+// Tests the startup grace period for nodes that were never seen. Later recoveries and stops do not wait for them again
+// under each new coordinator.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// Tests the validation of changes: the vote count is part of the committed configuration, and changes that could lose acknowledged data are refused.
+// Tests the validation of changes: the vote count is part of the committed configuration, and changes that could lose
+// acknowledged data are refused.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -6,7 +6,10 @@ import { PID_PERMISSIONS } from "../pids.ts";
 /** For pid files, and briefly for environment files. Like the containers' processes, it does not survive a reboot. */
 export const RUNTIME_DIRECTORY = "/run/systole-containers";
 
-/** With these, Podman would restart the container, delete volumes or another container, or hide the container from the agent. */
+/**
+ * With these, Podman would restart the container, delete volumes or another container, or hide the container from the
+ * agent.
+ */
 const RESERVED_OPTIONS = ["restart", "rm", "rmi", "replace", "name", "pull", "detach", "pidfile", "pid"];
 
 export const parameters = Type.Object({

@@ -68,7 +68,8 @@ async function describeExit(ctx: Ctx, container: Container, timeoutMs: number): 
 }
 
 export async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation> {
-  const [podmanMs, healthMs] = [timeoutMs * PODMAN_SHARE, Math.ceil(timeoutMs * HEALTH_SHARE)];
+  const podmanMs = timeoutMs * PODMAN_SHARE;
+  const healthMs = Math.ceil(timeoutMs * HEALTH_SHARE);
   const container = await inspect(ctx, podmanMs).catch((error: Error) => error);
   const { wasStarted, main } = await readPidFile(ctx);
 

@@ -1,4 +1,5 @@
-// Finds, creates and removes the resource's container. Sources: podman-run(1), podman-stop(1), podman-rm(1), and the behaviour of Podman 4.3.
+// Finds, creates and removes the resource's container. Sources: podman-run(1), podman-stop(1), podman-rm(1), and the
+// behaviour of Podman 4.3.
 
 import { AgentError, quotedOutput } from "systole/sdk";
 import { commandLine, type LiveProcess, liveProcess } from "../pids.ts";
@@ -89,7 +90,10 @@ export function environmentFile(ctx: Ctx): string {
   return `${[...environment, secretEnvironment].join("\n")}\n`;
 }
 
-/** Variables go through a file: arguments are visible to all users, and in its own environment, HOME or PATH would affect Podman. */
+/**
+ * Variables go through a file: arguments are visible to all users, and in its own environment, HOME or PATH would
+ * affect Podman.
+ */
 export async function runContainer(ctx: Ctx): Promise<void> {
   const { image, command, ports, volumes, network, options } = ctx.params;
   const variables = runtimeFile(ctx, "env");

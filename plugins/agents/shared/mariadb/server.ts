@@ -5,7 +5,10 @@ import type { Health } from "../http.ts";
 import { type LiveProcess, liveProcess } from "../pids.ts";
 import type { Ctx } from "./manifest.ts";
 
-/** The server drops its privileges itself, after it has raised its limits. `--pid-file` would also rename the binary logs. */
+/**
+ * The server drops its privileges itself, after it has raised its limits. `--pid-file` would also rename the binary
+ * logs.
+ */
 export function serverArguments({ params }: Ctx): string[] {
   const { configuration, user, dataDirectory, socket } = params;
   return [`--defaults-file=${configuration}`, `--user=${user}`, `--datadir=${dataDirectory}`, `--socket=${socket}`];
@@ -22,7 +25,10 @@ export async function createSocketDirectory({ params, run }: Ctx): Promise<void>
   await run("install", ["-d", "-o", params.user, directory]);
 }
 
-/** Logs in as the system user, whom the socket identifies without a password. A refusal proves that the server works, too. */
+/**
+ * Logs in as the system user, whom the socket identifies without a password. A refusal proves that the server works,
+ * too.
+ */
 export async function ping({ params: { socket, user }, run }: Ctx, timeoutMs: number): Promise<Health> {
   // TLS protects nothing on a socket, and fails if the client cannot meet the server's settings.
   const args = ["--no-defaults", "--skip-ssl", "--protocol=socket", `--socket=${socket}`, `--user=${user}`, "ping"];
@@ -69,7 +75,10 @@ export async function describeExit(ctx: Ctx, { ended = "It has exited", output =
   return errors === undefined ? ended : `${ended.split(";")[0]}${quotedOutput(errors.join(" / "))}`;
 }
 
-/** A server on this data that the cluster has not started, such as the distribution's unit. Valid only while the instance has no daemon. */
+/**
+ * A server on this data that the cluster has not started, such as the distribution's unit. Valid only while the
+ * instance has no daemon.
+ */
 export async function strayServer(ctx: Ctx): Promise<LiveProcess | undefined> {
   const { dataDirectory, user } = ctx.params;
   const { code, stdout, stderr } = await ctx.run("pgrep", ["-x", "-u", user, "mariadbd|mysqld"], {

@@ -44,7 +44,9 @@ export async function stand(ctx: Ctx, own: Position, isImminent: boolean, penalt
   return isFull ? { newer, degraded: "It cannot be promoted, because its disk is full. Free disk space." } : { newer };
 }
 
-/** Monitors a standby. `reading`: undefined until it accepts connections. `isImminent`: a promotion is about to begin. */
+/**
+ * Monitors a standby. `reading`: undefined until it accepts connections. `isImminent`: a promotion is about to begin.
+ */
 export async function monitorCandidate(
   ctx: Ctx,
   reading: Reading | undefined,

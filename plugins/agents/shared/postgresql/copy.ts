@@ -120,7 +120,8 @@ export async function reportTransfer(ctx: Ctx, job: Transfer): Promise<ResourceR
   const plan = job === "copying" ? await currentPlan(ctx) : undefined;
   if (plan === undefined) return { state: "running", detail: job, degraded };
 
-  let [copiedBytes, totalBytes] = [0, 0];
+  let copiedBytes = 0;
+  let totalBytes = 0;
   for (const { target, bytes } of directoriesOf(plan)) {
     const { stdout } = await ctx.run("du", ["-sb", target], { user: ctx.params.user, allowFailure: true });
     copiedBytes += Number.parseInt(stdout, 10) || 0;

@@ -1,4 +1,5 @@
-// Repairs a standby that has exited because it cannot replay its WAL. The cause is read from the files that it left, since its log may be anywhere.
+// Repairs a standby that has exited because it cannot replay its WAL. The cause is read from the files that it left,
+// since its log may be anywhere.
 
 import type { ResourceReport } from "systole/sdk";
 import { isAdmitted } from "../replication/follower.ts";
@@ -22,7 +23,10 @@ import { hasWrittenControl } from "./server.ts";
 import { bringUp, NEEDED_DIRECTORY } from "./startup.ts";
 import { diagnose } from "./upstream.ts";
 
-/** State key for a server that was restarted after a failed replay, until it streams. Its value is the primary's limits at that time. */
+/**
+ * State key for a server that was restarted after a failed replay, until it streams. Its value is the primary's limits
+ * at that time.
+ */
 export const RESTARTED = "restarted";
 
 /** Whether the data is the reason for the exit, rather than the configuration, a signal or a full disk. */
@@ -42,7 +46,10 @@ async function isDataAtFault(ctx: Ctx, control: Control, primary: Peer | undefin
   return diagnosis === "diverged" || diagnosis === "diverged-long-ago";
 }
 
-/** Restarts such a standby, or else copies it. Undefined for any other exit. `ended`: how it exited; undefined after a stop. */
+/**
+ * Restarts such a standby, or else copies it. Undefined for any other exit. `ended`: how it exited; undefined after a
+ * stop.
+ */
 export async function repairFailedReplay(ctx: Ctx, ended: string | undefined): Promise<ResourceReport | undefined> {
   if (ended === undefined || !(await hasData(ctx)) || !(await isStandby(ctx))) return undefined;
   const control = await readControl(ctx);
@@ -56,7 +63,8 @@ export async function repairFailedReplay(ctx: Ctx, ended: string | undefined): P
     return (await bringUp(ctx)) ?? RECOVERING;
   }
 
-  // A restart takes over limits that the primary has raised. PostgreSQL can also panic when it drops a partial record at a timeline switch.
+  // A restart takes over limits that the primary has raised. PostgreSQL can also panic when it drops a partial record
+  // at a timeline switch.
   const limits = [...control.limits.values()].join();
   if (limits !== (await ctx.state.get(RESTARTED))) {
     ctx.log.warn(`Starting the standby again. ${ended}`);

@@ -1,4 +1,5 @@
-// What a PostgreSQL instance does while its server is down. Each job runs as the instance's daemon, so no operation blocks on it.
+// What a PostgreSQL instance does while its server is down. Each job runs as the instance's daemon, so no operation
+// blocks on it.
 
 import type { ResourceReport } from "systole/sdk";
 import { SCORES } from "../replication/election.ts";

@@ -1,5 +1,5 @@
-// Plans and installs a copy of a database's directories: data, WAL and tablespaces. Each is staged next to its target, and renamed into place when the copy is
-// complete.
+// Plans and installs a copy of a database's directories: data, WAL and tablespaces. Each is staged next to its target,
+// and renamed into place when the copy is complete.
 
 import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import { ENGLISH } from "./files.ts";
@@ -132,7 +132,9 @@ async function checkFreeSpace(ctx: Ctx, directories: readonly Directory[]): Prom
   }
 }
 
-/** Chooses a place for each directory of the primary, or rejects with the obstacle. It removes only an unfinished copy. */
+/**
+ * Chooses a place for each directory of the primary, or rejects with the obstacle. It removes only an unfinished copy.
+ */
 export async function planCopy(ctx: Ctx, primary: string): Promise<CopyPlan> {
   const { dataDirectory, walDirectory } = ctx.params;
   const tablespaces = parseJson(await sql(ctx, TABLESPACES, primary));
@@ -174,7 +176,10 @@ async function setAside(ctx: Ctx, path: string, suffix: string): Promise<void> {
   ctx.log.warn(`The replaced data is kept in ${path}${suffix}. Delete it when you do not need it.`);
 }
 
-/** Moves a complete copy into place. The data directory leaves first and arrives last, so a crash leaves no mixture that could start. */
+/**
+ * Moves a complete copy into place. The data directory leaves first and arrives last, so a crash leaves no mixture that
+ * could start.
+ */
 export async function installCopy(ctx: Ctx, { data, linked }: CopyPlan): Promise<void> {
   const suffix = `.kept-${new Date().toISOString().replace(/[-:]|\.\d+/g, "")}`;
   const oldLinks = await linkedPaths(ctx);

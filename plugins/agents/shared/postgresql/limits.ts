@@ -1,4 +1,5 @@
-// Reports and undoes the limits that a server has taken over from its primary, although its own configuration has lower ones.
+// Reports and undoes the limits that a server has taken over from its primary, although its own configuration has lower
+// ones.
 
 import { resourceId } from "../replication/peers.ts";
 import { readControl } from "./files.ts";

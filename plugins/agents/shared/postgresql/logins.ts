@@ -1,4 +1,5 @@
-// Checks that a standby could log in to every other node. A stream outlives a change of the password or of pg_hba.conf, so only the next failover would show it.
+// Checks that a standby could log in to every other node. A stream outlives a change of the password or of pg_hba.conf,
+// so only the next failover would show it.
 
 import { matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import { readPeers } from "../replication/peers.ts";

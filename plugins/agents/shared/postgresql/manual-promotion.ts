@@ -1,4 +1,5 @@
-// Tracks a standby that was promoted manually and not adopted by the cluster. It may hold the only copy of its commits, so it is never rewound.
+// Tracks a standby that was promoted manually and not adopted by the cluster. It may hold the only copy of its commits,
+// so it is never rewound.
 
 import { isManuallyPromoted, recordManualPromotion } from "../replication/election.ts";
 import { readRecord } from "../replication/record.ts";

@@ -1,4 +1,5 @@
-// Checks whether an instance could start on this node. An empty data directory is no problem: the start copies the primary.
+// Checks whether an instance could start on this node. An empty data directory is no problem: the start copies the
+// primary.
 
 import { checkAll, checkDaemon, type PreflightResult } from "systole/sdk";
 import { hasData } from "./files.ts";

@@ -18,7 +18,10 @@ import { stopServer } from "./shutdown.ts";
 import { dropSlotsBeyondSql } from "./slots.ts";
 import { recordForks } from "./timelines.ts";
 
-/** WAL that a slot may retain for an absent standby, unless `max_slot_wal_keep_size` is set. That setting would also bind the slots of backups. */
+/**
+ * WAL that a slot may retain for an absent standby, unless `max_slot_wal_keep_size` is set. That setting would also
+ * bind the slots of backups.
+ */
 const MAX_HELD_BYTES = 4 * 1024 ** 3;
 
 export async function measurePrimary(ctx: Ctx, reading: Reading): Promise<Measurement> {

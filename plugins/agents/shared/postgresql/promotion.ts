@@ -1,4 +1,5 @@
-// Makes a PostgreSQL instance the primary: a standby by a promotion that is verified before and afterwards, a resting primary by a plain start.
+// Makes a PostgreSQL instance the primary: a standby by a promotion that is verified before and afterwards, a resting
+// primary by a plain start.
 
 import { AgentError, pollUntil } from "systole/sdk";
 import { claimPrimary, isAccepted, SCORES } from "../replication/election.ts";
@@ -73,7 +74,10 @@ export async function resume(ctx: Ctx): Promise<void> {
   await announce(ctx, claimed);
 }
 
-/** Records the new timeline, if it has all that the claim promised. No other copy is rewound before that. Resolves with false until recovery has ended. */
+/**
+ * Records the new timeline, if it has all that the claim promised. No other copy is rewound before that. Resolves with
+ * false until recovery has ended.
+ */
 export async function confirmPromotion(ctx: Ctx, claimed: ReplicationRecord): Promise<boolean> {
   const text = await sql(ctx, NEW_TIMELINE);
   if (text === "") return false;
@@ -97,7 +101,8 @@ export async function confirmPromotion(ctx: Ctx, claimed: ReplicationRecord): Pr
 async function untilPromoted(ctx: Ctx, claimed: ReplicationRecord): Promise<void> {
   await pollUntil(ctx, { interval: POLL_MS }, async (waitedMs) => {
     await rejectIfExited(ctx);
-    // A standby whose connection has just failed sleeps out wal_retrieve_retry_interval, even after it has seen the request.
+    // A standby whose connection has just failed sleeps out wal_retrieve_retry_interval, even after it has seen the
+    // request.
     if (waitedMs === WAKE_AFTER_MS) await ctx.daemon.signal("SIGHUP");
     if (await isStandby(ctx)) return false;
 

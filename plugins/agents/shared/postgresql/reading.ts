@@ -26,7 +26,10 @@ const Reading = Type.Object({
   database: Type.String(),
   /** The timeline, as in the names of WAL files. */
   history: Type.String(),
-  /** What a standby's replay does. `idle`: it waits for WAL. `blocked`: by a query. `delayed`: by `recovery_min_apply_delay`. */
+  /**
+   * What a standby's replay does. `idle`: it waits for WAL. `blocked`: by a query. `delayed`: by
+   * `recovery_min_apply_delay`.
+   */
   replay: Type.Union([
     Type.Literal("idle"),
     Type.Literal("working"),
@@ -42,7 +45,10 @@ const Reading = Type.Object({
   isStreaming: Type.Boolean(),
   /** Time since the primary's last message, while streaming. */
   silenceMs: Type.Number(),
-  /** A promotion could end before the end of the WAL. Only a server that an earlier release has started can have a recovery target. */
+  /**
+   * A promotion could end before the end of the WAL. Only a server that an earlier release has started can have a
+   * recovery target.
+   */
   hasTarget: Type.Boolean(),
   /** `synchronous_standby_names`; empty if no role's `synchronous_commit` waits for standbys. */
   standbyNames: Type.String(),
@@ -82,7 +88,8 @@ const ARCHIVER = `CASE WHEN current_setting('archive_mode') = 'on' THEN json_bui
 /**
  * A receiver reports streaming before the primary has agreed, so it must also have received something.
  * A diverged standby confirms the end of its own WAL, so only what was sent to it counts.
- * The order matters: `applied` is final if the replay was idle before, and the archiver knows each segment before `offset`.
+ * The order matters: `applied` is final if the replay was idle before, and the archiver knows each segment before
+ * `offset`.
  */
 const READING = `WITH settings AS (SELECT name, setting, source FROM pg_settings)
 SELECT json_strip_nulls(json_build_object('isPrimary', NOT r, 'database', (pg_control_system()).system_identifier::text,

@@ -31,7 +31,9 @@ export async function untilReplayed(ctx: Ctx, first: Reading): Promise<Reading |
   }
 }
 
-/** Restarts the standby so that nothing pauses or delays its replay, and no history file leads it into another timeline. */
+/**
+ * Restarts the standby so that nothing pauses or delays its replay, and no history file leads it into another timeline.
+ */
 export async function replayPinned(ctx: Ctx, history: string): Promise<Reading> {
   await stopServer(ctx);
   await startStandby(ctx, [`--recovery_target_timeline=${timelineOf(history)}`, "--recovery_min_apply_delay=0"]);

@@ -1,5 +1,6 @@
-// A primary that has stopped cleanly, and has no successor, rests: it stands for election with its server down. A start as a standby would be a recovery, which
-// empties unlogged tables and leaves data that pg_upgrade refuses. Its promotion starts the server as a primary, in the same timeline.
+// A primary that has stopped cleanly, and has no successor, rests: it stands for election with its server down. A start
+// as a standby would be a recovery, which empties unlogged tables and leaves data that pg_upgrade refuses. Its
+// promotion starts the server as a primary, in the same timeline.
 
 import type { ResourceReport } from "systole/sdk";
 import { hasRegressed } from "../replication/follower.ts";
@@ -11,7 +12,9 @@ import { currentJob, idle } from "./jobs.ts";
 import type { Ctx } from "./parameters.ts";
 import { isRestored } from "./restored.ts";
 
-/** State key for the checkpoint from which a primary was last started. If the data is there again, it was rolled back. */
+/**
+ * State key for the checkpoint from which a primary was last started. If the data is there again, it was rolled back.
+ */
 const RESUMED = "resumed";
 /** State key: since when it rests. */
 const SINCE = "resting-since";

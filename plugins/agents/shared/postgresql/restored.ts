@@ -1,4 +1,5 @@
-// Detects a data directory that was restored from a backup. However recent, it may lack commits that this node has acknowledged.
+// Detects a data directory that was restored from a backup. However recent, it may lack commits that this node has
+// acknowledged.
 
 import type { Ctx } from "./parameters.ts";
 

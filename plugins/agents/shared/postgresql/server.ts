@@ -6,7 +6,10 @@ import { hasFile, isReady, readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 
 const TARGETS = ["", "_lsn", "_name", "_time", "_xid"].map((suffix) => `recovery_target${suffix}`);
-/** A recovery target would end a promotion early, and discard the commits after it. As options, these do not stay with the data. */
+/**
+ * A recovery target would end a promotion early, and discard the commits after it. As options, these do not stay with
+ * the data.
+ */
 const STANDBY_OPTIONS = [
   ...TARGETS.map((name) => `--${name}=`),
   "--recovery_target_timeline=latest",

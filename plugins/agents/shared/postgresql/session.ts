@@ -1,5 +1,5 @@
-// Runs SQL on the local server or on another node's, and finds out why the local one does not answer. Messages are only shown, never interpreted: they are in
-// the server's language.
+// Runs SQL on the local server or on another node's, and finds out why the local one does not answer. Messages are only
+// shown, never interpreted: they are in the server's language.
 
 import { AgentError } from "systole/sdk";
 import { addressOf } from "../replication/parameters.ts";
@@ -59,7 +59,9 @@ export function connectionTo({ params }: Ctx, node: string): string {
   return `${given.join(" ")} connect_timeout=${MIN_TIMEOUT_S}`;
 }
 
-/** For a program that mostly reads. With the system's keepalive defaults, it would wait two hours for a dead primary. */
+/**
+ * For a program that mostly reads. With the system's keepalive defaults, it would wait two hours for a dead primary.
+ */
 export function keepaliveConnectionTo(ctx: Ctx, node: string): string {
   return `${connectionTo(ctx, node)} keepalives_idle=10 keepalives_interval=5 keepalives_count=4 tcp_user_timeout=30000`;
 }
@@ -105,7 +107,8 @@ async function contextSwitches({ daemon, fs }: Ctx): Promise<string | undefined>
 
 async function whyNoConnection(ctx: Ctx): Promise<Unavailability> {
   const { socket, port, user } = ctx.params;
-  const [switches, remainingMs] = [await contextSwitches(ctx), ctx.remainingMs()];
+  const switches = await contextSwitches(ctx);
+  const remainingMs = ctx.remainingMs();
   const code = await ping(ctx, localConnection(ctx));
   if (code === PING.accepting) return "refusing";
   if (code === PING.rejecting) return "recovering";
@@ -140,7 +143,10 @@ export async function replicationLoginError(ctx: Ctx, node: string): Promise<str
   return code === 0 ? undefined : message;
 }
 
-/** SQL for the content of a file in pg_wal, empty if it is missing. It needs no function beyond those that pg_rewind needs. */
+/**
+ * SQL for the content of a file in pg_wal, empty if it is missing. It needs no function beyond those that pg_rewind
+ * needs.
+ */
 export function walFileSql(nameSql: string): string {
   return `coalesce(encode(pg_read_binary_file('pg_wal/' || ${nameSql}, 0, 1000000, true), 'escape'), '')`;
 }

@@ -1,4 +1,5 @@
-// Manages the agent's settings in postgresql.auto.conf. It edits the file, because a stopped or recovering server accepts no ALTER SYSTEM.
+// Manages the agent's settings in postgresql.auto.conf. It edits the file, because a stopped or recovering server
+// accepts no ALTER SYSTEM.
 
 import type { Ctx } from "./parameters.ts";
 import { connectionTo } from "./session.ts";
@@ -67,7 +68,10 @@ export function waitsFor({ params }: Ctx, inSync: readonly string[]): boolean {
   return params.synchronous === "on" || (params.synchronous === "preferred" && inSync.length > 0);
 }
 
-/** With `waits`, commits wait for any one node. The list does not track node health, so no commit can slip through while it changes. */
+/**
+ * With `waits`, commits wait for any one node. The list does not track node health, so no commit can slip through while
+ * it changes.
+ */
 export async function synchronousSettings(ctx: Ctx, waits: boolean): Promise<Settings> {
   if (ctx.params.synchronous === undefined)
     return (await linesOf(ctx)).some((line) => line.includes(MARK)) ? { synchronous_standby_names: undefined } : {};

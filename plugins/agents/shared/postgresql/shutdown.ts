@@ -24,7 +24,9 @@ const POLLING = backoff(5, 40);
 /** Resolves with whether the server has exited within this time. */
 type ExitWait = (timeoutMs: number) => Promise<boolean>;
 
-/** Empties the archiver's queue, except for the file that it is working on. Resolves with the files that were removed. */
+/**
+ * Empties the archiver's queue, except for the file that it is working on. Resolves with the files that were removed.
+ */
 async function truncateQueue(ctx: Ctx): Promise<readonly string[]> {
   for (;;) {
     const [current, ...rest] = await readQueue(ctx);

@@ -1,4 +1,5 @@
-// SQL for the agent's replication slots: one for each standby on the primary, and one on every server for the WAL that is not archived yet.
+// SQL for the agent's replication slots: one for each standby on the primary, and one on every server for the WAL that
+// is not archived yet.
 
 /** No node's slot has this name. */
 export const ARCHIVE_SLOT = "systole__archive";

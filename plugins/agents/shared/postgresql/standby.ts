@@ -45,7 +45,10 @@ const REPLAY_DETAILS: Readonly<Record<Reading["replay"], string>> = {
   paused: "replay is paused",
 };
 
-/** Starts the repair that a standby needs, or returns why it does not stream. `received`: undefined until it accepts connections. */
+/**
+ * Starts the repair that a standby needs, or returns why it does not stream. `received`: undefined until it accepts
+ * connections.
+ */
 async function repair(ctx: Ctx, primary: Peer, own: Position, received?: number): Promise<ResourceReport | string> {
   const isReady = received !== undefined;
   try {
@@ -70,7 +73,9 @@ async function repair(ctx: Ctx, primary: Peer, own: Position, received?: number)
   }
 }
 
-/** Repairs a copy or rewind that cannot become consistent, because its source was replaced by a primary with less WAL. */
+/**
+ * Repairs a copy or rewind that cannot become consistent, because its source was replaced by a primary with less WAL.
+ */
 async function repairUnready(ctx: Ctx, primary: Peer): Promise<ResourceReport | undefined> {
   const { database, needed } = await readControl(ctx);
   if (needed.offset === 0 || needed.history === (await readRecord(ctx.record))?.history) return undefined;
@@ -136,7 +141,8 @@ export async function monitorFollower(
   if (mayRepair && (await hasManualPromotion(ctx)) && isAdmitted(await readRecord(ctx.record), primary))
     return await replaceData(ctx, `this server was promoted by hand, and may have commits that ${primary.node} lacks.`);
   const isNew = await follow(ctx, primary);
-  // In maintenance, as during an upgrade that changes the settings, no monitor follows the probe. So it reports the state after the reconnect.
+  // In maintenance, as during an upgrade that changes the settings, no monitor follows the probe. So it reports the
+  // state after the reconnect.
   if (isNew && !mayRepair && reading?.isStreaming === true) {
     await ctx.sleep(RECONNECT_MS);
     return await monitorFollower(ctx, await readIfReady(ctx), primary, mayRepair);

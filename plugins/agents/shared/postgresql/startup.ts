@@ -38,8 +38,8 @@ async function obstacle(ctx: Ctx): Promise<string | undefined> {
 }
 
 /**
- * Starts the server as a standby if the data allows it, and then resolves with undefined. Otherwise it begins a job, and reports that.
- * `mayRest`: false if another node is about to be promoted.
+ * Starts the server as a standby if the data allows it, and then resolves with undefined. Otherwise it begins a job,
+ * and reports that. `mayRest`: false if another node is about to be promoted.
  */
 export async function bringUp(ctx: Ctx, mayRest = true): Promise<ResourceReport | undefined> {
   const primary = primaryOf(await readPeers(ctx));

@@ -1,8 +1,12 @@
-// Detects and stops a server on this data that the cluster did not start, such as the distribution's unit. It could accept writes beside the primary.
+// Detects and stops a server on this data that the cluster did not start, such as the distribution's unit. It could
+// accept writes beside the primary.
 
 import type { Ctx } from "./parameters.ts";
 
-/** The process in postmaster.pid, while the instance has no server. `reused`: another process has the pid of a crashed server. */
+/**
+ * The process in postmaster.pid, while the instance has no server. `reused`: another process has the pid of a crashed
+ * server.
+ */
 async function lockHolder({ fs, params, run }: Ctx): Promise<"server" | "reused" | "nobody"> {
   const { dataDirectory, user } = params;
   // A stop must succeed on an unreadable disk.

@@ -1,5 +1,6 @@
-// Gives each promotion a timeline of its own. PostgreSQL takes the first number without a history file, and a lost primary may have used one that never arrived
-// here. So the record keeps where each timeline forked, which is all that its history file says.
+// Gives each promotion a timeline of its own. PostgreSQL takes the first number without a history file, and a lost
+// primary may have used one that never arrived here. So the record keeps where each timeline forked, which is all that
+// its history file says.
 //
 // A restore from the archive stops at the first missing history file. Before such files are written, the server is
 // restarted with a fixed timeline: one that followed them could name the wrong parent.
@@ -43,7 +44,10 @@ function readHistory(ctx: Ctx, history: string, node?: string): Promise<string> 
   return sql(ctx, `SELECT ${walFileSql(`'${history}.history'`)}`, node);
 }
 
-/** Adds the ancestry of the current timeline to a record that lacks it, as after a promotion by hand or by an earlier release. */
+/**
+ * Adds the ancestry of the current timeline to a record that lacks it, as after a promotion by hand or by an earlier
+ * release.
+ */
 export async function recordForks(ctx: Ctx, { database, history }: Pick<Position, "database" | "history">) {
   const isLacking = (record: ReplicationRecord | undefined): record is ReplicationRecord =>
     record?.database === database &&
@@ -80,7 +84,10 @@ async function historyText(ctx: Ctx, history: string, forks: readonly Fork[]): P
   );
 }
 
-/** Writes the history files between two timelines, and resolves with their names. The server must be pinned to its timeline, or it would follow them. */
+/**
+ * Writes the history files between two timelines, and resolves with their names. The server must be pinned to its
+ * timeline, or it would follow them.
+ */
 export async function restoreHistories(ctx: Ctx, after: string, before: string, forks: readonly Fork[]) {
   const { dataDirectory, user } = ctx.params;
   const histories: string[] = [];
@@ -94,7 +101,10 @@ export async function restoreHistories(ctx: Ctx, after: string, before: string, 
   return histories.map((history) => `${history}.history`);
 }
 
-/** Called before a start. A standby would try to follow the newest history file, even one that a failed promotion has left. */
+/**
+ * Called before a start. A standby would try to follow the newest history file, even one that a failed promotion has
+ * left.
+ */
 export async function removeUnusedHistories(ctx: Ctx): Promise<void> {
   const { dataDirectory, user } = ctx.params;
   const restored = (await ctx.state.get(RESTORED_HISTORIES))?.split(" ");

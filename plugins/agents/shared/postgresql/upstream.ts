@@ -1,4 +1,5 @@
-// Connects a standby to its primary, and diagnoses why it does not stream, by comparing its position with the primary's history and WAL.
+// Connects a standby to its primary, and diagnoses why it does not stream, by comparing its position with the primary's
+// history and WAL.
 
 import { AgentError, matchesSchema, parseJson, Type } from "systole/sdk";
 import { registerFollower } from "../replication/follower.ts";
@@ -26,7 +27,10 @@ const UPSTREAM = `SELECT json_build_object('database', (pg_control_system()).sys
 
 const IS_CHECKPOINTED = `SELECT left(redo_wal_file, 8) = left(pg_walfile_name(pg_current_wal_lsn()), 8) FROM pg_control_checkpoint()`;
 
-/** `diverged-long-ago`: the primary has removed the WAL after the fork. pg_rewind would succeed, but its result could never become consistent. */
+/**
+ * `diverged-long-ago`: the primary has removed the WAL after the fork. pg_rewind would succeed, but its result could
+ * never become consistent.
+ */
 export type Diagnosis = "foreign" | "diverged" | "diverged-long-ago" | "wal-removed" | "compatible";
 
 /** Resolves with whether the upstream has changed. */
@@ -59,14 +63,18 @@ export async function diagnose(ctx: Ctx, primary: string, own: Position): Promis
   return (fork?.offset ?? 0) < firstOffset ? "diverged-long-ago" : "diverged";
 }
 
-/** pg_rewind does not see a promotion until the new primary's first checkpoint. Rejects if that takes long; the checkpoint then continues. */
+/**
+ * pg_rewind does not see a promotion until the new primary's first checkpoint. Rejects if that takes long; the
+ * checkpoint then continues.
+ */
 export async function ensureCheckpoint(ctx: Ctx, primary: string): Promise<void> {
   if ((await sql(ctx, IS_CHECKPOINTED, primary)) !== "t") await sql(ctx, CHECKPOINT, primary);
 }
 
 /**
- * Advances the primary by one WAL segment, if it is before `offset`. A standby with a partial record of the old timeline requests the segment with the
- * rest, and detects the fork only when it gets that. An idle primary, or one whose commits wait for this standby, would never get there.
+ * Advances the primary by one WAL segment, if it is before `offset`. A standby with a partial record of the old
+ * timeline requests the segment with the rest, and detects the fork only when it gets that. An idle primary, or one
+ * whose commits wait for this standby, would never get there.
  */
 export async function advanceWal(ctx: Ctx, primary: string, offset: number): Promise<void> {
   const isBehind = `pg_current_wal_flush_lsn() - '0/0' < ${offset}`;

@@ -1,11 +1,15 @@
-// Finds out how far the append-only file of a crashed primary reaches. Its marker is as old as the last monitor after a write, but the file grows by the same commands as the
-// replication stream. So the bytes after the marker are a lower bound of what the primary wrote since: only pings and acknowledgements are not in the file.
+// Finds out how far the append-only file of a crashed primary reaches. Its marker is as old as the last monitor after a
+// write, but the file grows by the same commands as the replication stream. So the bytes after the marker are a lower
+// bound of what the primary wrote since: only pings and acknowledgements are not in the file.
 
 import type { Position } from "../replication/record.ts";
 import { appendOnlyPaths } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 
-/** State key: the last marker that this node wrote, and of the last reading since: the file's size, the time in seconds and the offset. */
+/**
+ * State key: the last marker that this node wrote, and of the last reading since: the file's size, the time in seconds
+ * and the offset.
+ */
 const MARKED_SIZE = "marked-size";
 
 export interface AppendOnlyFile {
@@ -20,7 +24,10 @@ interface Server {
   readonly hasBacklog: boolean;
 }
 
-/** Called after the primary has written a marker for this reading. `idleOffset`: the reading's offset, if the marker was left as it is. */
+/**
+ * Called after the primary has written a marker for this reading. `idleOffset`: the reading's offset, if the marker was
+ * left as it is.
+ */
 export async function recordFileSize(ctx: Ctx, server: Server, marker: Position, idleOffset?: number): Promise<void> {
   // Without a backlog, the offset does not count bytes.
   if (server.appendOnlyFile === undefined || !server.hasBacklog) return;

@@ -1,4 +1,5 @@
-// Monitors a server that is alive but does not serve the agent. A restart would interrupt its clients and cure nothing, so only a frozen server fails.
+// Monitors a server that is alive but does not serve the agent. A restart would interrupt its clients and cure nothing,
+// so only a frozen server fails.
 
 import type { ResourceReport, ResourceState } from "systole/sdk";
 import { publishPosition, SCORES } from "../replication/election.ts";

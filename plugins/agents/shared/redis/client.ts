@@ -18,7 +18,9 @@ export interface Reply {
   readonly text: string;
 }
 
-/** `script`: one is running. `slow`: it has answered, but not everything in time. `silent`: it has not answered at all. */
+/**
+ * `script`: one is running. `slow`: it has answered, but not everything in time. `silent`: it has not answered at all.
+ */
 export type Unavailability = "login" | "refused" | "script" | "slow" | "silent";
 
 /** The server listens, but does not serve this connection. */

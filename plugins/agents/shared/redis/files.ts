@@ -1,4 +1,5 @@
-// The files of a Redis server that is down: its configuration, its log, its runtime directory, and a damaged append-only file.
+// The files of a Redis server that is down: its configuration, its log, its runtime directory, and a damaged
+// append-only file.
 
 import { AgentError } from "systole/sdk";
 import { recordHighWater } from "../replication/follower.ts";
@@ -34,7 +35,10 @@ export async function lastWarnings(ctx: Ctx): Promise<string> {
   return warnings.length === 0 ? "" : `${file} ends with: ${warnings.join(" ")}`;
 }
 
-/** Creates the directories below /run for the socket and the pid file. They vanish at each boot, and the distribution's unit, which makes them, is disabled. */
+/**
+ * Creates the directories below /run for the socket and the pid file. They vanish at each boot, and the distribution's
+ * unit, which makes them, is disabled.
+ */
 export async function createRuntimeDirectories(ctx: Ctx): Promise<void> {
   for (const setting of ["unixsocket", "pidfile"]) {
     const [, directory] = /^(?:\/var)?(\/run\/.+)\/[^/]+$/.exec((await configured(ctx, setting)) ?? "") ?? [];
@@ -46,7 +50,10 @@ export async function createRuntimeDirectories(ctx: Ctx): Promise<void> {
   }
 }
 
-/** Asks the checkers that come with the server, file by file: given the manifest, that of Valkey 9.1 rejects every snapshot. They run at a low priority. */
+/**
+ * Asks the checkers that come with the server, file by file: given the manifest, that of Valkey 9.1 rejects every
+ * snapshot. They run at a low priority.
+ */
 async function isDamaged(ctx: Ctx, directory: string, manifest: string): Promise<boolean> {
   const { program, user } = ctx.params;
   const options = { user, allowFailure: true };
@@ -62,8 +69,9 @@ async function isDamaged(ctx: Ctx, directory: string, manifest: string): Promise
 }
 
 /**
- * After a server has exited while it was starting: sets a damaged append-only file aside if there is a primary to copy, and resolves with whether it did.
- * A power loss can damage the file, and so does Redis 7.0 itself when its disk is full.
+ * After a server has exited while it was starting: sets a damaged append-only file aside if there is a primary to copy,
+ * and resolves with whether it did. A power loss can damage the file, and so does Redis 7.0 itself when its disk is
+ * full.
  */
 export async function setDamagedDataAside(ctx: Ctx): Promise<boolean> {
   const primary = await primaryToCopy(ctx);

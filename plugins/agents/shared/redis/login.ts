@@ -9,7 +9,10 @@ export async function liveSetting(redis: Connection, name: string): Promise<stri
   return isError ? "" : (text.split("\n")[1] ?? "");
 }
 
-/** Whether the server's configuration logs in as another user than the agent does. The agent's password would not fit then. */
+/**
+ * Whether the server's configuration logs in as another user than the agent does. The agent's password would not fit
+ * then.
+ */
 async function hasOwnLogin({ params: { aclUser = "default" } }: Ctx, redis: Connection): Promise<boolean> {
   const user = await liveSetting(redis, "masteruser");
   if (user !== "") return user !== aclUser;

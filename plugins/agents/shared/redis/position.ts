@@ -1,5 +1,6 @@
-// Determines the replication position of a Redis server. Its replication id and offset are lost in a restart from an append-only file, so the primary also
-// keeps a marker in the data: a function library, which is replicated and persisted but is not a key.
+// Determines the replication position of a Redis server. Its replication id and offset are lost in a restart from an
+// append-only file, so the primary also keeps a marker in the data: a function library, which is replicated and
+// persisted but is not a key.
 
 import type { Position, ReplicationRecord } from "../replication/record.ts";
 import type { Command } from "./client.ts";

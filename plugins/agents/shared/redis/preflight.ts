@@ -1,4 +1,5 @@
-// Checks whether an instance could start on this node. Redis cannot test its configuration without starting, so only the files are checked.
+// Checks whether an instance could start on this node. Redis cannot test its configuration without starting, so only
+// the files are checked.
 
 import { checkAll, checkDaemon, checkFile, type PreflightResult } from "systole/sdk";
 import { configured } from "./files.ts";

@@ -71,8 +71,9 @@ const WRITE_LIMITS = new Map([
 ]);
 
 /**
- * Resolves with whether the marker was written: Redis 6 has no functions, and a full disk refuses every write. A limit is lifted only within the marker's
- * pipeline, so no client can exploit that. `before` and `after` join that pipeline. `onLimit` learns of each limit that clients run into.
+ * Resolves with whether the marker was written: Redis 6 has no functions, and a full disk refuses every write. A limit
+ * is lifted only within the marker's pipeline, so no client can exploit that. `before` and `after` join that pipeline.
+ * `onLimit` learns of each limit that clients run into.
  */
 async function storeMarker(
   redis: Connection,

@@ -1,4 +1,5 @@
-// Monitors a Redis replica: follows the primary, or stands for election. Following can replace all data, so a foreign database never follows.
+// Monitors a Redis replica: follows the primary, or stands for election. Following can replace all data, so a foreign
+// database never follows.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
 import { refusalAdvice } from "../replication/advice.ts";
@@ -137,7 +138,10 @@ async function refusalOfEmpty(ctx: Ctx): Promise<Refusal | undefined> {
   return { code: "undecided", reason: `it is empty, and data may be on ${[...nodes].join(", ")}` };
 }
 
-/** `own`: undefined for an empty server. `refusal`: a reason that the record cannot know, since it describes the data before a restart. */
+/**
+ * `own`: undefined for an empty server. `refusal`: a reason that the record cannot know, since it describes the data
+ * before a restart.
+ */
 async function candidacy(ctx: Ctx, reading: Reading): Promise<{ own?: Position; refusal?: Refusal | undefined }> {
   const own = await ownPosition(ctx, reading);
   if (await isAccepted(ctx, await readRecord(ctx.record))) return { own: own ?? unknownPosition(reading) };

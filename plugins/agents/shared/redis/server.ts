@@ -11,7 +11,9 @@ import type { Ctx } from "./parameters.ts";
 import { recordPhase } from "./phase.ts";
 import { type Data, detachedPosition, parseMarker, READ_MARKER } from "./position.ts";
 
-/** The upstream while there is no primary. Nothing listens there, so the server accepts no writes and serves no replica. */
+/**
+ * The upstream while there is no primary. Nothing listens there, so the server accepts no writes and serves no replica.
+ */
 const NO_UPSTREAM = ["127.0.0.1", "1"] as const;
 /** State key: whether the local copy had a marker when it last replicated. */
 const MARKED = "marked";

@@ -1,4 +1,5 @@
-// Detects and stops a Redis server that the cluster did not start, such as the distribution's unit. It could accept writes beside the primary.
+// Detects and stops a Redis server that the cluster did not start, such as the distribution's unit. It could accept
+// writes beside the primary.
 
 import { AgentError, pollUntil } from "systole/sdk";
 import { READ_BACKOFF } from "../replication/peers.ts";
@@ -17,7 +18,10 @@ export async function respondingServer(ctx: Ctx): Promise<{ pid: string; configu
   return { pid: infoValue(info, "process_id"), configuration: infoValue(info, "config_file") };
 }
 
-/** The pid of a stray server. One with another configuration file, or on a node that never replicated, does not belong to this resource. */
+/**
+ * The pid of a stray server. One with another configuration file, or on a node that never replicated, does not belong
+ * to this resource.
+ */
 export async function strayServer(ctx: Ctx): Promise<string | undefined> {
   const server = (await hasBeenMember(ctx)) ? await respondingServer(ctx) : undefined;
   return server?.configuration === ctx.params.configuration ? server.pid : undefined;
@@ -38,7 +42,8 @@ export async function stopStrayServer(ctx: Ctx): Promise<void> {
   const { user, killAfter = GRACE_MS } = ctx.params;
   ctx.log.warn(`Stopping a Redis server (pid ${pid}) that the cluster has not started.`);
   const isGone = async (): Promise<boolean> => (await strayServer(ctx)) === undefined;
-  // The pid is only the server's claim, so signals are sent without root privileges. SHUTDOWN also stops another user's server, unless it is renamed.
+  // The pid is only the server's claim, so signals are sent without root privileges. SHUTDOWN also stops another user's
+  // server, unless it is renamed.
   const { code } = await ctx.run("kill", ["-TERM", pid], { user, allowFailure: true });
   if (code !== 0) await withServer(ctx, (redis) => redis.attempt("SHUTDOWN")).catch(() => undefined);
   if (await pollUntil(ctx, { interval: READ_BACKOFF, timeoutMs: killAfter }, isGone)) return;

@@ -1,4 +1,5 @@
-// Decides when a primary may be followed. Following it replaces the local data, so its promotion must have been verified.
+// Decides when a primary may be followed. Following it replaces the local data, so its promotion must have been
+// verified.
 
 import { isAdmitted } from "../replication/follower.ts";
 import { type Peer, primaryOf, readPeers } from "../replication/peers.ts";

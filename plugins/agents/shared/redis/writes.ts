@@ -1,5 +1,5 @@
-// Finds out whether a primary has taken a write since its marker. If not, the marker is still true, and a new one would make every node write to its disks.
-// The offset cannot tell: the primary's pings advance it too.
+// Finds out whether a primary has taken a write since its marker. If not, the marker is still true, and a new one would
+// make every node write to its disks. The offset cannot tell: the primary's pings advance it too.
 
 import { matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import type { Position } from "../replication/record.ts";

@@ -1,4 +1,5 @@
-// Builds the `status` advice for a copy that is not promoted. It suggests accepting data loss only when the cluster cannot recover by itself.
+// Builds the `status` advice for a copy that is not promoted. It suggests accepting data loss only when the cluster
+// cannot recover by itself.
 
 import { formatRefusal, prospects, termOf } from "./election.ts";
 import { type Instance, readPeers, resourceId } from "./peers.ts";

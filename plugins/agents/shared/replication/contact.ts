@@ -1,5 +1,6 @@
-// Tracks a replica's last contact with the primary. The record is only as fresh as the primary's last monitor, and none runs in maintenance.
-// So a replica marks itself out of sync if the primary may have written unmonitored for longer than `maxLag` since that contact.
+// Tracks a replica's last contact with the primary. The record is only as fresh as the primary's last monitor, and none
+// runs in maintenance. So a replica marks itself out of sync if the primary may have written unmonitored for longer
+// than `maxLag` since that contact.
 
 import { matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import type { Instance, Peer } from "./peers.ts";
@@ -45,7 +46,10 @@ async function leaveSyncIfSilent(ctx: Instance, { term, heardMs, isInMaintenance
   });
 }
 
-/** Called by each monitor of a follower. `silenceMs`: time since the primary's last message; undefined unless it streams. */
+/**
+ * Called by each monitor of a follower. `silenceMs`: time since the primary's last message; undefined unless it
+ * streams.
+ */
 export async function recordContact(ctx: Instance, primary: Peer, silenceMs: number | undefined): Promise<void> {
   const term = (await readRecord(ctx.record))?.term;
   if (term === undefined) return;

@@ -1,4 +1,5 @@
-// Primary election: a replica publishes its position, checks whether it may be promoted, and claims the role in the record.
+// Primary election: a replica publishes its position, checks whether it may be promoted, and claims the role in the
+// record.
 
 import { AgentError, pollUntil } from "systole/sdk";
 import { endContact } from "./contact.ts";
@@ -45,7 +46,9 @@ export async function isManuallyPromoted(ctx: Instance, record: ReplicationRecor
   return Math.max(await publishedGeneration(ctx), await termOf(ctx, undefined)) <= record.term;
 }
 
-/** Called when such a server is demoted, or another is about to be promoted. A demotion must continue without quorum. */
+/**
+ * Called when such a server is demoted, or another is about to be promoted. A demotion must continue without quorum.
+ */
 export async function recordManualPromotion(ctx: Instance): Promise<void> {
   await updateRecord(ctx.record, (record) => record && { ...record, rival: ctx.node }).catch((error: unknown) =>
     ctx.log.warn(`The promotion by hand was not recorded: ${String(error)}`),
@@ -130,7 +133,10 @@ export async function publishUnfit(ctx: Instance): Promise<void> {
   await publish(ctx, { role: "replica", term: await termOf(ctx, await readRecord(ctx.record)), isUnfit: true });
 }
 
-/** Whether this is a cut-off primary that a replica may be about to succeed. Its score would otherwise win before theirs are known. */
+/**
+ * Whether this is a cut-off primary that a replica may be about to succeed. Its score would otherwise win before theirs
+ * are known.
+ */
 async function isYielding(ctx: Instance, record: ReplicationRecord | undefined): Promise<boolean> {
   if (record?.primary !== ctx.node || record.cutOffAtMs === undefined) return false;
   if (Math.abs(Date.now() - record.cutOffAtMs) > YIELD_MS) return false;
@@ -212,7 +218,10 @@ export interface PromotionTerms {
   readonly details?: Partial<Pick<ReplicationRecord, "parent" | "floor" | "forks" | "isUnverified">>;
 }
 
-/** The replicas that stay in sync. A primary that returns has outrun those that lack its last writes: they may have been cut off for any time. */
+/**
+ * The replicas that stay in sync. A primary that returns has outrun those that lack its last writes: they may have been
+ * cut off for any time.
+ */
 async function inSyncAfter(ctx: Instance, record: ReplicationRecord, own: Position, peers: readonly Peer[]) {
   if (record.primary !== ctx.node) return record.inSync;
 

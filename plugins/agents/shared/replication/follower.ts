@@ -9,7 +9,10 @@ import { NotCommitted, nodeSet, type Position, type ReplicationRecord, readRecor
 const HIGH_WATER = "high-water";
 const LINK_DOWN_SINCE = "link-down-since";
 
-/** Must precede each connection to a primary: from then on, this replica may hold the only copy of an acknowledged commit. */
+/**
+ * Must precede each connection to a primary: from then on, this replica may hold the only copy of an acknowledged
+ * commit.
+ */
 export async function registerFollower(ctx: Instance): Promise<void> {
   if (!(await publish(ctx, { role: "replica" })))
     throw new NotCommitted("the cluster did not confirm an attribute in time.");
@@ -19,13 +22,19 @@ export async function registerFollower(ctx: Instance): Promise<void> {
   );
 }
 
-/** Whether data may be rewound to this primary or replaced from it. A primary of release 5ee2072 has passed that release's rules. */
+/**
+ * Whether data may be rewound to this primary or replaced from it. A primary of release 5ee2072 has passed that
+ * release's rules.
+ */
 export function isAdmitted(record: ReplicationRecord | undefined, primary: Peer): boolean {
   if (record === undefined || record.primary === primary.node) return record?.isUnverified !== true;
   return (primary.legacy?.generation ?? 0) > record.term;
 }
 
-/** Whether this copy predates a manual promotion. No operator has accepted the loss of its own writes, so it must be kept. */
+/**
+ * Whether this copy predates a manual promotion. No operator has accepted the loss of its own writes, so it must be
+ * kept.
+ */
 export function predatesManualPromotion(record: ReplicationRecord | undefined, own: Position): boolean {
   return own.history < (record?.manualHistory ?? "");
 }
@@ -43,7 +52,10 @@ export async function hasRegressed({ state }: Instance, own: Position): Promise<
   return history !== undefined && (history === own.history ? own.offset < Number(offset) : own.history < history);
 }
 
-/** Whether the link has been down for longer than `maxLag` while the primary's node is online. A fresh break may be the primary's crash. */
+/**
+ * Whether the link has been down for longer than `maxLag` while the primary's node is online. A fresh break may be the
+ * primary's crash.
+ */
 async function isCutOff(ctx: Instance, primary: Peer, isStreaming: boolean): Promise<boolean> {
   const since = await ctx.state.get(LINK_DOWN_SINCE);
   const isDown =
@@ -77,7 +89,10 @@ export async function recordForLegacy(ctx: Instance, primary: Peer, own: Positio
   });
 }
 
-/** Sets the score and builds the report. `problem`: why it does not stream. `penalty`: as for an election. The rest is published. */
+/**
+ * Sets the score and builds the report. `problem`: why it does not stream. `penalty`: as for an election. The rest is
+ * published.
+ */
 export async function reportFollower(
   ctx: Instance,
   primary: Peer,

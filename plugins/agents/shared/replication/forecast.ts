@@ -11,7 +11,8 @@ import { refusalOf } from "./rules.ts";
 export function forecastElection(record: ReplicationRecord, peers: readonly Peer[]): FailoverReport {
   const { primary, database, history, floor, acks, inSync, followers } = record;
   const replicas = peers.filter((peer) => mayFollow(peer) && !peer.notice?.isUnfit).map(({ node }) => node);
-  // The final positions are not known yet. Those in sync will be the newest, and real offsets would change the report at every monitor.
+  // The final positions are not known yet. Those in sync will be the newest, and real offsets would change the report
+  // at every monitor.
   const positions = new Map(
     replicas.map((node) => [node, { database, history, offset: floor + Number(inSync.includes(node)) }]),
   );

@@ -1,5 +1,6 @@
-// The demotion of a primary whose virtual IP has lost its carrier. Replication may use the same cable, and then no replica can get the last writes. Closing the
-// record would leave this node as the only candidate, so the rules for a crash apply instead.
+// The demotion of a primary whose virtual IP has lost its carrier. Replication may use the same cable, and then no
+// replica can get the last writes. Closing the record would leave this node as the only candidate, so the rules for a
+// crash apply instead.
 
 import type { Notification, Run } from "systole/sdk";
 import { addressOf } from "./parameters.ts";
@@ -16,9 +17,13 @@ const NO_ROUTE = 2;
 
 type Primary = Instance & { readonly run: Run; readonly params: { readonly addresses: readonly string[] } };
 
-/** Whether this node's side of the way to that node is down. Silence would not show that: a stalled replica is silent too, and can still get all writes. */
+/**
+ * Whether this node's side of the way to that node is down. Silence would not show that: a stalled replica is silent
+ * too, and can still get all writes.
+ */
 async function isRouteDown({ node, params, run }: Primary, peer: string): Promise<boolean> {
-  const [own, name] = [addressOf(params.addresses, node), addressOf(params.addresses, peer)];
+  const own = addressOf(params.addresses, node);
+  const name = addressOf(params.addresses, peer);
   const resolved = LITERAL_ADDRESS.test(name) ? name : (await run("getent", ["ahosts", name])).stdout;
   // A network manager may have removed the address with the carrier, and left a default route that leads elsewhere.
   const source = LITERAL_ADDRESS.test(own) ? ["from", own] : [];
@@ -28,7 +33,10 @@ async function isRouteDown({ node, params, run }: Primary, peer: string): Promis
   return code === NO_ROUTE || /\blinkdown\b/.test(stdout);
 }
 
-/** Called before each demotion of this node. Resolves with whether a lost carrier is its cause, and has cut off all replicas too. */
+/**
+ * Called before each demotion of this node. Resolves with whether a lost carrier is its cause, and has cut off all
+ * replicas too.
+ */
 export async function checkCutOff(ctx: Primary, { cutOff = [] }: Notification): Promise<boolean> {
   await takeCutOff(ctx);
   if (!cutOff.some(({ node }) => node === ctx.node)) return false;

@@ -23,7 +23,10 @@ export interface ReplicationParameters {
 export type Instance = Context<ReplicationParameters, typeof REPLICATION_PERMISSIONS>;
 
 const Notice = Type.Object({
-  /** `empty`: no usable data and no upstream. `replica` without a position: it follows a primary, or is still reading its log. */
+  /**
+   * `empty`: no usable data and no upstream. `replica` without a position: it follows a primary, or is still reading
+   * its log.
+   */
   role: Type.Union([Type.Literal("primary"), Type.Literal("replica"), Type.Literal("empty")]),
   /** Read after the primary of `term` was gone, so it is final. */
   position: Type.Optional(Position),
@@ -63,7 +66,8 @@ export function resourceId({ resource }: Instance): string {
 
 /** Resolves with whether the cluster has committed the notice in time. */
 export async function publish(ctx: Instance, notice: Notice): Promise<boolean> {
-  const [name, value] = [`replication-${resourceId(ctx)}`, JSON.stringify(notice)];
+  const name = `replication-${resourceId(ctx)}`;
+  const value = JSON.stringify(notice);
   await ctx.attributes.set(name, value);
   const options = { interval: READ_BACKOFF, timeoutMs: COMMIT_TIMEOUT_MS };
   return await pollUntil(ctx, options, async () => (await ctx.attributes.get(name)) === value);

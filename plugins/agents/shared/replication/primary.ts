@@ -56,7 +56,10 @@ const CAUGHT_UP = "caught-up";
 /** State key: the history of a manually promoted primary that a probe has found. */
 const PROBED = "probed-primary";
 
-/** Waits for the connected replicas to confirm the primary's current offset. A connection alone proves nothing: it outlives a cut cable. */
+/**
+ * Waits for the connected replicas to confirm the primary's current offset. A connection alone proves nothing: it
+ * outlives a cut cable.
+ */
 export async function measure(ctx: Instance, first: Sample, sample: () => Promise<Sample>): Promise<Measurement> {
   const hasAll = ({ offset }: Link): boolean => offset >= first.position.offset;
   let last = first;
@@ -100,7 +103,8 @@ export function withFollowers(
   const all = nodeSet([...record.followers, ...followers]);
   if (acks === 0) return { ...record, acks, followers };
   const isNarrower = acks > record.acks || followers.length < all.length;
-  // Everything acknowledged under the old conditions lies before the new floor. Until enough followers have it, the old conditions stay.
+  // Everything acknowledged under the old conditions lies before the new floor. Until enough followers have it, the old
+  // conditions stay.
   if (isNarrower && caughtUp.filter((node) => acknowledging.includes(node)).length >= acks)
     return { ...record, acks, followers, floor: first.position.offset };
   return { ...record, acks: Math.min(acks, record.acks), followers: all };
@@ -112,7 +116,10 @@ export async function recordProbedPrimary(ctx: Instance, history: string): Promi
   if (await isManuallyPromoted(ctx, await readRecord(ctx.record))) await ctx.state.set(PROBED, history);
 }
 
-/** Builds the record for a primary that it does not name: one promoted by release 5ee2072, or manually during maintenance. */
+/**
+ * Builds the record for a primary that it does not name: one promoted by release 5ee2072, or manually during
+ * maintenance.
+ */
 async function adopted(ctx: Instance, record: ReplicationRecord | undefined, { database, history, offset }: Position) {
   const promoted = (await ctx.cluster.instances()).filter(({ role }) => role === "promoted");
   if (promoted.length !== 1 || promoted[0]?.node !== ctx.node) return undefined;
@@ -139,8 +146,8 @@ function confirmingNodes({ last, caughtUp }: Measurement): string[] {
 }
 
 /**
- * `waitsAlone`: commits keep waiting when no replica is left. A replica stays in sync for a while after it has frozen, so only one that has just answered
- * is named. If none has, there is no report: it may be merely slow.
+ * `waitsAlone`: commits keep waiting when no replica is left. A replica stays in sync for a while after it has frozen,
+ * so only one that has just answered is named. If none has, there is no report: it may be merely slow.
  */
 function failoverOf(
   record: ReplicationRecord,
@@ -156,7 +163,10 @@ function failoverOf(
   return candidates.length === 0 && election.candidates.length > 0 ? {} : { failover: { ...election, candidates } };
 }
 
-/** Updates the record and builds the report. `mayWait`: false if commits are about to stop waiting once no replica is in sync. `notice` is published. */
+/**
+ * Updates the record and builds the report. `mayWait`: false if commits are about to stop waiting once no replica is in
+ * sync. `notice` is published.
+ */
 export async function supervise(
   ctx: Instance,
   measurement: Measurement,
@@ -223,7 +233,10 @@ export async function supervise(
   return { record, report: { state: "promoted", detail, figures, ...problem, ...failover } };
 }
 
-/** After a clean stop of the primary, only a copy that reaches `offset` may succeed it. Without quorum, the rules for a crash apply. */
+/**
+ * After a clean stop of the primary, only a copy that reaches `offset` may succeed it. Without quorum, the rules for a
+ * crash apply.
+ */
 export async function closeRecord(
   ctx: Instance,
   history: string,

@@ -1,4 +1,5 @@
-// The durable record of a replicated service: its last primary, and which replicas have its data. The proof is in docs/internals/replication.md.
+// The durable record of a replicated service: its last primary, and which replicas have its data. The proof is in
+// docs/internals/replication.md.
 
 import { AgentError, matchesSchema, parseJson, type SharedRecord, type Static, Type } from "systole/sdk";
 
@@ -41,7 +42,10 @@ const ReplicationRecord = Type.Object({
   isClosed: Type.Boolean(),
   /** As of that stop. */
   backlog: Type.Optional(ArchiveBacklog),
-  /** When the primary stepped down without reaching a replica, by its own clock. The rules for a crash apply, although its data is there. */
+  /**
+   * When the primary stepped down without reaching a replica, by its own clock. The rules for a crash apply, although
+   * its data is there.
+   */
   cutOffAtMs: Type.Optional(Type.Number()),
   /** The replicas that are within the lag limits. */
   inSync: Nodes,
@@ -55,9 +59,15 @@ const ReplicationRecord = Type.Object({
   followers: Nodes,
   /** Counts registrations of followers, so that a registration defeats a concurrent removal. */
   joins: Type.Integer(),
-  /** A node whose server was promoted manually and has since been demoted. It may have accepted writes, unless the primary still runs. */
+  /**
+   * A node whose server was promoted manually and has since been demoted. It may have accepted writes, unless the
+   * primary still runs.
+   */
   rival: Type.Optional(Type.String()),
-  /** The last history that began with a manual promotion. No rule has checked it, so older copies may hold writes that it lacks. */
+  /**
+   * The last history that began with a manual promotion. No rule has checked it, so older copies may hold writes that
+   * it lacks.
+   */
   manualHistory: Type.Optional(Type.String()),
   /** The node whose data an operator has accepted despite a loss. */
   accepted: Type.Optional(Type.String()),
@@ -88,7 +98,10 @@ export async function readRecord(store: SharedRecord): Promise<ReplicationRecord
 
 type Change = ReplicationRecord | undefined;
 
-/** Compare-and-swap loop. `change` returns the new record, or undefined to keep it, and is called again after a conflict. */
+/**
+ * Compare-and-swap loop. `change` returns the new record, or undefined to keep it, and is called again after a
+ * conflict.
+ */
 export async function updateRecord(
   store: SharedRecord,
   change: (record: ReplicationRecord | undefined) => Change | Promise<Change>,

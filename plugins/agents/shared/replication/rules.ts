@@ -30,7 +30,10 @@ export function newerThan(record: ReplicationRecord | undefined, own: Position, 
   return newest !== undefined && compare(record, newest[1], own) > 0 ? newest[0] : undefined;
 }
 
-/** The copies that a candidate competes with. A cut-off primary would outrank all replicas alike, and hide which of them is the newest. */
+/**
+ * The copies that a candidate competes with. A cut-off primary would outrank all replicas alike, and hide which of them
+ * is the newest.
+ */
 export function competitorsOf(record: ReplicationRecord | undefined, all: Positions): Positions {
   return record?.cutOffAtMs === undefined ? all : new Map([...all].filter(([node]) => node !== record.primary));
 }

@@ -44,7 +44,10 @@ async function checkPersistentDomain(ctx: Ctx): Promise<PreflightResult> {
   return "ready";
 }
 
-/** libvirt refuses a domain that shares only one of its name and its UUID with another. Without a UUID, it gets a new one. */
+/**
+ * libvirt refuses a domain that shares only one of its name and its UUID with another. Without a UUID, it gets a new
+ * one.
+ */
 async function checkUuid(ctx: Ctx): Promise<PreflightResult> {
   const { name, definition } = ctx.params;
   const uuid = /<uuid>\s*([\da-f-]+)\s*<\/uuid>/i.exec(await readDefinition(ctx))?.[1];

@@ -26,7 +26,10 @@ async function shutDown(ctx: Ctx, qemu: LiveProcess, graceMs: number): Promise<v
   ctx.log.warn(`${ctx.params.name} has not shut down in time, so it is powered off.`);
 }
 
-/** libvirt releases the domain's name, devices and locks a moment after QEMU's exit. If it does not answer, that exit is enough. */
+/**
+ * libvirt releases the domain's name, devices and locks a moment after QEMU's exit. If it does not answer, that exit is
+ * enough.
+ */
 async function untilReleased(ctx: Ctx): Promise<void> {
   const timeoutMs = ctx.remainingMs() / 3;
   const isReleased = async () => (await activeDomain(ctx, timeoutMs).catch(() => undefined)) === undefined;

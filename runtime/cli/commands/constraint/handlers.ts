@@ -28,7 +28,10 @@ export async function deleteConstraint(io: CliIo, options: ChangeOptions, words:
   await runChange(io, options, (session) => constraints.deleteConstraint(session, sentenceOf(words)));
 }
 
-/** A sentence may come as one argument or as many. The shell has removed the quotes around a value with spaces, so it gets them back. */
+/**
+ * A sentence may come as one argument or as many. The shell has removed the quotes around a value with spaces, so it
+ * gets them back.
+ */
 function sentenceOf(words: readonly string[]): string {
   const isValue = (word: string, at: number): boolean => /^$|\s/.test(word) && precedesValue(words[at - 1] ?? "");
   return words.map((word, at) => (isValue(word, at) ? quoted(word) : word.trim())).join(" ");

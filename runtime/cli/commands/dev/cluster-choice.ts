@@ -1,4 +1,5 @@
-// Chooses the cluster of `systole dev`: that of a node, or a throwaway one. A throwaway cluster never stands in for a node that is stopped or forbidden.
+// Chooses the cluster of `systole dev`: that of a node, or a throwaway one. A throwaway cluster never stands in for a
+// node that is stopped or forbidden.
 
 import { lstatSync } from "node:fs";
 import { join } from "node:path";

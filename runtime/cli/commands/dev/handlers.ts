@@ -1,5 +1,5 @@
-// `systole dev`: rebundles a plugin on each file change and updates it in the cluster. The new plugin process takes over
-// from the old one, so resources keep running. A version with an error is reported and changes nothing.
+// `systole dev`: rebundles a plugin on each file change and updates it in the cluster. The new plugin process takes
+// over from the old one, so resources keep running. A version with an error is reported and changes nothing.
 
 import { existsSync, readFileSync, statSync, watch } from "node:fs";
 import { basename, dirname, resolve } from "node:path";

@@ -1,5 +1,6 @@
-// The process that keeps the throwaway cluster of `systole dev`: one node in a temporary directory. When its channel to the command closes, however the
-// command has ended, it stops the resources and the node, and removes the directory. Its exit code says whether that went cleanly.
+// The process that keeps the throwaway cluster of `systole dev`: one node in a temporary directory. When its channel to
+// the command closes, however the command has ended, it stops the resources and the node, and removes the directory.
+// Its exit code says whether that went cleanly.
 
 import { connectApi } from "../../../client/connection.ts";
 import { setProperty } from "../../../client/options.ts";

@@ -22,7 +22,10 @@ const KIND_NAMES: Partial<Record<SandboxedKind, string>> = {
   "resource-agent": "agent",
 };
 
-/** Built-in plugins are already bundled, unless Systole runs from source. Never downloads: a mistyped name could be a stranger's package. */
+/**
+ * Built-in plugins are already bundled, unless Systole runs from source. Never downloads: a mistyped name could be a
+ * stranger's package.
+ */
 export async function bundleOf(kind: SandboxedKind, wanted: string): Promise<Uint8Array> {
   const all = bundledFiles(kind);
   const name = wanted.replace(/^(ocf:)?systole:/, "");

@@ -1,4 +1,5 @@
-// Implements `systole migrate` and `systole migrate back`: begins or resumes the handover, and reports how it has ended.
+// Implements `systole migrate` and `systole migrate back`: begins or resumes the handover, and reports how it has
+// ended.
 
 import { once } from "node:events";
 import { createServer } from "node:net";
@@ -221,7 +222,8 @@ async function awaitNodes(
   report: Host["report"],
 ): Promise<void> {
   const startMs = nowMs();
-  let [nodes, reported] = ["", ""];
+  let nodes = "";
+  let reported = "";
   const hasAll = async (): Promise<boolean> => {
     nodes = (await missing()).join(", ");
     if (nodes === "") return true;

@@ -33,7 +33,10 @@ function directoryOption(): Option {
   );
 }
 
-/** `web` has --dir, --socket and --json, too, and takes them from anywhere on the line. So these commands read its options with their own. */
+/**
+ * `web` has --dir, --socket and --json, too, and takes them from anywhere on the line. So these commands read its
+ * options with their own.
+ */
 function tokenCommand(io: CliIo): Command {
   const handlers = () => import("./tokens.ts");
   return commandGroup("token", "manage the login tokens of the web console", [

@@ -17,7 +17,10 @@ export interface ServeFlags extends ListenFlags, ProxyFlags, SessionOptions {
   readonly link: boolean;
 }
 
-/** Returns the exit code on SIGINT or SIGTERM. Nothing needs closing: the server writes no file, and the node completes a change that it has accepted. */
+/**
+ * Returns the exit code on SIGINT or SIGTERM. Nothing needs closing: the server writes no file, and the node completes
+ * a change that it has accepted.
+ */
 export async function serve(io: CliIo, flags: ServeFlags): Promise<number> {
   const stopped = new Promise((resolve) => {
     process.once("SIGTERM", resolve);
@@ -65,7 +68,10 @@ function findOrLog(tokens: TokenDirectory, id: string, log: (text: string) => vo
   }
 }
 
-/** More people may read the journal than may change the cluster. The variable is inherited, so it counts only if it names this output. */
+/**
+ * More people may read the journal than may change the cluster. The variable is inherited, so it counts only if it
+ * names this output.
+ */
 function writesToJournal(io: CliIo): boolean {
   const { dev, ino } = fstatSync(process.stdout.fd, { bigint: true });
   return io.env["JOURNAL_STREAM"] === `${dev}:${ino}`;

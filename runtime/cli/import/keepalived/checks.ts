@@ -149,7 +149,10 @@ export class Checks {
       context.report.judge(definition, unneeded("Nothing tracks it."));
   }
 
-  /** What an instance or a sync group tracks. `allowsWeights` is false for an instance in a sync group, and for an address owner. */
+  /**
+   * What an instance or a sync group tracks. `allowsWeights` is false for an instance in a sync group, and for an
+   * address owner.
+   */
   tracksOf({ block }: Statement, allowsWeights: boolean): Track[] {
     const { report } = this.#context;
     return statementsNamed(block, "track_script", "track_process", "track_interface").flatMap((list) => {

@@ -1,4 +1,5 @@
-// Builds the resources and constraints for the virtual routers of all nodes. A node's score for an address is its VRRP priority.
+// Builds the resources and constraints for the virtual routers of all nodes. A node's score for an address is its VRRP
+// priority.
 
 import { type Element, element } from "../../../kernel/cib/element.ts";
 import { groupBy } from "../../../kernel/objects.ts";

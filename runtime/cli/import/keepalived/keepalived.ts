@@ -1,4 +1,5 @@
-// Converts the keepalived.conf of one or more nodes to a CIB: virtual IPs, with priorities and checks as location scores.
+// Converts the keepalived.conf of one or more nodes to a CIB: virtual IPs, with priorities and checks as location
+// scores.
 
 import { groupBy } from "../../../kernel/objects.ts";
 import { changed, type Finding, type Imported } from "../findings.ts";

@@ -1,4 +1,5 @@
-// The verdict for each statement of a keepalived.conf. A statement that no conversion has claimed is judged by its keyword, and never counts as converted.
+// The verdict for each statement of a keepalived.conf. A statement that no conversion has claimed is judged by its
+// keyword, and never counts as converted.
 
 import { changed, type Finding, type Judgement, unneeded, unsupported } from "../findings.ts";
 import type { Statement } from "./statements.ts";

@@ -1,5 +1,5 @@
-// Parses a keepalived.conf into nested statements, as one node reads it: with its includes, conditional lines and parameters.
-// Source: keepalived.conf(5).
+// Parses a keepalived.conf into nested statements, as one node reads it: with its includes, conditional lines and
+// parameters. Source: keepalived.conf(5).
 
 import { dirname, resolve } from "node:path";
 import { lineError } from "../findings.ts";

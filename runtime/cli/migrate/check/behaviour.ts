@@ -1,4 +1,5 @@
-// Lists where Systole behaves unlike Pacemaker, for the differences that apply to this cluster. docs/pacemaker.md has them all.
+// Lists where Systole behaves unlike Pacemaker, for the differences that apply to this cluster. docs/pacemaker.md has
+// them all.
 
 import { someNames } from "../../../client/what-if/wording.ts";
 import { childrenNamed } from "../../../kernel/cib/element.ts";

@@ -1,4 +1,5 @@
-// Checks a conversion before anything is changed: what blocks it, what will behave differently, and what happens when each node is lost.
+// Checks a conversion before anything is changed: what blocks it, what will behave differently, and what happens when
+// each node is lost.
 
 import { readServices, type Services } from "../../../client/what-if/services.ts";
 import { someNames } from "../../../client/what-if/wording.ts";

@@ -1,4 +1,5 @@
-// Converts a surveyed Pacemaker cluster to what Systole needs to take it over without a restart of its services. It resolves host names and looks for device files, and does no other I/O.
+// Converts a surveyed Pacemaker cluster to what Systole needs to take it over without a restart of its services. It
+// resolves host names and looks for device files, and does no other I/O.
 
 import { carriedState } from "../../../client/cib/carried-state.ts";
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";

@@ -1,4 +1,5 @@
-// Decides how the converted cluster fails over. Where Pacemaker's way has no safe counterpart, the operator must choose.
+// Decides how the converted cluster fails over. Where Pacemaker's way has no safe counterpart, the operator must
+// choose.
 
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import { fenceDevicesOf, isDisabled } from "../../../model/cib/resources.ts";

@@ -1,5 +1,6 @@
-// Judges the remote and guest nodes of a cluster that is handed over. Neither cluster manager speaks to the other's daemon, so the new one could not probe
-// such a node, and would start its services a second time. Each must therefore be down, and stay down until it has the new daemon.
+// Judges the remote and guest nodes of a cluster that is handed over. Neither cluster manager speaks to the other's
+// daemon, so the new one could not probe such a node, and would start its services a second time. Each must therefore
+// be down, and stay down until it has the new daemon.
 
 import { findNodeState } from "../../../formats/simulate/status-edit.ts";
 import type { Element } from "../../../kernel/cib/element.ts";

@@ -12,7 +12,10 @@ function descendants(parent: Element): Element[] {
   return parent.children.flatMap((child) => [child, ...descendants(child)]);
 }
 
-/** Changes the values of the parameters that only one primitive has. Pacemaker reads a shared one from another file for each resource. */
+/**
+ * Changes the values of the parameters that only one primitive has. Pacemaker reads a shared one from another file for
+ * each resource.
+ */
 function mapOwnParameters(draft: Draft, change: (resource: string, parameter: string, value: string) => string): void {
   const shared = new Set(descendants(draft.cib).flatMap(({ attributes }) => attributes["id-ref"] ?? []));
   const isOwn = ({ attributes }: Element): boolean => !shared.has(attributes["id"] ?? "");

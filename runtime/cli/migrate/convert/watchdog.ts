@@ -32,7 +32,9 @@ export function propertyText({ values }: Properties, name: string): string | und
   return propertyNames(name).flatMap((alias) => values.get(alias) ?? [])[0];
 }
 
-/** 0 without diskless fencing. Source: Pacemaker Explained; a negative value stands for twice the watchdog's timeout. */
+/**
+ * 0 without diskless fencing. Source: Pacemaker Explained; a negative value stands for twice the watchdog's timeout.
+ */
 function disklessTimeoutMs(properties: Properties, sbd: SbdSettings): number {
   const isDerived = isNegative(propertyText(properties, WATCHDOG_TIMEOUT));
   return isDerived ? 2 * sbd.watchdogTimeoutMs : properties.watchdogTimeoutMs;

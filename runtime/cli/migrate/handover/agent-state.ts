@@ -1,4 +1,5 @@
-// The state by which Systole's agents find their running services. Exported for Pacemaker, each keeps it in a directory of its own.
+// The state by which Systole's agents find their running services. Exported for Pacemaker, each keeps it in a directory
+// of its own.
 
 import { copyFileSync, existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";

@@ -16,7 +16,9 @@ const KEY_BYTES = 32;
 /** Corosync refuses a shorter key. */
 const MIN_AUTHKEY_BYTES = 128;
 
-/** A key file that the operator has put in place comes first. @throws SystoleError `migration-blocked` without any key */
+/**
+ * A key file that the operator has put in place comes first. @throws SystoleError `migration-blocked` without any key
+ */
 export function clusterKey(corosyncConf: string): Uint8Array {
   if (existsSync(KEY_FILE)) return readKeyFile(KEY_FILE);
 

@@ -227,7 +227,9 @@ function cibOf({ cibXml = "<cib/>" }: Snapshot): Element {
   return parseXml(cibXml);
 }
 
-/** Without resources there is nothing to protect, and no device. A node that reboots would wait for its fence for ever. */
+/**
+ * Without resources there is nothing to protect, and no device. A node that reboots would wait for its fence for ever.
+ */
 async function disableIdleFencing(session: Session): Promise<void> {
   const { quorum, fencing } = await readStatus(session);
   if (!quorum.primary || !fencing.enabled) return;

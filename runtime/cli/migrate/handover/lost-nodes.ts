@@ -10,7 +10,8 @@ import type { LocalNode } from "./systole.ts";
 
 /** The members that either manager has now. */
 export async function onlineNodes(local: LocalNode, { nodes }: Journal): Promise<string[]> {
-  const [status, cib] = [await local.attempt(readStatus), await liveCib()];
+  const status = await local.attempt(readStatus);
+  const cib = await liveCib();
   const isInSystole = (node: string) => status?.nodes.some(({ name, state }) => name === node && state === "online");
   // Pacemaker writes a boolean or the time of the join, depending on its version.
   const isInPacemaker = (node: string) =>

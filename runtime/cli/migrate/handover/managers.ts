@@ -1,4 +1,5 @@
-// The two cluster managers of a handover, as one node sees them. Every method may be called again after an interruption.
+// The two cluster managers of a handover, as one node sees them. Every method may be called again after an
+// interruption.
 
 import type { Journal, Sighting, Snapshot } from "./journal.ts";
 
@@ -17,7 +18,9 @@ export interface Manager {
 export interface Source extends Manager {
   /** Whether the operator, and not an earlier handover, has put the cluster in maintenance. */
   isKeptInMaintenance(): Promise<boolean>;
-  /** Enters maintenance. Resolves once no action is pending, and a reboot of this node would not end the maintenance. */
+  /**
+   * Enters maintenance. Resolves once no action is pending, and a reboot of this node would not end the maintenance.
+   */
   freeze(): Promise<Snapshot>;
   /** @throws SystoleError if a stop would stop services, or lose a change that was made since the snapshot */
   confirmFrozen(snapshot: Snapshot): Promise<void>;

@@ -12,7 +12,8 @@ const HARMLESS: ReadonlySet<string | undefined> = new Set(["monitor", "cancel", 
 export async function pacemakerObstacles(cib: Element): Promise<string[]> {
   // Only root may enter it: the CIB may have passwords.
   const directory = mkdtempSync(join(tmpdir(), "systole-migrate-"));
-  const [input, graph] = [join(directory, "cib.xml"), join(directory, "graph.xml")];
+  const input = join(directory, "cib.xml");
+  const graph = join(directory, "graph.xml");
   try {
     writeFileSync(input, formatXml(cib));
     await runTool("crm_attribute", ["--type", "crm_config", "--name", "maintenance-mode", "--update", "false"], {

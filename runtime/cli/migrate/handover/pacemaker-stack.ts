@@ -101,7 +101,9 @@ export interface StackOptions {
   readonly hasQuorumDevice: boolean;
 }
 
-/** Pacemaker notices sbd only when it starts, so one that runs without it is restarted. It must manage no service then. */
+/**
+ * Pacemaker notices sbd only when it starts, so one that runs without it is restarted. It must manage no service then.
+ */
 export async function startPacemaker({ hasSbd, hasQuorumDevice }: StackOptions): Promise<void> {
   if (hasSbd && !isRunning(SBD)) await stopPacemaker();
 

@@ -60,7 +60,10 @@ export function storedCib(): Element | undefined {
   }
 }
 
-/** Until the snapshot, a handover reads Pacemaker, and meets the other nodes there. @throws SystoleError `pacemaker-unreachable` */
+/**
+ * Until the snapshot, a handover reads Pacemaker, and meets the other nodes there. @throws SystoleError
+ * `pacemaker-unreachable`
+ */
 export function requirePacemaker(done: Step): void {
   if (hasReached(done, "frozen") || isPacemakerRunning()) return;
   throw new SystoleError(

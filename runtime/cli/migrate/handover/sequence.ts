@@ -1,4 +1,5 @@
-// The steps of a handover on one node, in either direction. No node begins a step before all have done the previous one.
+// The steps of a handover on one node, in either direction. No node begins a step before all have done the previous
+// one.
 //
 // Each node announces its position in a node attribute of both managers. The new one starts, without services, before
 // the old one is touched. So one of the two always connects the nodes, and a firewall or a wrong key shows while the
@@ -120,7 +121,10 @@ function snapshotOf({ snapshot }: Journal): Snapshot {
   return snapshot;
 }
 
-/** Announces this node's position, and returns the nodes that are behind it. A manager that restarts forgets the positions. */
+/**
+ * Announces this node's position, and returns the nodes that are behind it. A manager that restarts forgets the
+ * positions.
+ */
 async function missingNodes({ source, target, lost }: Host, journal: Journal): Promise<string[]> {
   const { direction, done, node } = journal;
   const nodes = survivors(journal, lost);

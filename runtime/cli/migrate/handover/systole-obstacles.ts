@@ -1,4 +1,5 @@
-// The reasons why Systole must not leave the maintenance of a migration: it would touch a service, or could not fail over.
+// The reasons why Systole must not leave the maintenance of a migration: it would touch a service, or could not fail
+// over.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { scheduleChanged, scheduleNow, settledCib } from "../../../client/change/plan.ts";

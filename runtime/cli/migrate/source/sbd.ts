@@ -1,4 +1,5 @@
-// Reads the settings of the daemon sbd on this machine. It opens neither the watchdog nor a disk. Source of the names and defaults: sbd(8).
+// Reads the settings of the daemon sbd on this machine. It opens neither the watchdog nor a disk. Source of the names
+// and defaults: sbd(8).
 
 import { existsSync } from "node:fs";
 import { given } from "../../../kernel/objects.ts";

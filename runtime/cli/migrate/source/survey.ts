@@ -28,7 +28,10 @@ export function surveyedCib({ cibXml }: Pick<Survey, "cibXml">): Element {
   }
 }
 
-/** `node`: the name of this machine in the cluster; by default Pacemaker is asked. @throws SystoleError `pacemaker-unreachable` */
+/**
+ * `node`: the name of this machine in the cluster; by default Pacemaker is asked. @throws SystoleError
+ * `pacemaker-unreachable`
+ */
 export async function surveyPacemaker(options: { readonly node?: string | undefined } = {}): Promise<Survey> {
   const cibXml = await query("cibadmin", "--query");
   const cib = surveyedCib({ cibXml });

@@ -1,7 +1,10 @@
 // Parses a file of variables in /etc/default or /etc/sysconfig. Source of the syntax: systemd.exec(5), EnvironmentFile.
 
 const ASSIGNMENT = /^\s*(?:export\s+)?([A-Za-z_]\w*)\s*=\s*/;
-/** A single-quoted part, a double-quoted part, an escaped character, or a plain one. A quote that does not end takes the rest of the line. */
+/**
+ * A single-quoted part, a double-quoted part, an escaped character, or a plain one. A quote that does not end takes the
+ * rest of the line.
+ */
 const PART = /'([^']*)'?|"((?:[^"\\]|\\.)*)"?|\\(.?)|(.)/gs;
 
 function unquote(written: string): string {

@@ -1,4 +1,5 @@
-// Checks that remove the files of the service: those that its parameters name, and those that the agent has used or passed to a program.
+// Checks that remove the files of the service: those that its parameters name, and those that the agent has used or
+// passed to a program.
 
 import { copyFileSync, lstatSync, renameSync, rmSync, unlinkSync } from "node:fs";
 import { resolve } from "node:path";
@@ -29,7 +30,10 @@ function move(from: string, to: string): void {
   }
 }
 
-/** Programs and sockets stay: they may be the agent's only way to an engine. So does what cannot be renamed, such as a mount point. */
+/**
+ * Programs and sockets stay: they may be the agent's only way to an engine. So does what cannot be renamed, such as a
+ * mount point.
+ */
 function moveAside(path: string): boolean {
   try {
     const facts = lstatSync(path);

@@ -39,7 +39,10 @@ async function expectLifeCycle(bench: Bench, rule: RuleName, distortion: Distort
   });
 }
 
-/** Monitors the service until a reading shows trouble, and resolves with the last. Undefined if the distortion does not affect `monitor`. */
+/**
+ * Monitors the service until a reading shows trouble, and resolves with the last. Undefined if the distortion does not
+ * affect `monitor`.
+ */
 async function readDistorted(bench: Bench, distortion: Distortion): Promise<Reading | undefined> {
   await bench.ensureServing();
 

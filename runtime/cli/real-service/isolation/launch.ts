@@ -1,4 +1,5 @@
-// Starts a program in the isolation. Whatever ends this process ends the PID namespace, and with it all of its processes, mounts and networks.
+// Starts a program in the isolation. Whatever ends this process ends the PID namespace, and with it all of its
+// processes, mounts and networks.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";

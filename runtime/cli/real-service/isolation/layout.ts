@@ -1,7 +1,8 @@
 // Plans the root file system of the isolation: a copy-on-write view of the machine's files.
 //
-// An overlay shows one file system, and Linux refuses a user an overlay that would uncover what is below a mount. So a directory with mounts below it is
-// rebuilt entry by entry, and every other directory becomes an overlay. Nothing is bound: a read-only bind still leads to the machine's sockets and pipes.
+// An overlay shows one file system, and Linux refuses a user an overlay that would uncover what is below a mount. So a
+// directory with mounts below it is rebuilt entry by entry, and every other directory becomes an overlay. Nothing is
+// bound: a read-only bind still leads to the machine's sockets and pipes.
 
 import type { Stats } from "node:fs";
 import { lstat, readdir, readlink } from "node:fs/promises";
@@ -49,7 +50,8 @@ async function entriesOf(path: string, mounts: readonly Mount[]): Promise<Entry[
 }
 
 /**
- * `directories`: real paths that the run needs. Each gets an overlay of its own, in which a user can write although its parents belong to root.
+ * `directories`: real paths that the run needs. Each gets an overlay of its own, in which a user can write although its
+ * parents belong to root.
  */
 export async function planLayout(mounts: readonly Mount[], directories: readonly string[]): Promise<Layout> {
   const needed = [...new Set(directories)].filter((path) => path !== "/" && !/^\/(proc|sys|dev$)/.test(path)).sort();

@@ -1,9 +1,12 @@
-// The shell script that builds the isolation and starts a program in it. It is the first process of the PID namespace, because Node.js would not reap orphans.
+// The shell script that builds the isolation and starts a program in it. It is the first process of the PID namespace,
+// because Node.js would not reap orphans.
 //
-// It has two stages. The first builds the mounts. The second enters a user namespace below, for which Linux locks them. Even root has no rights over the
-// machine there: it cannot undo a mount, create a device, load a module or set the clock.
+// It has two stages. The first builds the mounts. The second enters a user namespace below, for which Linux locks them.
+// Even root has no rights over the machine there: it cannot undo a mount, create a device, load a module or set the
+// clock.
 //
-// Source: user_namespaces(7), mount_namespaces(7), pivot_root(2), and the kernel's Documentation/filesystems/overlayfs.rst.
+// Source: user_namespaces(7), mount_namespaces(7), pivot_root(2), and the kernel's
+// Documentation/filesystems/overlayfs.rst.
 
 import { shellWords } from "../../../model/command-line.ts";
 import type { Entry, Layout } from "./layout.ts";
@@ -77,7 +80,10 @@ cd /
 umount --no-mtab --lazy /run/machine
 rmdir /run/machine`;
 
-/** Only a process outside a user namespace may map more than one user into it. /sys is mounted again to show the new network. */
+/**
+ * Only a process outside a user namespace may map more than one user into it. /sys is mounted again to show the new
+ * network.
+ */
 const SECOND_STAGE = `
 until read -r _ </proc/self/gid_map; do sleep 0.01; done
 mount --no-mtab -t sysfs -o ro "$0" /sys

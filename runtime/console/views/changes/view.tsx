@@ -61,7 +61,8 @@ function Step({ to, label }: { to: PastChange | undefined; label: string }) {
 }
 
 function History({ all, filters }: { all: readonly PastChange[]; filters: URLSearchParams }) {
-  const [search, by] = [filters.get("q") ?? "", filters.get("by") ?? ""];
+  const search = filters.get("q") ?? "";
+  const by = filters.get("by") ?? "";
   const found = all.filter(({ reason, author, account }) => matchesSearch(search, [reason, author, account]));
   const matching = found.filter(AUTHORS.find(({ value }) => value === by)?.has ?? Boolean);
   const [changes, more] = usePaged(matching, 50);

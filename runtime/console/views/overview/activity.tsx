@@ -90,7 +90,10 @@ function Events({ status: { localNode, epochMs } }: { status: ClusterStatus }) {
   );
 }
 
-/** Newest first, by key. The query and the feed overlap, and each node has its own record of some events, with its own time. */
+/**
+ * Newest first, by key. The query and the feed overlap, and each node has its own record of some events, with its own
+ * time.
+ */
 function latest(events: readonly StatusEvent[]): [string, StatusEvent][] {
   const kept: StatusEvent[] = [];
   for (const event of events.toSorted((a, b) => a.epochMs - b.epochMs)) {

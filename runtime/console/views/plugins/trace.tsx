@@ -33,7 +33,8 @@ function useTrace(kind: string, name: string, isOn: boolean) {
         if (isOver) return;
         if ("calls" in result) {
           cursor = result.cursor;
-          const [{ node }, epochMs] = [cursor, Date.now()];
+          const { node } = cursor;
+          const epochMs = Date.now();
           const fresh = result.calls.map((call, at) => ({ key: `${epochMs} ${at}`, node, epochMs, call })).reverse();
           setCalls((earlier) => [...fresh, ...earlier].slice(0, KEPT_CALLS));
         }

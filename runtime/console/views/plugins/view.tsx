@@ -50,7 +50,8 @@ function Sandbox({ status: { confinement, held, fullTrust = [] } }: { status: Pl
 }
 
 function Lists({ inventory, status, filters }: { inventory: Inventory; status: Status; filters: URLSearchParams }) {
-  const [search, kind] = [filters.get("q") ?? "", filters.get("kind") ?? ""];
+  const search = filters.get("q") ?? "";
+  const kind = filters.get("kind") ?? "";
   const found = inventory.plugins.filter((one) => matchesSearch(search, [one.name, one.summary, one.reference]));
   const ofKind = (value: string): InventoryPlugin[] =>
     value === "" ? Object.keys(KINDS).flatMap(ofKind) : found.filter((one) => one.kind === value);

@@ -1,4 +1,5 @@
-// Lays a small directed graph out in columns, from left to right. A link that spans columns gets a lane in each, so that it crosses no box.
+// Lays a small directed graph out in columns, from left to right. A link that spans columns gets a lane in each, so
+// that it crosses no box.
 
 export const BOX_WIDTH = 228;
 export const COLUMN_GAP = 130;
@@ -25,7 +26,9 @@ export interface Layout<Of extends Link> {
   readonly height: number;
   /** The top left corner of each box. */
   readonly corners: ReadonlyMap<string, Point>;
-  /** `lanes`: the left end of each, from left to right. `reversed`: it points to the left, because it closes a cycle. */
+  /**
+   * `lanes`: the left end of each, from left to right. `reversed`: it points to the left, because it closes a cycle.
+   */
   readonly routes: readonly { readonly link: Of; readonly reversed: boolean; readonly lanes: readonly Point[] }[];
 }
 
@@ -44,7 +47,8 @@ const pointOf = ({ column, y }: Slot): Point => ({ x: column * (BOX_WIDTH + COLU
 export function layOut<Of extends Link>(boxes: readonly Box[], links: readonly Of[]): Layout<Of> {
   const slots = new Map(boxes.map(({ id, height }) => [id, slot(height)]));
   const directed = links.flatMap((link) => {
-    const [from, to] = [slots.get(link.from), slots.get(link.to)];
+    const from = slots.get(link.from);
+    const to = slots.get(link.to);
     if (from === undefined || to === undefined || from === to) return [];
     const reversed = reaches(to, from);
     const [left, right] = reversed ? [to, from] : [from, to];
@@ -93,7 +97,9 @@ function assignColumns(slots: readonly Slot[]): void {
     if (one.right.length > 0) one.column = Math.min(...one.right.map(({ column }) => column)) - 1;
 }
 
-/** Centres each column, and sorts it by the mean position of its left neighbours, for few crossings. Returns the height. */
+/**
+ * Centres each column, and sorts it by the mean position of its left neighbours, for few crossings. Returns the height.
+ */
 function assignRows(slots: readonly Slot[], count: number): number {
   const columns = Array.from({ length: count }, (_, at) => slots.filter(({ column }) => column === at));
   const heightOf = (column: readonly Slot[]): number =>

@@ -103,7 +103,8 @@ function Arrows({ layout, boxes }: { layout: Layout<Arrow>; boxes: readonly Reso
 
   const labels: Point[] = [];
   const drawn = layout.routes.map(({ link: { from, to, dependencies }, reversed, lanes }) => {
-    const [primary, dependent] = [anchor(from, dependencies[0].primary), anchor(to, dependencies[0].dependent)];
+    const primary = anchor(from, dependencies[0].primary);
+    const dependent = anchor(to, dependencies[0].dependent);
     // A reversed arrow is offset, because another may join the same two points.
     const [left, right] = reversed ? [dependent, primary].map(({ x, y }) => ({ x, y: y + 10 })) : [primary, dependent];
     const [start = primary, next = dependent, ...rest] = [left, ...lanes, right].flatMap((one) => one ?? []);

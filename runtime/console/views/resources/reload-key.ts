@@ -1,4 +1,5 @@
-// Decides when a resource's page reads the CIB again. That costs the node, so the status updates of other resources do not count.
+// Decides when a resource's page reads the CIB again. That costs the node, so the status updates of other resources do
+// not count.
 
 import type { ClusterStatus, ResourceStatus } from "../../../model/status/schema.ts";
 import { treeRows, withoutInstance } from "./tree.ts";

@@ -1,4 +1,5 @@
-// Decides when the history is read again. Nodes push only their own events, and each read makes all of them search their files.
+// Decides when the history is read again. Nodes push only their own events, and each read makes all of them search
+// their files.
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { cibVersion, freshness, liveEvents } from "../../data/state.ts";

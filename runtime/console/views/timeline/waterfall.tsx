@@ -102,7 +102,8 @@ function Legend({ phases }: { phases: readonly Phase[] }) {
 function marksOf({ faults }: Incident, { startEpochMs, lengthMs }: Axis) {
   const marks: { afterMs: number; first: number; last: number }[] = [];
   for (const [index, { epochMs }] of faults.entries()) {
-    const [afterMs, before] = [epochMs - startEpochMs, marks.at(-1)];
+    const afterMs = epochMs - startEpochMs;
+    const before = marks.at(-1);
     if (before !== undefined && afterMs - before.afterMs < lengthMs * MARK_DISTANCE) before.last = index + 1;
     else marks.push({ afterMs, first: index + 1, last: index + 1 });
   }
@@ -168,7 +169,10 @@ function StepRow({ step, axis, nested = false }: { step: Step; axis: Axis; neste
   return <Row class={className} title={title} took={step.took} kind={step.kind} bars={[step]} axis={axis} />;
 }
 
-/** While it is folded, it still shows the steps that explain the incident: the slowest, and the first that did not succeed. */
+/**
+ * While it is folded, it still shows the steps that explain the incident: the slowest, and the first that did not
+ * succeed.
+ */
 function FoldedRows({
   phase: { kind, name, durationMs, periods },
   incident,

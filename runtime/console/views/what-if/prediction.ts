@@ -1,4 +1,5 @@
-// Keeps the prediction while the user moves between the list and its nodes, and renews it once the cluster has been calm for a while.
+// Keeps the prediction while the user moves between the list and its nodes, and renews it once the cluster has been
+// calm for a while.
 
 import { signal } from "@preact/signals";
 import { useEffect, useMemo } from "preact/hooks";
@@ -74,7 +75,9 @@ async function load(basis: string): Promise<void> {
   stored.value = { ...stored.value, ...outcome, loading: false, endedMs, tookMs: endedMs - startedMs };
 }
 
-/** The status without what changes all the time: events, and the measurements that agents keep in attributes as JSON. */
+/**
+ * The status without what changes all the time: events, and the measurements that agents keep in attributes as JSON.
+ */
 function basisOf({ version, quorum, nodes, resources, failures }: ClusterStatus): string {
   const places = ({ activities, members }: ResourceStatus): unknown => [
     activities.map(({ node, role, failed }) => [node, role, failed]),

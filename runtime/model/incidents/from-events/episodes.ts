@@ -1,4 +1,5 @@
-// Sorts the evidence into episodes: each has a fault, the faults that followed before the cluster was idle again, and the cluster's reaction.
+// Sorts the evidence into episodes: each has a fault, the faults that followed before the cluster was idle again, and
+// the cluster's reaction.
 
 import { OPERATIONS } from "../parts.ts";
 import type { AffectedResource, Fault, RecoveryCode, Step } from "../types.ts";
@@ -348,7 +349,9 @@ class Sorter {
     }
   }
 
-  /** The event of an operation says how long ago the outage began. That of a lost node does not: it began with the loss. */
+  /**
+   * The event of an operation says how long ago the outage began. That of a lost node does not: it began with the loss.
+   */
   #down({ epochMs, node, durationMs }: Evidence, resources: readonly string[], role: Outage["role"]): void {
     const loss = durationMs === undefined ? this.#losses.get(node ?? "") : undefined;
     // It is about a later loss of that node, whose own record follows.
@@ -373,7 +376,10 @@ class Sorter {
     }
   }
 
-  /** An outage that an earlier coordinator saw begin. Without its record, only the part since the first known step counts. */
+  /**
+   * An outage that an earlier coordinator saw begin. Without its record, only the part since the first known step
+   * counts.
+   */
   #restored({ epochMs, node }: Evidence, resource: string): void {
     const episode = this.#current(epochMs);
     if (episode === undefined || node === undefined) return;

@@ -1,7 +1,7 @@
 // Reduces the merged history of all nodes to one account of what happened.
 //
-// Every member records a loss, and both sides of a partition record the other as lost. A node that returns brings its side along, so the history contradicts
-// itself. The side that kept quorum, or that won the fence race, counts.
+// Every member records a loss, and both sides of a partition record the other as lost. A node that returns brings its
+// side along, so the history contradicts itself. The side that kept quorum, or that won the fence race, counts.
 
 import { given } from "../../../kernel/objects.ts";
 import type { FencingRecord } from "../../status/schema.ts";
@@ -134,7 +134,10 @@ function lostFenceRace(term: Term, changes: readonly Term[], fenced: readonly Ev
   });
 }
 
-/** Keeps one record of each departure: the coordinator's if it is available, because the rest of the incident has the times of its clock. */
+/**
+ * Keeps one record of each departure: the coordinator's if it is available, because the rest of the incident has the
+ * times of its clock.
+ */
 function repeatedDepartures(changes: readonly Term[]): Evidence[] {
   const own = changes.filter(({ by, coordinator }) => by === coordinator);
   const kept = own.flatMap(({ departures }) => departures);
@@ -160,7 +163,10 @@ function passingQuorumLosses({ events, quorateMs = Number.NEGATIVE_INFINITY }: T
   return events.filter(({ code, epochMs }) => code === "no-quorum" && epochMs <= quorateMs);
 }
 
-/** Every node keeps the fencing history, so it has the fences of a coordinator whose events are unavailable. It also has their causes. */
+/**
+ * Every node keeps the fencing history, so it has the fences of a coordinator whose events are unavailable. It also has
+ * their causes.
+ */
 function withFenceHistory(events: readonly Evidence[], fences: readonly FencingRecord[]): Evidence[] {
   const recorded = events.filter(({ kind }) => kind === "fence");
   const added: Evidence[] = [];
@@ -172,7 +178,8 @@ function withFenceHistory(events: readonly Evidence[], fences: readonly FencingR
     const begin = find("fence-begins", epochMs);
     if (begin !== undefined) begin.cause = cause;
     else if (cause?.code !== "confirmed") added.push({ ...common, code: "fence-begins", epochMs, text, cause });
-    const [code, endMs] = [state === "done" ? "fenced" : "fence-failed", epochMs + (durationMs ?? 0)];
+    const code = state === "done" ? "fenced" : "fence-failed";
+    const endMs = epochMs + (durationMs ?? 0);
     if (state !== "pending" && find(code, endMs) === undefined)
       added.push({ ...common, code, epochMs: endMs, text, ...given({ durationMs }) });
   }

@@ -107,7 +107,8 @@ function relatedSteps({ steps, faults, outages }: Episode, cause: Fault): Step[]
 }
 
 function resourceOf(outages: readonly Outage[], present: Present, isWorking: boolean): AffectedResource | undefined {
-  const [first, last] = [outages[0], outages.at(-1)];
+  const first = outages[0];
+  const last = outages.at(-1);
   if (first === undefined || last === undefined) return undefined;
   // The status is newer than the events, so during a recovery it may show a start whose event is still to come.
   const outcome = last.end?.outcome ?? (isWorking ? "down" : presentOutcome(last, present));

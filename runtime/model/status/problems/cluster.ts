@@ -1,4 +1,5 @@
-// The problems of the cluster as a whole: quorum, maintenance and fencing. `systole status` prints them below its headline.
+// The problems of the cluster as a whole: quorum, maintenance and fencing. `systole status` prints them below its
+// headline.
 
 import { commandLine } from "../../command-line.ts";
 import { UNFENCED_PAIR, UNFENCED_REMARK } from "../../two-nodes.ts";

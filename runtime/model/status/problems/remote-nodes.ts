@@ -1,4 +1,5 @@
-// The problems of remote and guest nodes that are not connected. One that awaits its fence has the problem of any unclean node.
+// The problems of remote and guest nodes that are not connected. One that awaits its fence has the problem of any
+// unclean node.
 
 import { given } from "../../../kernel/objects.ts";
 import { commandLine } from "../../command-line.ts";

@@ -225,7 +225,9 @@ function promotionProblems({ resources, maintenance }: ClusterStatus): Problem[]
   }));
 }
 
-/** True for a promotable clone that runs and should have a promoted instance, but neither has one nor is getting one. */
+/**
+ * True for a promotable clone that runs and should have a promoted instance, but neither has one nor is getting one.
+ */
 function lacksPromotedInstance(resource: ResourceStatus): boolean {
   const instances = promotablePrimitives([resource])
     .filter((one) => one.managed && !one.maintenance && !one.disabled && !one.keptUnpromoted)

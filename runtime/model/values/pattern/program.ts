@@ -31,7 +31,8 @@ export function runProgram(steps: readonly Step[], text: string): readonly (stri
     if (captures === undefined) continue;
     const parts: (string | undefined)[] = [];
     for (let slot = 0; slot < captures.length; slot += 2) {
-      const [from, to] = [captures[slot], captures[slot + 1]];
+      const from = captures[slot];
+      const to = captures[slot + 1];
       parts.push(from === undefined || to === undefined ? undefined : characters.slice(from, to).join(""));
     }
     return parts;

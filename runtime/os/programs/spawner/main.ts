@@ -11,7 +11,10 @@ import { raisePriority } from "../../scheduling-priority.ts";
 import { type Child, type ChildRequest, spawnChild } from "../child.ts";
 import { type FromSpawner, type OutputName, PROTOCOL, type ToChild, type ToSpawner } from "./protocol.ts";
 
-/** More than a pipe holds. So much is relayed unasked after the exit, because a busy node may not ask before the output times out. */
+/**
+ * More than a pipe holds. So much is relayed unasked after the exit, because a busy node may not ask before the output
+ * times out.
+ */
 const REST_OF_OUTPUT_BYTES = 1024 * 1024;
 
 const [protocol, nodePid, cpuPriority] = process.argv.slice(2);

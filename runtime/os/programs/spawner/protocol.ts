@@ -3,7 +3,10 @@
 import type { ExitStatus } from "../../../../sdk/mod.ts";
 import type { ChildRequest } from "../child.ts";
 
-/** An upgrade replaces the files under a running node, so a spawner refuses a node with another value. Raise the number with every change of the messages or arguments. */
+/**
+ * An upgrade replaces the files under a running node, so a spawner refuses a node with another value. Raise the number
+ * with every change of the messages or arguments.
+ */
 export const PROTOCOL = `4/${process.version}`;
 
 export type OutputName = "stdout" | "stderr";

@@ -1,4 +1,5 @@
-// A child of the spawner, as the node sees it. Its streams are relayed with backpressure. Signals go to it directly, so they work while the spawner is blocked.
+// A child of the spawner, as the node sees it. Its streams are relayed with backpressure. Signals go to it directly, so
+// they work while the spawner is blocked.
 
 import { Readable, Writable } from "node:stream";
 import type { ExitStatus } from "../../../../sdk/mod.ts";

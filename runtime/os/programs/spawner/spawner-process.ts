@@ -12,11 +12,16 @@ import { type FromSpawner, PROTOCOL, type ToSpawner } from "./protocol.ts";
 import { RemoteChild } from "./remote-child.ts";
 import { NotBegunError, type OnSpawnerEnd, type Spawner, SpawnerLostError } from "./start-queue.ts";
 
-/** Enough to keep it busy during a long turn of the node. Further starts wait in the node, where they can still be aborted. */
+/**
+ * Enough to keep it busy during a long turn of the node. Further starts wait in the node, where they can still be
+ * aborted.
+ */
 const MAX_PENDING_STARTS = 8;
 /** The usual interval of monitors, and a little more. */
 const IDLE_MS = 12_000;
-/** A spawn takes milliseconds, unless the file system of its program hangs. Less than the default timeout of operations. */
+/**
+ * A spawn takes milliseconds, unless the file system of its program hangs. Less than the default timeout of operations.
+ */
 const STUCK_MS = 10_000;
 
 /** A small heap and few threads: it holds little, and each fork copies its page tables. */

@@ -1,5 +1,5 @@
-// Queues the starts of resources' services and programs, and decides who spawns them. A spawn blocks its thread, so a node with many hands them to a helper
-// process, the spawner. A small node spawns them itself, and saves that memory.
+// Queues the starts of resources' services and programs, and decides who spawns them. A spawn blocks its thread, so a
+// node with many hands them to a helper process, the spawner. A small node spawns them itself, and saves that memory.
 //
 // The spawner can die, so it gets only what survives that: services, which can be found again, and the programs of
 // calls that can be repeated.
@@ -83,8 +83,8 @@ export class StartQueue {
   }
 
   /**
-   * Rejects with the system's error, with SpawnerLostError, or with the signal's reason if it aborts in the queue. A later abort does not prevent the
-   * start, so the caller must check the signal.
+   * Rejects with the system's error, with SpawnerLostError, or with the signal's reason if it aborts in the queue. A
+   * later abort does not prevent the start, so the caller must check the signal.
    */
   async start(request: ChildRequest, caller: Caller): Promise<Child> {
     try {
@@ -121,7 +121,10 @@ export class StartQueue {
     return started;
   }
 
-  /** Undefined if no aborted start of the resource can happen any more. Otherwise resolves when that is so, and their callers have seen the processes. */
+  /**
+   * Undefined if no aborted start of the resource can happen any more. Otherwise resolves when that is so, and their
+   * callers have seen the processes.
+   */
   abandonedStarts(resource: string): Promise<unknown> | undefined {
     const own = [...this.#abandoned].filter(([, of]) => of === resource).map(([seen]) => seen);
     return own.length === 0 ? undefined : Promise.all(own);
@@ -136,7 +139,8 @@ export class StartQueue {
   }
 
   #currentBurst(): { programs: number; programsBefore: number } {
-    const [nowMs, { untilMs, programs }] = [performance.now(), this.#burst];
+    const nowMs = performance.now();
+    const { untilMs, programs } = this.#burst;
     if (nowMs >= untilMs)
       this.#burst = {
         untilMs: nowMs + BURST_MS,

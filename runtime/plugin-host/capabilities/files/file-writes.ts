@@ -11,8 +11,8 @@ import { isTrusted } from "./links.ts";
 import { checkChangeable, checkRegular, fileError, type HeldPath, ifMissing, withPinnedFile } from "./paths.ts";
 
 /**
- * Errors of a replacement that allow an in-place write: the directory takes no new file (/proc, /sys), the owner cannot be set, or the file is a mount
- * point. ENOSPC is not one: an in-place write would then destroy the content.
+ * Errors of a replacement that allow an in-place write: the directory takes no new file (/proc, /sys), the owner cannot
+ * be set, or the file is a mount point. ENOSPC is not one: an in-place write would then destroy the content.
  */
 const NOT_REPLACEABLE: ReadonlySet<string> = new Set([
   "ENOENT",

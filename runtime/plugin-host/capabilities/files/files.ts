@@ -31,8 +31,8 @@ export const FILE_LIMIT_BYTES = 1024 * 1024;
 const UNCHANGED_ID = -1;
 
 /**
- * Network and mount files that the kernel serves from memory. Monitors read them constantly, and the thread pool would cost four times the CPU time.
- * Nothing that can block on a disk or server belongs here.
+ * Network and mount files that the kernel serves from memory. Monitors read them constantly, and the thread pool would
+ * cost four times the CPU time. Nothing that can block on a disk or server belongs here.
  */
 const IN_MEMORY_FILES = /^\/(proc\/(net\/[^/]+|self\/mountinfo)|sys\/class\/net\/[^/]+\/[^/]+)$/;
 
@@ -151,7 +151,10 @@ async function removeFile(grants: PathGrants, path: string): Promise<void> {
   await withHeldPath(await holdPath(grants, { kind: "write", path }), remove, () => undefined);
 }
 
-/** Regular files only: a directory would move files that are not granted, and a link could move to where links are followed. */
+/**
+ * Regular files only: a directory would move files that are not granted, and a link could move to where links are
+ * followed.
+ */
 async function renameFile(grants: PathGrants, from: string, to: string): Promise<void> {
   await withWritablePath(grants, "rename", from, false, (source) =>
     withWritablePath(grants, `rename ${from} to`, to, true, async (target) => {

@@ -1,5 +1,6 @@
-// Checks plugin paths against the grants: as written, and again after resolving symbolic links, so that a link in a granted directory opens nothing else, even
-// in a race. Links in the literal part of a grant are followed: /var/run/x means /run/x.
+// Checks plugin paths against the grants: as written, and again after resolving symbolic links, so that a link in a
+// granted directory opens nothing else, even in a race. Links in the literal part of a grant are followed: /var/run/x
+// means /run/x.
 
 import { constants } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -91,8 +92,8 @@ async function intendedPath(grants: PathGrants, request: PathRequest, whole: boo
 }
 
 /**
- * Opens a path's directory and checks its real location. Later operations go through the descriptor, so swapping the directory for a link has no effect.
- * Undefined if the directory is missing. `whole`: see `intendedPath`.
+ * Opens a path's directory and checks its real location. Later operations go through the descriptor, so swapping the
+ * directory for a link has no effect. Undefined if the directory is missing. `whole`: see `intendedPath`.
  */
 export async function holdPath(grants: PathGrants, request: PathRequest, whole = false): Promise<HeldPath | undefined> {
   const { path } = request;
@@ -145,7 +146,10 @@ export async function withHeldPath<Result>(
   }
 }
 
-/** The target of a trusted link. Below the literal part of a grant it keeps that spelling, by which the grant is matched. */
+/**
+ * The target of a trusted link. Below the literal part of a grant it keeps that spelling, by which the grant is
+ * matched.
+ */
 export async function linkTarget(grants: PathGrants, request: PathRequest, held: HeldPath): Promise<string> {
   const target = await followTrustedLinks(held.real);
   const written = grants.literalPrefix({ ...request, path: held.granted });
@@ -153,7 +157,10 @@ export async function linkTarget(grants: PathGrants, request: PathRequest, held:
   return target.startsWith(`${base}/`) ? written + target.slice(base.length) : target;
 }
 
-/** Repeats an operation that has met a final link, on the link's target. `perform` checks that path against the grants like any other. */
+/**
+ * Repeats an operation that has met a final link, on the link's target. `perform` checks that path against the grants
+ * like any other.
+ */
 export async function throughLink<Result>(
   grants: PathGrants,
   request: PathRequest,
@@ -197,8 +204,8 @@ async function targetOf({ file, directory, name }: HeldPath): Promise<string> {
 }
 
 /**
- * Gives `perform` a name that stays with the inspected file through renames. The file is not opened, since opening a device or FIFO has side effects.
- * Rejects with the system's error, and ELOOP for a symbolic link.
+ * Gives `perform` a name that stays with the inspected file through renames. The file is not opened, since opening a
+ * device or FIFO has side effects. Rejects with the system's error, and ELOOP for a symbolic link.
  */
 export async function withPinnedFile<Result>(
   { file }: HeldPath,

@@ -1,4 +1,5 @@
-// Tells whether writes that belong together still go to one file. No file is held open between them, so a rename would split them without notice.
+// Tells whether writes that belong together still go to one file. No file is held open between them, so a rename would
+// split them without notice.
 
 import { AgentError } from "../../../../sdk/errors.ts";
 import { fileCall } from "../../../os/files/resource-files.ts";

@@ -1,4 +1,5 @@
-// `ctx.crypto`: legacy ciphers that Deno lacks, for SNMPv3 privacy (RFC 3414 and RFC 3826). All other cryptography runs in the plugin's process.
+// `ctx.crypto`: legacy ciphers that Deno lacks, for SNMPv3 privacy (RFC 3414 and RFC 3826). All other cryptography runs
+// in the plugin's process.
 
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import { AgentError } from "../../../../sdk/errors.ts";

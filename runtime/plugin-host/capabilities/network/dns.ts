@@ -61,7 +61,8 @@ export function grantedDns(grants: Grants, scope: CallScope, resolved: ResolvedN
       resolved.add(name, address);
   };
 
-  // getaddrinfo cannot be cancelled, and fence devices wait for the same few threads. So a call has one lookup at a time, and its end drops the others.
+  // getaddrinfo cannot be cancelled, and fence devices wait for the same few threads. So a call has one lookup at a
+  // time, and its end drops the others.
   let lastLookup: Promise<unknown> = Promise.resolve();
   const inTurn = <Result>(work: () => Promise<Result>): Promise<Result> => {
     const result = lastLookup.then(() => (signal.aborted ? Promise.reject(signal.reason) : work()));

@@ -1,5 +1,5 @@
-// `ctx.fetch`: one HTTP request with a bounded, buffered response. Redirects are not followed, so that each URL is checked. Connections are not reused, because
-// the server may have changed by the next monitor.
+// `ctx.fetch`: one HTTP request with a bounded, buffered response. Redirects are not followed, so that each URL is
+// checked. Connections are not reused, because the server may have changed by the next monitor.
 
 import { type LookupFunction, Socket } from "node:net";
 import { TLSSocket } from "node:tls";

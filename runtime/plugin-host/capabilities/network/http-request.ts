@@ -1,7 +1,9 @@
-// One HTTP/1.1 request with streamed bodies, on a connection of its own. The host frames the message itself: a plugin cannot append a second request
-// to a body, nor turn the connection into a raw socket, and so reach what its URL grant does not cover.
+// One HTTP/1.1 request with streamed bodies, on a connection of its own. The host frames the message itself: a plugin
+// cannot append a second request to a body, nor turn the connection into a raw socket, and so reach what its URL grant
+// does not cover.
 //
-// It uses node:http, since undici's parser asserts when a server closes the connection while a slow reader has paused the response.
+// It uses node:http, since undici's parser asserts when a server closes the connection while a slow reader has paused
+// the response.
 
 import { type ClientRequest, type IncomingMessage, request as startRequest } from "node:http";
 import type { Socket } from "node:net";

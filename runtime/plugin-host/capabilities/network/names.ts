@@ -1,5 +1,5 @@
-// Resolves granted host names. DNS decides where a name leads, so addresses of this machine and of its links need their own grant. The checked address is the
-// one connected to: there is no second lookup.
+// Resolves granted host names. DNS decides where a name leads, so addresses of this machine and of its links need their
+// own grant. The checked address is the one connected to: there is no second lookup.
 
 import { lookup } from "node:dns/promises";
 import { BlockList, isIP } from "node:net";
@@ -96,7 +96,10 @@ async function addressesOf(name: string, resolver: Resolver): Promise<readonly s
   }
 }
 
-/** The addresses of a granted host that may be used. Rejects with AgentError `generic` (unknown name), or with a denial if there is none. */
+/**
+ * The addresses of a granted host that may be used. Rejects with AgentError `generic` (unknown name), or with a denial
+ * if there is none.
+ */
 export async function resolveGranted(
   host: string,
   port: number,
@@ -119,7 +122,10 @@ export async function resolveGranted(
   return usable.map(withFamily);
 }
 
-/** The grants for resolving the host of an HTTP request: an address needs no socket, only the same URL with that address. */
+/**
+ * The grants for resolving the host of an HTTP request: an address needs no socket, only the same URL with that
+ * address.
+ */
 export function grantsForUrl(grants: Grants, url: URL): Grants {
   const asUrl = (request: GrantRequest): GrantRequest => {
     if (request.kind !== "net" || !("address" in request)) return request;

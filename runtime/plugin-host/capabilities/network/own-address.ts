@@ -1,4 +1,5 @@
-// Whether an address leads to this machine. The routing table decides, because the list of interfaces omits those without carrier, whose addresses still work.
+// Whether an address leads to this machine. The routing table decides, because the list of interfaces omits those
+// without carrier, whose addresses still work.
 
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
@@ -22,7 +23,8 @@ export async function isOwnAddress(address: string): Promise<boolean> {
   const isVersion4 = isIPv4(address);
   const socket = createSocket(isVersion4 ? "udp4" : "udp6");
   try {
-    // With ip_nonlocal_bind, any address can be bound. But only a local one has a route from itself. IPv6 chooses it as the source.
+    // With ip_nonlocal_bind, any address can be bound. But only a local one has a route from itself. IPv6 chooses it as
+    // the source.
     socket.bind(0, isVersion4 ? address : "::");
     await once(socket, "listening");
     socket.connect(PORT, address);

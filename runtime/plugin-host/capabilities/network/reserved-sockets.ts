@@ -1,4 +1,5 @@
-// Unix sockets that no grant opens. The host would connect as the node's user, so a plugin could control the whole cluster through them.
+// Unix sockets that no grant opens. The host would connect as the node's user, so a plugin could control the whole
+// cluster through them.
 
 import { resolve } from "node:path";
 import type { FileFacts } from "../../../os/files/calls.ts";

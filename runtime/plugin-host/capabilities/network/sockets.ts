@@ -31,7 +31,10 @@ async function dial(target: NetConnectOpts, signal: AbortSignal): Promise<Socket
   return socket;
 }
 
-/** Connects to a host that is granted as it is written, trying its addresses in turn. Rejects with the system's error, or a denial. */
+/**
+ * Connects to a host that is granted as it is written, trying its addresses in turn. Rejects with the system's error,
+ * or a denial.
+ */
 export async function dialTcp(
   grants: Grants,
   { host, port, localAddress, family }: TcpPeer,
@@ -68,7 +71,9 @@ export async function dialUnix(grants: PathGrants, path: string, signal: AbortSi
   );
 }
 
-/** The client's TLS handshake on an open socket, which is destroyed if it fails. `host`: what the certificate must name. */
+/**
+ * The client's TLS handshake on an open socket, which is destroyed if it fails. `host`: what the certificate must name.
+ */
 export async function handshake(
   grants: Grants,
   plain: Socket,

@@ -28,7 +28,10 @@ const LEGACY: TlsOptions = {
 const UNSAFE_RENEGOTIATION =
   constants.SSL_OP_LEGACY_SERVER_CONNECT | constants.SSL_OP_ALLOW_UNSAFE_LEGACY_RENEGOTIATION;
 
-/** Every TLS connection of a plugin gets its options here, so this checks `legacyTls`. A pinned certificate is accepted whoever signed it. */
+/**
+ * Every TLS connection of a plugin gets its options here, so this checks `legacyTls`. A pinned certificate is accepted
+ * whoever signed it.
+ */
 export function tlsConnection(grants: Grants, asked: TlsOptions = {}): HandshakeOptions {
   for (const request of tlsRequests(asked)) grants.check(request);
 

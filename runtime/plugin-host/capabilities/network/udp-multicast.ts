@@ -1,4 +1,5 @@
-// Broadcast and multicast setup for a UDP socket. The interface is polled, because it can gain or lose its address or carrier, or be recreated.
+// Broadcast and multicast setup for a UDP socket. The interface is polled, because it can gain or lose its address or
+// carrier, or be recreated.
 
 import type { Socket } from "node:dgram";
 import { networkInterfaces } from "node:os";

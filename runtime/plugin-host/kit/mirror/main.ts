@@ -1,5 +1,5 @@
-// The mirror: the sandbox's runtime, without permissions, computing for a test what its own Node.js cannot. It answers one request per line, and runs no code
-// of the plugin.
+// The mirror: the sandbox's runtime, without permissions, computing for a test what its own Node.js cannot. It answers
+// one request per line, and runs no code of the plugin.
 
 import crypto from "node:crypto";
 import process from "node:process";

@@ -1,4 +1,5 @@
-// Adds the built-ins that the sandbox has and an older Node.js lacks. They go onto the test's own prototypes, which the bundle shares.
+// Adds the built-ins that the sandbox has and an older Node.js lacks. They go onto the test's own prototypes, which the
+// bundle shares.
 //
 // What only computes with data is left to the mirror. What takes callbacks, or changes an object, is written here.
 

@@ -1,11 +1,15 @@
-// node:crypto and WebCrypto with the algorithms of the sandbox. No list is kept: the first use of each algorithm is tried in the mirror.
+// node:crypto and WebCrypto with the algorithms of the sandbox. No list is kept: the first use of each algorithm is
+// tried in the mirror.
 //
 // Node.js still does the work where it can, so that keys and streams are the objects that the test knows.
 
 import nodeCrypto from "node:crypto";
 import { type Mirror, NotCopyable } from "../mirror/client.ts";
 
-/** The functions that take the name of an algorithm, with its position. Those with a callback have the same arguments as their `Sync` form. */
+/**
+ * The functions that take the name of an algorithm, with its position. Those with a callback have the same arguments as
+ * their `Sync` form.
+ */
 const ALGORITHM_POSITIONS: Readonly<Record<string, number>> = {
   createCipheriv: 0,
   createDecipheriv: 0,
@@ -29,7 +33,9 @@ const ALGORITHM_POSITIONS: Readonly<Record<string, number>> = {
 
 const LISTS = ["getCiphers", "getCurves", "getHashes"];
 
-/** The methods of SubtleCrypto that need no key, with the position of their algorithm. Every key comes from one of them. */
+/**
+ * The methods of SubtleCrypto that need no key, with the position of their algorithm. Every key comes from one of them.
+ */
 const SUBTLE_POSITIONS: Readonly<Record<string, number>> = { digest: 0, generateKey: 0, importKey: 2 };
 
 /** The uses that have worked in the mirror. */

@@ -1,4 +1,5 @@
-// The globals of a bundle inside a test process: those of the sandbox, no more and no fewer. This prevents accidents; it is no sandbox.
+// The globals of a bundle inside a test process: those of the sandbox, no more and no fewer. This prevents accidents;
+// it is no sandbox.
 
 import nodeCrypto from "node:crypto";
 import { Mirror, type MirrorCommand } from "../mirror/client.ts";
@@ -21,7 +22,10 @@ function refuseEvaluation(): never {
   throw new EvalError("Code generation from strings disallowed for this context");
 }
 
-/** `missing`: the globals that the sandbox lacks. Without `command`, the sandbox is this Node.js, and only the globals differ. */
+/**
+ * `missing`: the globals that the sandbox lacks. Without `command`, the sandbox is this Node.js, and only the globals
+ * differ.
+ */
 export function createScope(missing: readonly string[], command?: MirrorCommand): Scope {
   if (mirror === undefined && command !== undefined) {
     mirror = new Mirror(command);

@@ -1,5 +1,5 @@
-// Removes every global that is not pure computation. Deno's permissions already make them harmless; this is defence in depth, protects the host's pipe, and
-// gives authors a clear error.
+// Removes every global that is not pure computation. Deno's permissions already make them harmless; this is defence in
+// depth, protects the host's pipe, and gives authors a clear error.
 
 import { ALLOWED_MODULES } from "../../package/allowed-modules.ts";
 
@@ -56,7 +56,10 @@ export function isSandboxGlobal(name: string): boolean {
 /** Bundles of earlier releases import only these, and must go on seeing no `process`. */
 const WITHOUT_PROCESS = /^(assert|buffer|crypto|events|path|querystring|string_decoder|url|util)\b/;
 
-/** Preloads the imports of `source`, because Deno builds them from globals that are about to be removed. Returns the globals that they still need. */
+/**
+ * Preloads the imports of `source`, because Deno builds them from globals that are about to be removed. Returns the
+ * globals that they still need.
+ */
 async function importModulesOf(source: string): Promise<object> {
   const used = [...ALLOWED_MODULES].filter(
     (name) => source.includes(`"node:${name}"`) || source.includes(`'node:${name}'`),
@@ -76,7 +79,8 @@ async function importModulesOf(source: string): Promise<object> {
 export async function lockDownGlobals(source: string, console: object): Promise<void> {
   const needed = await importModulesOf(source);
   const kept = new Set([...KEPT, ...(source.includes("node:async_hooks") ? WEB_GLOBALS : [])]);
-  // Deno initialises many kept globals on first access, and may use the removed ones for that. All together take 4 MiB, so only the named ones are loaded now.
+  // Deno initialises many kept globals on first access, and may use the removed ones for that. All together take 4 MiB,
+  // so only the named ones are loaded now.
   for (const name of [...kept].filter((one) => new RegExp(`\\b${one}\\b`).test(source))) {
     const value: unknown = Reflect.get(globalThis, name);
     if (value !== undefined) Reflect.defineProperty(globalThis, name, { value, writable: true, configurable: true });

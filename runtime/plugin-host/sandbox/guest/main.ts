@@ -1,7 +1,8 @@
-// Entry point of a plugin's process: Deno without permissions or, failing that, Node.js. It receives one plugin on standard input, runs its functions on
-// request, and forwards their capability calls to the host.
+// Entry point of a plugin's process: Deno without permissions or, failing that, Node.js. It receives one plugin on
+// standard input, runs its functions on request, and forwards their capability calls to the host.
 //
-// The module is imported dynamically from a `blob:` or `data:` URL, because Deno checks permissions for dynamic imports but not for static ones.
+// The module is imported dynamically from a `blob:` or `data:` URL, because Deno checks permissions for dynamic imports
+// but not for static ones.
 
 import { AgentError, isAgentError } from "../../../../sdk/errors.ts";
 import { isRecord } from "../../../kernel/objects.ts";
@@ -51,7 +52,10 @@ let plugin: { readonly spec: unknown } | undefined;
 let stacks = new Stacks("");
 let errors = new ErrorLog(stacks, log);
 
-/** Makes a module importable: as a blob in Deno, as data in Node.js. `script`: its name in stack traces. Call it before the lockdown. */
+/**
+ * Makes a module importable: as a blob in Deno, as data in Node.js. `script`: its name in stack traces. Call it before
+ * the lockdown.
+ */
 function createModule(code: string, comments: string): { readonly address: string; readonly script: string } {
   if ("Deno" in globalThis) {
     const address = URL.createObjectURL(new Blob([code, comments], { type: "text/javascript" }));
@@ -211,8 +215,8 @@ function handleResponse(id: number, message: Record<string, unknown>): void {
 }
 
 /**
- * Gives the host's error the plugin's `await` in its stack trace. V8 adds that only to errors created in a function that the plugin already awaits, so this
- * waits until the request's promise follows this one.
+ * Gives the host's error the plugin's `await` in its stack trace. V8 adds that only to errors created in a function
+ * that the plugin already awaits, so this waits until the request's promise follows this one.
  */
 async function rejectWithStack(error: Record<string, unknown>): Promise<never> {
   await undefined;

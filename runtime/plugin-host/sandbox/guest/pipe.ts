@@ -1,5 +1,5 @@
-// The guest's end of the pipe, in Deno and Node.js. It takes over standard input and output, so that nothing else writes to the host. The host does not rely on
-// that.
+// The guest's end of the pipe, in Deno and Node.js. It takes over standard input and output, so that nothing else
+// writes to the host. The host does not rely on that.
 
 import { hostStreams } from "./full-trust.ts";
 

@@ -36,7 +36,10 @@ export class RemoteReader implements ByteReader {
 
   readonly read = (): Promise<Uint8Array | undefined> => this.#ahead.shift() ?? this.#next();
 
-  /** Reads up to the end or to so many bytes, so that the host can free a stream that the plugin ignores. A failure is left to `read`. */
+  /**
+   * Reads up to the end or to so many bytes, so that the host can free a stream that the plugin ignores. A failure is
+   * left to `read`.
+   */
   async readAhead(limitBytes: number): Promise<void> {
     for (let readBytes = 0; !this.#isEnded && readBytes < limitBytes; ) {
       const piece = this.#next();

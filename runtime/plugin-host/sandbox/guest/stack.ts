@@ -70,7 +70,8 @@ function lookUp(map: BundleMap, line: number, column: number): Position | undefi
   }
   const file = map.sources[found?.source ?? -1];
   if (found === undefined || file === undefined || file === SYSTOLE_SOURCE) return undefined;
-  const [sourceLine, sourceColumn] = [found.sourceLine + 1, found.sourceColumn + 1];
+  const sourceLine = found.sourceLine + 1;
+  const sourceColumn = found.sourceColumn + 1;
   const source = map.sourcesContent[found.source];
   const isOwn = isOwnSource(file);
   return {

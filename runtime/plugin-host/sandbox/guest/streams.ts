@@ -1,4 +1,5 @@
-// The files, programs, sockets and HTTP of a guest's `ctx`. The guest chooses the number of each handle, so it can write before the host has answered.
+// The files, programs, sockets and HTTP of a guest's `ctx`. The guest chooses the number of each handle, so it can
+// write before the host has answered.
 
 import type { HeaderPairs, HttpRequestOptions } from "../../../../sdk/mod.ts";
 import { isRecord } from "../../../kernel/objects.ts";
@@ -63,7 +64,8 @@ export function programOf(callHost: BindMethod, method: "spawn" | "shell") {
     const id = newHandle();
     const pid = numberIn(await callHost(method)(id, ...args), "pid");
     const stdin = new RemoteWriter(callHost, id);
-    const [stdout, stderr] = [new RemoteReader(callHost, id, "output"), new RemoteReader(callHost, id, "errors")];
+    const stdout = new RemoteReader(callHost, id, "output");
+    const stderr = new RemoteReader(callHost, id, "errors");
 
     let hasExited = false;
     const exited = callHost("subprocess.wait")(id, pid);

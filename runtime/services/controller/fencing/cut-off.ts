@@ -1,8 +1,9 @@
 // Tracks nodes that were cut off from their storage and have not rebooted since.
 //
-// Storage fencing leaves the machine running, perhaps with unwritten data that would overwrite newer data after unfencing. So such a node runs no services
-// until it has rebooted, and counts as unfenced if it returns earlier. The mark is in the configuration, to survive a cluster restart:
-// INCARNATION.MACHINE.BOOT, or INCARNATION alone if the boot is unknown.
+// Storage fencing leaves the machine running, perhaps with unwritten data that would overwrite newer data after
+// unfencing. So such a node runs no services until it has rebooted, and counts as unfenced if it returns earlier. The
+// mark is in the configuration, to survive a cluster restart: INCARNATION.MACHINE.BOOT, or INCARNATION alone if the
+// boot is unknown.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId, View } from "../../../kernel/membership/view.ts";
@@ -40,11 +41,15 @@ function bootIn(text: string | undefined): string {
 }
 
 function hasRebooted(cib: Element, id: string, mark: string): boolean {
-  const [before, now] = [bootIn(mark), statusBoot(cib, id)];
+  const before = bootIn(mark);
+  const now = statusBoot(cib, id);
   return before !== "" && now !== "" && before !== now;
 }
 
-/** The cut-off incarnation, unless the machine has rebooted since. It may equal `incarnation`, if that hung and another coordinator cut it off. */
+/**
+ * The cut-off incarnation, unless the machine has rebooted since. It may equal `incarnation`, if that hung and another
+ * coordinator cut it off.
+ */
 export function cutOffBefore(cib: Element, id: NodeId, incarnation: Incarnation): Incarnation | undefined {
   const mark = marksIn(cib).get(`${id}`);
   if (mark === undefined || hasRebooted(cib, `${id}`, mark)) return undefined;
@@ -93,8 +98,8 @@ function hasCuttingDevice(cib: Element, moment: Moment): boolean {
 }
 
 /**
- * Records each member's boot, so that a node fenced at cluster start needs only one reboot. A stale record would fake a reboot, so records that cannot be
- * maintained are removed.
+ * Records each member's boot, so that a node fenced at cluster start needs only one reboot. A stale record would fake a
+ * reboot, so records that cannot be maintained are removed.
  */
 export function lastBootEdits(
   cib: Element,

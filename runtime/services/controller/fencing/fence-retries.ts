@@ -28,7 +28,10 @@ export class FenceRetries {
     return this.#backoffs.size > 0;
   }
 
-  /** A leaving coordinator waits for every fence, except failed ones: they may fail forever, and the next coordinator retries them. */
+  /**
+   * A leaving coordinator waits for every fence, except failed ones: they may fail forever, and the next coordinator
+   * retries them.
+   */
   unblockShutdowns(graph: TransitionGraph): TransitionGraph {
     if (!this.hasFailures) return graph;
     const failed = graph.synapses.filter(

@@ -1,6 +1,7 @@
 // The controller's fencing state: target incarnations, fenced incarnations, and operator requests.
 //
-// A fence ends the incarnations known when it was requested or when the target was last powered off. It says nothing about a later one.
+// A fence ends the incarnations known when it was requested or when the target was last powered off. It says nothing
+// about a later one.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
@@ -115,7 +116,10 @@ export class Fences {
     this.#respondToWaiting(record.target, fenceResponse(record, ok));
   }
 
-  /** A node counts as off by a fence that an earlier coordinator has not recorded. Its device is unknown, so it may have been a cut-off. */
+  /**
+   * A node counts as off by a fence that an earlier coordinator has not recorded. Its device is unknown, so it may have
+   * been a cut-off.
+   */
   inherit(node: ConfiguredNode, incarnation: Incarnation, context: ControllerContext): void {
     if ((this.#witnessed.get(node.id) ?? -1) >= incarnation) return;
     const device = unfencingTasks(context.writer.working, node.name)[0]?.device.id;

@@ -1,8 +1,8 @@
 // Tracks the incarnation of each node that may have left resources running.
 //
-// Services outlive a crashed Systole process. So a node that returns before its earlier incarnation left cleanly or was fenced counts as lost until it is
-// fenced, unless its machine has rebooted. Every member tracks this: any may become coordinator, and a joining node's state overwrites that of its earlier
-// incarnation.
+// Services outlive a crashed Systole process. So a node that returns before its earlier incarnation left cleanly or was
+// fenced counts as lost until it is fenced, unless its machine has rebooted. Every member tracks this: any may become
+// coordinator, and a joining node's state overwrites that of its earlier incarnation.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
@@ -19,8 +19,8 @@ export class OpenIncarnations {
   >();
 
   /**
-   * Closes departed and fenced incarnations, and opens the members of a primary view. A clean leave counts even in a view that is never established,
-   * because no later view repeats it once the node is back.
+   * Closes departed and fenced incarnations, and opens the members of a primary view. A clean leave counts even in a
+   * view that is never established, because no later view repeats it once the node is back.
    */
   standing(quorumState: QuorumState): void {
     for (const { id, incarnation, cause } of quorumState.view.departures)

@@ -1,4 +1,5 @@
-// Finds the nodes that a last survivor must not fence when it starts alone (kernel/quorum/last-survivor.ts). It waits for them instead.
+// Finds the nodes that a last survivor must not fence when it starts alone (kernel/quorum/last-survivor.ts). It waits
+// for them instead.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { QuorumNode, SparedNode } from "../../../kernel/quorum/types.ts";

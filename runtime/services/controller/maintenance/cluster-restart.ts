@@ -1,4 +1,5 @@
-// Restarts the services after `systole cluster stop` once all nodes have rejoined, then removes the constraints that pinned them to their nodes.
+// Restarts the services after `systole cluster stop` once all nodes have rejoined, then removes the constraints that
+// pinned them to their nodes.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { momentAt } from "../../../model/cib/moment.ts";

@@ -1,5 +1,5 @@
-// Adds a probe for each start record that the scheduler does not probe, above all for that of a deleted service. The node probes it as it was started, and
-// whatever it finds without a configuration is an orphan.
+// Adds a probe for each start record that the scheduler does not probe, above all for that of a deleted service. The
+// node probes it as it was started, and whatever it finds without a configuration is an orphan.
 
 import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { operationKey } from "../../../model/cib/operation-key.ts";
@@ -13,7 +13,9 @@ import { statusBoot } from "../status/node-states.ts";
 import { isProbe } from "../transition/operations.ts";
 import { isConfigured } from "./kept-services.ts";
 
-/** The configured timeout was deleted too. A probe that times out counts as a failure, so the service is still stopped. */
+/**
+ * The configured timeout was deleted too. A probe that times out counts as a failure, so the service is still stopped.
+ */
 const PROBE_TIMEOUT_MS = 60_000;
 
 export function withDeletedServicesProbed(graph: TransitionGraph, context: ControllerContext): TransitionGraph {
@@ -50,7 +52,9 @@ function probesOn(node: ExecutorNode, graph: TransitionGraph, context: Controlle
   }));
 }
 
-/** A configured resource has no probe if it is an instance beyond clone-max, or resource-discovery excludes the node. */
+/**
+ * A configured resource has no probe if it is an instance beyond clone-max, or resource-discovery excludes the node.
+ */
 function unplanned(nodeId: string, graph: TransitionGraph, { writer, primary }: ControllerContext): ResourceIdentity[] {
   const records = unobservedOn(writer.working, nodeId);
   if (records.length === 0) return [];
@@ -64,7 +68,8 @@ function unplanned(nodeId: string, graph: TransitionGraph, { writer, primary }: 
 
 /** For a member below feature level 6, which reports no records: the services that it had when it left. */
 function keptAndDeleted(node: ExecutorNode, context: ControllerContext): readonly ResourceIdentity[] {
-  // Without quorum the list cannot be removed, and the probe would be repeated whenever the orphan's history is deleted.
+  // Without quorum the list cannot be removed, and the probe would be repeated whenever the orphan's history is
+  // deleted.
   if (!context.primary) return [];
 
   const cib = context.writer.working;

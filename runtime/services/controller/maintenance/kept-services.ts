@@ -1,8 +1,10 @@
-// Forces probes of services that may be running without a history, even where probes are disabled. They would count as stopped, and start twice.
+// Forces probes of services that may be running without a history, even where probes are disabled. They would count as
+// stopped, and start twice.
 //
-// A node reports such services by its start records. Members below feature level 6 neither report nor read those, so while enable-startup-probes or
-// resource-discovery disable any probe, the coordinator also lists the services that a node leaves running in a node attribute. The scheduler gets a CIB with
-// probes enabled, and the unwanted probes are removed from its plan.
+// A node reports such services by its start records. Members below feature level 6 neither report nor read those, so
+// while enable-startup-probes or resource-discovery disable any probe, the coordinator also lists the services that a
+// node leaves running in a node attribute. The scheduler gets a CIB with probes enabled, and the unwanted probes are
+// removed from its plan.
 
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
 import { isBugInjected } from "../../../kernel/injected-bug.ts";
@@ -24,7 +26,9 @@ import { unmanagedServices } from "./unmanaged.ts";
 const STARTUP_PROBES = "enable-startup-probes";
 const DISCOVERY = "resource-discovery";
 
-/** Keeps each node's list up to date. A service stays on it until a later incarnation of the node has a result for it. */
+/**
+ * Keeps each node's list up to date. A service stays on it until a later incarnation of the node has a result for it.
+ */
 export function recordKeptServices(context: ControllerContext): void {
   if (!context.primary || isBugInjected(context.config, "kept-services-not-probed")) return;
   const configuration = configurationOf(context);

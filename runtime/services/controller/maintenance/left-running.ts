@@ -1,4 +1,5 @@
-// Prevents a second start of services left running on a node that left in maintenance. Its history stays in the status although it is down.
+// Prevents a second start of services left running on a node that left in maintenance. Its history stays in the status
+// although it is down.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { primitivesIn } from "../../../model/cib/resources.ts";

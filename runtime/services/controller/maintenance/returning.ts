@@ -1,8 +1,9 @@
 // Lets a node that left services running (`stop --keep-services`, maintenance) return without disturbing them.
 //
-// Its new incarnation has neither transient attributes nor history, and a plan based on part of either would stop or move its services. So the coordinator
-// records both in the configuration when the node leaves. On its return the attributes are restored, and only probes run on it and on related resources until
-// all their results are committed. While the node is away, its recorded services satisfy order constraints.
+// Its new incarnation has neither transient attributes nor history, and a plan based on part of either would stop or
+// move its services. So the coordinator records both in the configuration when the node leaves. On its return the
+// attributes are restored, and only probes run on it and on related resources until all their results are committed.
+// While the node is away, its recorded services satisfy order constraints.
 
 import { childNamed, type Element, sameElement } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
@@ -99,8 +100,8 @@ function hasHistory(cib: Element, id: string): boolean {
 }
 
 /**
- * Returns a filter for the actions that may start. Removes a node's record once all its probes are in; the hold lasts until that is committed, together
- * with the attributes that the probes set.
+ * Returns a filter for the actions that may start. Removes a node's record once all its probes are in; the hold lasts
+ * until that is committed, together with the attributes that the probes set.
  */
 export function filterForReturningNodes(
   context: ControllerContext,

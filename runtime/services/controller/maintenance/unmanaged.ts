@@ -24,12 +24,16 @@ const guestsByHost = cachedPerConfiguration((configuration): ReadonlyMap<string,
   return new Map(nodes.flatMap(({ name, host }) => (host === undefined ? [] : [[host, name]])));
 });
 
-/** Services that are active on a node and in maintenance (of the cluster, the node, their guest or their own) or have is-managed=false. */
+/**
+ * Services that are active on a node and in maintenance (of the cluster, the node, their guest or their own) or have
+ * is-managed=false.
+ */
 export function unmanagedServices(cib: Element, configuration: Configuration, nodeId: string): string[] {
   if (propertiesIn(configuration).maintenance || isInMaintenance(cib, configuration, nodeId))
     return activeResources(cib, nodeId);
 
-  const [ids, guests] = [unmanagedIds(configuration), guestsByHost(configuration)];
+  const ids = unmanagedIds(configuration);
+  const guests = guestsByHost(configuration);
   if (ids.size === 0 && guests.size === 0) return [];
 
   const isBusy = (guest: string | undefined): boolean =>

@@ -1,17 +1,24 @@
 // State of a slow plan that the scheduler thread computes in the background. No action starts meanwhile.
 //
-// Members' reports are held until the plan begins, as if the network had delayed them. Any other relevant input makes the plan stale, and it is discarded.
-// To avoid starvation under constant change, CIB changes are held during the next attempts (held-changes.ts). The last resort is a synchronous plan, which
-// blocks the main thread of a large cluster for seconds.
+// Members' reports are held until the plan begins, as if the network had delayed them. Any other relevant input makes
+// the plan stale, and it is discarded. To avoid starvation under constant change, CIB changes are held during the next
+// attempts (held-changes.ts). The last resort is a synchronous plan, which blocks the main thread of a large cluster
+// for seconds.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Plan } from "../../messages.ts";
 import type { RemoteReport } from "../../remote/messages.ts";
 import type { ControllerInput } from "../inputs.ts";
 
-/** Consecutive non-empty plans that may be discarded. Views, fences, requests and changes that were already in the log cannot be held. */
+/**
+ * Consecutive non-empty plans that may be discarded. Views, fences, requests and changes that were already in the log
+ * cannot be held.
+ */
 export const MAX_STALE_PLANS = 5;
-/** After this, the plan is computed synchronously. The planner gives up on its thread earlier, so this is only a backstop. */
+/**
+ * After this, the plan is computed synchronously. The planner gives up on its thread earlier, so this is only a
+ * backstop.
+ */
 export const PLAN_TIMEOUT_MS = 60_000;
 
 export type Report = Extract<

@@ -1,4 +1,5 @@
-// Cleans up resources that failed only because their plugin was missing, once the cluster approves that plugin or a new version of it.
+// Cleans up resources that failed only because their plugin was missing, once the cluster approves that plugin or a new
+// version of it.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { OCF } from "../../../model/cib/ocf-codes.ts";

@@ -1,4 +1,5 @@
-// Rate limit for the scheduler. Most plans are made at once, but a flood of changes or unexpected results is coalesced into a few.
+// Rate limit for the scheduler. Most plans are made at once, but a flood of changes or unexpected results is coalesced
+// into a few.
 
 /** Mean interval between throttled plans. */
 export const PLAN_INTERVAL_MS = 50;
@@ -12,7 +13,10 @@ export const MAX_PLAN_DELAY_MS = 2000;
 export class PlanThrottle {
   /** The first reason for a plan since the last one. */
   reason: string | undefined;
-  /** Delays the plan and the remaining actions of the previous one. A tick triggers it, so that a client's change is answered before planning. */
+  /**
+   * Delays the plan and the remaining actions of the previous one. A tick triggers it, so that a client's change is
+   * answered before planning.
+   */
   pausesUntilMs: number | undefined;
   /** The delay only collects results, so the previous plan's probes may continue. */
   collectsResults = false;

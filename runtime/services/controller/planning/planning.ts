@@ -1,4 +1,5 @@
-// Invokes the scheduler when a plan is due, synchronously or in the background, and hands the graph to the transition engine.
+// Invokes the scheduler when a plan is due, synchronously or in the background, and hands the graph to the transition
+// engine.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { isBugInjected } from "../../../kernel/injected-bug.ts";
@@ -201,7 +202,10 @@ export class Planning {
     this.#explainIfBegun(context);
   }
 
-  /** A plan assumes that unprobed resources are stopped, and may be replaced without disrupting anything. So report it only once it acts. */
+  /**
+   * A plan assumes that unprobed resources are stopped, and may be replaced without disrupting anything. So report it
+   * only once it acts.
+   */
   #explainIfBegun(context: ControllerContext): void {
     const { run } = this.#deps.engine;
     if (run === undefined || !this.#unexplained?.actionIds.some((id) => run.hasBegun(id))) return;

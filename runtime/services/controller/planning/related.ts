@@ -1,4 +1,5 @@
-// Partitions resources into sets connected by constraints, groups, clones and bundles (union-find). An action need not wait for unrelated operations.
+// Partitions resources into sets connected by constraints, groups, clones and bundles (union-find). An action need not
+// wait for unrelated operations.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { recordedIds } from "../../../model/cib/implicit-resources.ts";
@@ -68,7 +69,8 @@ export class Related {
   }
 
   #join(one: string, other: string): void {
-    const [a, b] = [this.#find(one), this.#find(other)];
+    const a = this.#find(one);
+    const b = this.#find(other);
     if (a !== b) this.#parents.set(b, a);
   }
 }

@@ -19,11 +19,17 @@ const BOOKKEEPING = new Set([
 
 /** Prefix of Systole's own properties and of operators' notes, on which no plan depends. */
 const OWN_PROPERTY = "systole-";
-/** The exceptions: the records of agents' parameters, and the keys of remote nodes, without which a guest has no connection. */
+/**
+ * The exceptions: the records of agents' parameters, and the keys of remote nodes, without which a guest has no
+ * connection.
+ */
 const PLANNED_WITH = [PARAMETERS_PREFIX, `${CLUSTER_SECRET.name}${remoteKeyName("")}`];
 const PROPERTIES = "cluster_property_set";
 
-/** The path of the first change that `expected` (`before` plus the coordinator's edits) does not explain. Edits that are still missing are ignored. */
+/**
+ * The path of the first change that `expected` (`before` plus the coordinator's edits) does not explain. Edits that are
+ * still missing are ignored.
+ */
 export function unexpectedChange(before: Element, after: Element, expected: Element): string | undefined {
   return differenceIn(before, after, expected, after);
 }

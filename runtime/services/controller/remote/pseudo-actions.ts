@@ -1,4 +1,5 @@
-// The pseudo actions that change the status: the fence of a guest, which the stop of its host has done, and the record of maintenance.
+// The pseudo actions that change the status: the fence of a guest, which the stop of its host has done, and the record
+// of maintenance.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";

@@ -1,4 +1,5 @@
-// The coordinator's record of who owns each remote node, and of whether it is up. All of it is in the status, so the next coordinator goes on from there.
+// The coordinator's record of who owns each remote node, and of whether it is up. All of it is in the status, so the
+// next coordinator goes on from there.
 
 import { childNamed, type Element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
@@ -39,7 +40,10 @@ function stateEdit(name: string, attributes: Readonly<Record<string, string | nu
   return { edit: "set", path: nodeStatePath(name), attributes: { uname: name, remote_node: "true", ...attributes } };
 }
 
-/** The epoch for a new connection, and the edit that must be committed before it is used. The clock covers a status that was lost. */
+/**
+ * The epoch for a new connection, and the edit that must be committed before it is used. The clock covers a status that
+ * was lost.
+ */
 export function nextEpoch(name: string, { writer, epochMs }: ControllerContext): { epoch: number; edit: CibEdit } {
   const epoch = Math.max(issuedEpoch(writer.working, name) + 1, Math.floor(epochMs));
   const isNew = remoteState(writer.working, name) === undefined;
@@ -113,7 +117,10 @@ function recordAttach(
   context.replan(text);
 }
 
-/** With `reconnect_interval`, the scheduler fences for any recorded break, even for one that the node has since returned from. Fail counts stay. */
+/**
+ * With `reconnect_interval`, the scheduler fences for any recorded break, even for one that the node has since returned
+ * from. Fail counts stay.
+ */
 function pastBreakEdits(name: string, owner: NodeId, { writer, config }: ControllerContext): CibEdit[] {
   const cib = writer.working;
   if (remoteNodes(cib).get(name)?.kind !== "remote") return [];
@@ -140,7 +147,10 @@ function inheritedEdit(
   return { edit: "put", parent: nodeStatePath(remote), element };
 }
 
-/** The new executor runs no monitors yet, and counts its results from the start. A failure that a monitor has seen end goes with that monitor. */
+/**
+ * The new executor runs no monitors yet, and counts its results from the start. A failure that a monitor has seen end
+ * goes with that monitor.
+ */
 function withoutMonitors(history: Element): Element {
   const callId = (entry: Element): number => Number(entry.attributes["call-id"] ?? 0);
   const newest = (entries: readonly Element[]): number => Math.max(0, ...entries.map(callId));
@@ -183,7 +193,10 @@ export function recordFence(name: string, context: ControllerContext): void {
   awaitDaemon(name, `${name} is off`, context);
 }
 
-/** The connection of a node that runs nothing waits until the daemon answers again, instead of failing on one member after the other. */
+/**
+ * The connection of a node that runs nothing waits until the daemon answers again, instead of failing on one member
+ * after the other.
+ */
 function awaitDaemon(name: string, why: string, context: ControllerContext): void {
   const { writer } = context;
   if (remoteNodes(writer.working).get(name)?.kind !== "remote") return;
@@ -262,7 +275,10 @@ export function recordConnectionResult(result: OperationResult, before: Element,
   else if (action === "monitor" && intervalMs > 0) recordMonitor(result, before, context);
 }
 
-/** The member has handed the node over to one that was lost at once. That says nothing about the node, which the scheduler would fence. */
+/**
+ * The member has handed the node over to one that was lost at once. That says nothing about the node, which the
+ * scheduler would fence.
+ */
 function isSessionGone(result: OperationResult, before: Element): boolean {
   const { action, intervalMs, resource } = result.operation;
   const history = historyOf(before, `${result.node}`, resource.id);
@@ -270,7 +286,10 @@ function isSessionGone(result: OperationResult, before: Element): boolean {
   return action === "monitor" && intervalMs > 0 && result.rc === OCF.notRunning && !hasFailedBefore;
 }
 
-/** The scheduler would fence the node, although its owner still has it. So this counts as a failed start on the target, and the source is probed again. */
+/**
+ * The scheduler would fence the node, although its owner still has it. So this counts as a failed start on the target,
+ * and the source is probed again.
+ */
 function takeBackMigration({ node, operation }: OperationResult, context: ControllerContext): void {
   const { writer, config } = context;
   const { id } = operation.resource;
@@ -302,7 +321,10 @@ function recordUnmonitoredLoss(
   if (isConnected(remoteState(before, remote))) recordLoss(remote, reason, before, context);
 }
 
-/** Call before each plan: a connection that was lost in maintenance has no failure yet, and the plan may not get as far as its monitor. */
+/**
+ * Call before each plan: a connection that was lost in maintenance has no failure yet, and the plan may not get as far
+ * as its monitor.
+ */
 export function recordFailedConnections(context: ControllerContext): void {
   for (const state of remoteStates(context.writer.working)) {
     const { id: name = "" } = state.attributes;
@@ -317,7 +339,10 @@ function isMonitored(cib: Element, member: NodeId, connection: string): boolean 
   return historyOf(cib, `${member}`, connection)?.children.some(isRecurring) === true;
 }
 
-/** The scheduler fences a node whose connection has failed. Returns false if that is recorded already, or if the connection is unmanaged. */
+/**
+ * The scheduler fences a node whose connection has failed. Returns false if that is recorded already, or if the
+ * connection is unmanaged.
+ */
 function recordFailure(name: string, member: NodeId, reason: string, context: ControllerContext): boolean {
   const { writer, config } = context;
   const cib = writer.working;

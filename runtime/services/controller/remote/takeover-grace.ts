@@ -1,6 +1,7 @@
 // Keeps a partition without quorum from stopping the services of remote nodes that the majority is about to take over.
 //
-// The wait is safe with fencing, because a majority that cannot connect to a node fences it before it recovers anything.
+// The wait is safe with fencing, because a majority that cannot connect to a node fences it before it recovers
+// anything.
 
 import type { QuorumState } from "../../../kernel/messages.ts";
 

@@ -1,6 +1,7 @@
 // Sends an operation to its node, after committing what must outlast the coordinator and the owner of a remote node.
 //
-// A member tells each new coordinator what it is starting, or is fenced. A remote node does neither when its owner dies, so the status has to know.
+// A member tells each new coordinator what it is starting, or is fenced. A remote node does neither when its owner
+// dies, so the status has to know.
 
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
@@ -19,7 +20,10 @@ import { nextEpoch } from "./sessions.ts";
 
 const ACTIVATING: ReadonlySet<string> = new Set(["start", "promote", "migrate_from"]);
 
-/** False while the commit that the operation needs is impossible, while that of the node's owner is outstanding, or while another owner is expected. */
+/**
+ * False while the commit that the operation needs is impossible, while that of the node's owner is outstanding, or
+ * while another owner is expected.
+ */
 export function canSend(
   operation: Operation,
   { id }: ExecutorNode,
@@ -88,7 +92,9 @@ function prepare(
   return { operation, edits: element === undefined ? [] : [{ edit: "put", parent: historyPath(node), element }] };
 }
 
-/** Probes what the status has as pending on a remote node, although no result will come. It may or may not have begun. */
+/**
+ * Probes what the status has as pending on a remote node, although no result will come. It may or may not have begun.
+ */
 export function probeAbandoned(name: string, all: PendingOperations, context: ControllerContext): void {
   const { writer } = context;
   for (const history of historiesOf(remoteState(writer.working, name))) {

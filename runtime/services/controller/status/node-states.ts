@@ -1,6 +1,7 @@
 // Reconciles each <node_state in_ccm crmd join expected> with the view, in the form of Pacemaker 2.1.5.
 //
-// A member is online. An absent node is down if it left cleanly or was fenced, and otherwise unclean until it is fenced or returns.
+// A member is online. An absent node is down if it left cleanly or was fenced, and otherwise unclean until it is fenced
+// or returns.
 
 import { childNamed, childrenNamed, type Element, element, withAttributes } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
@@ -41,7 +42,10 @@ export interface NodeStateUpdate {
   readonly fencedIncarnation?: Incarnation;
 }
 
-/** `fenced` is the node's last incarnation confirmed off. `unfenced` is an earlier one that is unaccounted for, whether or not a later one is present. */
+/**
+ * `fenced` is the node's last incarnation confirmed off. `unfenced` is an earlier one that is unaccounted for, whether
+ * or not a later one is present.
+ */
 export function nodeStateUpdate(
   cib: Element,
   node: ConfiguredNode,
@@ -168,7 +172,10 @@ function unlockEdits(state: Element, id: string): CibEdit[] {
     .map((history) => ({ edit: "put", parent: historyPath(id), element: history }));
 }
 
-/** These attributes would make the scheduler treat a lost node as shut down or fenced. But it may have been lost before that, or somebody else set them. */
+/**
+ * These attributes would make the scheduler treat a lost node as shut down or fenced. But it may have been lost before
+ * that, or somebody else set them.
+ */
 const SHUTDOWN_ATTRIBUTES = ["shutdown", "terminate"];
 
 /** Removes a transient attribute. A permanent one is the user's, so it is overridden by a transient "0" instead. */
@@ -177,7 +184,10 @@ function overrideEdit(cib: Element, id: string, name: string): CibEdit | undefin
   return (transientAttribute(cib, id, name) ?? null) === value ? undefined : attributeEdit(cib, id, name, value);
 }
 
-/** A clean leave. Unmanaged services keep their history, so they are not started elsewhere; if they become managed before the node returns, it is fenced. */
+/**
+ * A clean leave. Unmanaged services keep their history, so they are not started elsewhere; if they become managed
+ * before the node returns, it is fenced.
+ */
 function leftEdits(cib: Element, node: ConfiguredNode): CibEdit[] {
   const id = `${node.id}`;
   if (activeResources(cib, id).length === 0) return [...downEdits(cib, node), ...keepLockEdits(cib, id)];
@@ -221,8 +231,8 @@ function listedAs(cib: Element, name: string): Element | undefined {
 }
 
 /**
- * Lists every configured node as a cluster member with the right id and name; otherwise the scheduler could skip a fence or fence the wrong machine. An
- * imported CIB may use other ids; its settings follow the name.
+ * Lists every configured node as a cluster member with the right id and name; otherwise the scheduler could skip a
+ * fence or fence the wrong machine. An imported CIB may use other ids; its settings follow the name.
  */
 export function missingNodes(cib: Element, nodes: readonly ConfiguredNode[]): CibEdit[] {
   const listed = childNamed(childNamed(cib, "configuration"), "nodes");

@@ -1,4 +1,5 @@
-// Reports as events which resources a fault took down, and when the cluster had done all it could. Nodes of earlier releases derive incidents from them.
+// Reports as events which resources a fault took down, and when the cluster had done all it could. Nodes of earlier
+// releases derive incidents from them.
 //
 // A lost node costs at most two events, whatever it ran. Without a fault, nothing is recorded.
 

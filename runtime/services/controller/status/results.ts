@@ -90,7 +90,10 @@ export interface FailureContext {
   readonly nowEpochSeconds: number;
 }
 
-/** Updates fail-count-RESOURCE#OPERATION_INTERVAL and last-failure-…. Empty for successes, probes, and failures that were already counted. */
+/**
+ * Updates fail-count-RESOURCE#OPERATION_INTERVAL and last-failure-…. Empty for successes, probes, and failures that
+ * were already counted.
+ */
 export function failureEdits(
   cib: Element,
   result: OperationResult,

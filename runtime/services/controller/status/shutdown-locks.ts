@@ -1,6 +1,7 @@
 // Writes shutdown locks (model/records/shutdown-lock.ts), and carries them over where a history is replaced or deleted.
 //
-// The scheduler obeys a lock, and ends it at shutdown-lock-limit. A fence deletes it with the history: that shutdown was not clean.
+// The scheduler obeys a lock, and ends it at shutdown-lock-limit. A fence deletes it with the history: that shutdown
+// was not clean.
 
 import { applyEdits } from "../../../kernel/cib/edits.ts";
 import {
@@ -29,7 +30,9 @@ function putEdits(nodeId: string, history: Element): CibEdit[] {
   ];
 }
 
-/** `history` includes the result. A stop during the shutdown locks the service, until it is active on that node again. */
+/**
+ * `history` includes the result. A stop during the shutdown locks the service, until it is active on that node again.
+ */
 export function withShutdownLock(
   history: Element,
   { node, operation }: OperationResult,
@@ -53,7 +56,10 @@ export function keepLockEdits(cib: Element, nodeId: string, isDeleted = (_resour
   return locks.flatMap((history) => putEdits(nodeId, withChildren(history, [])));
 }
 
-/** When a view forms, what the members know of themselves replaces the `recorded` status, and they do not know their locks. */
+/**
+ * When a view forms, what the members know of themselves replaces the `recorded` status, and they do not know their
+ * locks.
+ */
 export function withLocksOf(merged: Element, recorded: Element): Element {
   const cib = element("cib", {}, [merged]);
   const edits = childrenNamed(recorded, "node_state").flatMap((state) => {

@@ -1,10 +1,11 @@
 // Write-behind buffer for the coordinator's status edits.
 //
-// The controller works on `working`, the committed CIB plus its own edits, and never waits for a commit. Edits are idempotent, and go to the kernel one batch
-// at a time. A refused batch is retried item by item, so that one impossible edit loses nothing else.
+// The controller works on `working`, the committed CIB plus its own edits, and never waits for a commit. Edits are
+// idempotent, and go to the kernel one batch at a time. A refused batch is retried item by item, so that one impossible
+// edit loses nothing else.
 //
-// Uncommitted reports are dropped at a view change, because members resend them. Replaying them could overwrite newer results, or credit a new incarnation with
-// those of an earlier one.
+// Uncommitted reports are dropped at a view change, because members resend them. Replaying them could overwrite newer
+// results, or credit a new incarnation with those of an earlier one.
 
 import { applyEdits, isStatusEdit, sanitizeEdits } from "../../../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
@@ -14,7 +15,10 @@ import { unexpectedChange } from "../planning/unexpected-changes.ts";
 export const MAX_EDITS_PER_CHANGE = 2000;
 /** After that, the edits are dropped with a warning. */
 export const MAX_WRITE_ATTEMPTS = 5;
-/** While this many results are outstanding, reports are batched for `GATHER_MS`, because each change costs every member time. */
+/**
+ * While this many results are outstanding, reports are batched for `GATHER_MS`, because each change costs every member
+ * time.
+ */
 export const MANY_RESULTS = 24;
 export const GATHER_MS = 100;
 

@@ -1,8 +1,8 @@
 // Completes the notifications of aborted transitions, and suppresses repeated pre-notifications.
 //
-// A new plan may find a promotion done and not mention it, although the instances were pre-notified and wait for the post-notification. As in Pacemaker, these
-// actions have priority INFINITY, and an aborted transition still performs them. Unlike in Pacemaker, it also completes the notifications of what a fence has
-// stopped or demoted.
+// A new plan may find a promotion done and not mention it, although the instances were pre-notified and wait for the
+// post-notification. As in Pacemaker, these actions have priority INFINITY, and an aborted transition still performs
+// them. Unlike in Pacemaker, it also completes the notifications of what a fence has stopped or demoted.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { nodeState } from "../../attributes/edits.ts";
@@ -18,7 +18,10 @@ function hasNotifications({ action, meta }: Operation): boolean {
   return meta["notify"] === "true" && ["start", "stop", "promote", "demote"].includes(action);
 }
 
-/** OCF scripts are written for Pacemaker, which sends the post-notification after a failure too. Native agents take it as proof of success. */
+/**
+ * OCF scripts are written for Pacemaker, which sends the post-notification after a failure too. Native agents take it
+ * as proof of success.
+ */
 export function isNotifiedFailure({ operation, status }: OperationResult): boolean {
   return status !== "cancelled" && hasNotifications(operation) && !isNative(operation.resource);
 }
@@ -46,8 +49,9 @@ export class AbortedTransitions {
   }
 
   /**
-   * True for an action of a clone with notifications, if its own transition will send those that follow. A new plan must not adopt it: that plan takes the
-   * action for not begun, and would pass outdated lists of instances to all later calls.
+   * True for an action of a clone with notifications, if its own transition will send those that follow. A new plan
+   * must not adopt it: that plan takes the action for not begun, and would pass outdated lists of instances to all
+   * later calls.
    */
   notifiesOf({ transition, actionId, operation }: PendingOperation): boolean {
     return hasNotifications(operation) && this.#runs.get(transition)?.isAwaited(actionId) === true;
@@ -62,7 +66,10 @@ export class AbortedTransitions {
   }
 }
 
-/** The pre-notification that each instance last received. A recomputed plan must not repeat it, because only one post-notification follows. */
+/**
+ * The pre-notification that each instance last received. A recomputed plan must not repeat it, because only one
+ * post-notification follows.
+ */
 export class PreNotifications {
   readonly #received = new Map<string, string>();
 

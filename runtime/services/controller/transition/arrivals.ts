@@ -1,7 +1,8 @@
 // Gives each successful migrate_to its migrate_from, even if its transition was aborted.
 //
-// The service is on the target by then, as it was started on the source. Only that migrate_from gives the target the matching start record and history. A
-// later plan would use the parameters of a changed resource, and none for a deleted one.
+// The service is on the target by then, as it was started on the source. Only that migrate_from gives the target the
+// matching start record and history. A later plan would use the parameters of a changed resource, and none for a
+// deleted one.
 
 import { operationKey } from "../../../model/cib/operation-key.ts";
 import type { Operation } from "../../operation.ts";
@@ -44,7 +45,10 @@ export class Arrivals {
     this.#planned.delete(id);
   }
 
-  /** Sends the arrivals that the current transition will not. Without quorum or the target, the next plan stops the resource. */
+  /**
+   * Sends the arrivals that the current transition will not. Without quorum or the target, the next plan stops the
+   * resource.
+   */
   send(current: number | undefined, pending: PendingOperations, context: ControllerContext): void {
     for (const [resource, { operation, transition }] of this.#due) {
       if (transition === current) continue;

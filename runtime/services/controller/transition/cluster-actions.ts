@@ -1,4 +1,5 @@
-// Cluster actions of a transition graph that only edit the status section, such as clearing failures or releasing a node.
+// Cluster actions of a transition graph that only edit the status section, such as clearing failures or releasing a
+// node.
 
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { given } from "../../../kernel/objects.ts";
@@ -31,7 +32,8 @@ export function clusterAction(
       if (resource !== undefined) edits.push(...forgetResourceEdits(writer.working, nodeId, resource));
       break;
     case "do_shutdown":
-      // The node leaves when it sees this. It is a report: replayed in a later view, it could release the next incarnation unprobed.
+      // The node leaves when it sees this. It is a report: replayed in a later view, it could release the next
+      // incarnation unprobed.
       writer.report([{ edit: "set", path: nodeStatePath(nodeId), attributes: { expected: "down" } }], undefined);
       context.report({
         kind: "view",
@@ -55,7 +57,8 @@ export function clusterAction(
 
 /** Digests of the unfencing parameters. Unfencing is repeated when they change. */
 export function digestAttributes(action: GraphAction): Readonly<Record<string, string>> {
-  const [all, secure] = [metaOf(action, "digests_all"), metaOf(action, "digests_secure")];
+  const all = metaOf(action, "digests_all");
+  const secure = metaOf(action, "digests_secure");
   return { ...given({ "#digests-all": all }), ...given({ "#digests-secure": secure }) };
 }
 

@@ -1,5 +1,5 @@
-// Withholds an operation that a member of an earlier release would drop. It leaves no result, so nothing is recovered and nobody is fenced; the actions that
-// depend on it wait for the upgrade of that member.
+// Withholds an operation that a member of an earlier release would drop. It leaves no result, so nothing is recovered
+// and nobody is fenced; the actions that depend on it wait for the upgrade of that member.
 
 import { canReceive } from "../../older-members.ts";
 import type { Operation } from "../../operation.ts";

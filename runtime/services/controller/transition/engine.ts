@@ -1,7 +1,8 @@
 // The transition engine: dispatches each action of a graph once its inputs are confirmed, and processes the results.
 //
-// Operations of an aborted transition may still be running. Actions on related resources wait for them; others proceed, and fencing never waits. An identical
-// pending operation is adopted. When the last old operation of a related set ends, the plan is recomputed.
+// Operations of an aborted transition may still be running. Actions on related resources wait for them; others proceed,
+// and fencing never waits. An identical pending operation is adopted. When the last old operation of a related set
+// ends, the plan is recomputed.
 
 import { isBugInjected } from "../../../kernel/injected-bug.ts";
 import { earliest } from "../../../kernel/machine.ts";
@@ -54,7 +55,9 @@ export class TransitionEngine {
   readonly #recorded = new RecordedResults();
   /** The resource sets blocked by operations of other transitions. */
   #held = new Set<string>();
-  /** A deleted resource is still starting. Without a result it is no orphan yet, so the plan does not wait for its stop. */
+  /**
+   * A deleted resource is still starting. Without a result it is no orphan yet, so the plan does not wait for its stop.
+   */
   #isOrphanStarting = false;
   #lastWarning = "";
   #probes: Probes | undefined;
@@ -209,7 +212,8 @@ export class TransitionEngine {
     if (this.#isHeld(resource) || pendingOperations.isFull(run.graph, members)) return false;
     if (this.#isOrphanStarting && (action.operation === "start" || isProbe(action))) return false;
     if (pendingOperations.atMigrationLimit(run.graph, action, node.id)) return false;
-    // The start of a fence device logs in to it. On a device that takes one login at a time, that would break the fence.
+    // The start of a fence device logs in to it. On a device that takes one login at a time, that would break the
+    // fence.
     const logsIn = action.primitive.class === "stonith" && action.operation === "start";
     if (logsIn && this.#fences.isFencing) return false;
     if (this.#probes?.mayMakeNeedless(action) && !areStopsUrgent(context)) return false;
@@ -313,7 +317,10 @@ export class TransitionEngine {
     return true;
   }
 
-  /** Unmanaged resources keep running and keep their history, so the node must not leave while it is being probed, or receives one. */
+  /**
+   * Unmanaged resources keep running and keep their history, so the node must not leave while it is being probed, or
+   * receives one.
+   */
   #mayLeave(run: TransitionRun, node: ExecutorNode): boolean {
     if (this.pendingOperations.migratesTo(node.name)) return false;
     return !this.pendingOperations.othersOn(run.number, node.id) && !run.isBusyOn(`${node.id}`);
@@ -350,7 +357,8 @@ export class TransitionEngine {
       return;
     }
 
-    // A cleanup has crossed the first result of a monitor, and ended it. Recording that result would leave the service unmonitored.
+    // A cleanup has crossed the first result of a monitor, and ended it. Recording that result would leave the service
+    // unmonitored.
     const isCleanedUp =
       operation.intervalMs > 0 && historyOf(context.writer.working, `${node}`, operation.resource.id) === undefined;
     if (result.status === "cancelled" || isCleanedUp) {
@@ -422,7 +430,10 @@ export class TransitionEngine {
     }
   }
 
-  /** Reconciles a member's pending operations after a view change: those that it omits never arrived, and those of another coordinator are adopted. */
+  /**
+   * Reconciles a member's pending operations after a view change: those that it omits never arrived, and those of
+   * another coordinator are adopted.
+   */
   syncOperations({ node: member, session, operations }: OperationReport, context: ControllerContext): void {
     const node = session?.remote ?? member;
     const incarnation = context.incarnationOf(node);

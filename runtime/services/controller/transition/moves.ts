@@ -53,7 +53,8 @@ function movesOf(run: TransitionRun): ResourceMove[] {
     const isLive = end.operation === "migrate_to";
     const { node: from = "" } = end;
     const { node: to = "" } = action;
-    const [ended, begun] = [run.stateOf(end.id), run.stateOf(action.id)];
+    const ended = run.stateOf(end.id);
+    const begun = run.stateOf(action.id);
     if (from === to || begun === "confirmed" || begun === "failed" || ended === "failed") return [];
     const isBusy = ended === "started" || begun === "started";
     if (isLive) return [{ resource, from, to, step: isBusy || ended === "confirmed" ? "migrating" : "waiting" }];

@@ -1,5 +1,5 @@
-// Splits and joins a member's list of pending operations. Each carries all parameters of its resource, which a template may give to thousands, so the list
-// can be far larger than the CIB.
+// Splits and joins a member's list of pending operations. Each carries all parameters of its resource, which a template
+// may give to thousands, so the list can be far larger than the CIB.
 
 import { MESSAGE_LIMITS } from "../../../kernel/limits.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";

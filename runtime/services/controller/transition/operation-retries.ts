@@ -1,4 +1,5 @@
-// Exponential backoff for operations that keep failing. The first recovery is immediate; a configuration change or a cleanup resets the backoff.
+// Exponential backoff for operations that keep failing. The first recovery is immediate; a configuration change or a
+// cleanup resets the backoff.
 
 import { backoff } from "../../../kernel/backoff.ts";
 import { earliest } from "../../../kernel/machine.ts";

@@ -1,5 +1,5 @@
-// Barrier at the start of a view: each member reports its pending operations before any action is dispatched. Otherwise a start could overlap a stop that
-// another coordinator ordered.
+// Barrier at the start of a view: each member reports its pending operations before any action is dispatched. Otherwise
+// a start could overlap a stop that another coordinator ordered.
 
 import type { NodeId } from "../../../kernel/membership/view.ts";
 

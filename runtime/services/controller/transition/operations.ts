@@ -24,7 +24,10 @@ export function intervalOf(action: GraphAction): number {
   return wholeNumber(metaOf(action, "interval"));
 }
 
-/** A parameter may be named like a meta attribute, and have any text. A node would drop an operation with a number that is not valid. */
+/**
+ * A parameter may be named like a meta attribute, and have any text. A node would drop an operation with a number that
+ * is not valid.
+ */
 function wholeNumber(text: string | undefined): number {
   const number = Number(text);
   return Number.isSafeInteger(number) && number > 0 ? number : 0;

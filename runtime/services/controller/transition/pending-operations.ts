@@ -1,4 +1,5 @@
-// Dispatched operations without a result. They outlive their transition, and block only related actions of the next one.
+// Dispatched operations without a result. They outlive their transition, and block only related actions of the next
+// one.
 
 import { earliest } from "../../../kernel/machine.ts";
 import type { Incarnation } from "../../../kernel/membership/view.ts";
@@ -50,7 +51,9 @@ export class PendingOperations {
     return this.#pending.has(transitionKey);
   }
 
-  /** For an operation that has ended. A slow commit must not turn a successful stop into a timeout, and so into a fence. */
+  /**
+   * For an operation that has ended. A slow commit must not turn a successful stop into a timeout, and so into a fence.
+   */
   extendDeadline(transitionKey: string): void {
     const pending = this.#pending.get(transitionKey);
     if (pending !== undefined) pending.deadlineMs += GRACE_MS;

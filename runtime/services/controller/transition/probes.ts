@@ -1,8 +1,9 @@
 // Holds back actions while the probes of a plan are pending.
 //
-// The plan assumes that probes find nothing, and orders only the same resource's start after them. But a finding may forbid related activations (a second
-// promoted instance) or make a stop needless, so both wait. With utilization placement they wait for every probe, because unprobed resources occupy capacity
-// that seems free. The probe of a deleted service holds back every activation, because any resource may have replaced it.
+// The plan assumes that probes find nothing, and orders only the same resource's start after them. But a finding may
+// forbid related activations (a second promoted instance) or make a stop needless, so both wait. With utilization
+// placement they wait for every probe, because unprobed resources occupy capacity that seems free. The probe of a
+// deleted service holds back every activation, because any resource may have replaced it.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { propertiesIn } from "../../../model/cib/properties.ts";
@@ -38,7 +39,10 @@ export function mayHideServices(node: string, context: ControllerContext): boole
   return skipsProbes(configurationOf(context)) && (!isSeen(cib, node) || unobservedOn(cib, node).length > 0);
 }
 
-/** Without probes, a remote node that an attempt to connect has not reached may run anything, until it is connected or fenced. */
+/**
+ * Without probes, a remote node that an attempt to connect has not reached may run anything, until it is connected or
+ * fenced.
+ */
 export function hasUnreachedNode(context: ControllerContext): boolean {
   const cib = context.writer.working;
   const configuration = configurationOf(context);
@@ -53,7 +57,10 @@ export class Probes {
   readonly #related: Related;
   /** By resource set. */
   readonly #ids = new Map<string, number[]>();
-  /** Probes that wait for unfencing. Other waiting probes may depend on a related start, which must not wait for them in turn. */
+  /**
+   * Probes that wait for unfencing. Other waiting probes may depend on a related start, which must not wait for them in
+   * turn.
+   */
   readonly #afterUnfencing = new Set<number>();
   readonly #byNode = new Map<string | undefined, number[]>();
   /** With utilization placement: the probes that may still be pending. */
@@ -87,7 +94,10 @@ export class Probes {
     return this.#ids.get(this.#related.setOf(resource))?.some((id) => this.#isPending(id)) === true;
   }
 
-  /** True if a remote node that is about to be connected may have an active or a promoted copy. What the connection waits for does not wait in turn. */
+  /**
+   * True if a remote node that is about to be connected may have an active or a promoted copy. What the connection
+   * waits for does not wait in turn.
+   */
   awaitConnection({ id, operation, primitive }: GraphAction, context: ControllerContext): boolean {
     const isService = primitive !== undefined && primitive.class !== "stonith" && !isConnection(primitive);
     const first = this.#firstConnections.filter((one) => this.#run.isOpen(one) || this.#run.stateOf(one) === "waiting");
@@ -99,14 +109,20 @@ export class Probes {
     return probes?.some((probe) => !this.#run.dependsOn(probe, id)) === true;
   }
 
-  /** True if a pending probe may make the action needless. Probes behind an unfencing do not count, as that may wait for a stop. */
+  /**
+   * True if a pending probe may make the action needless. Probes behind an unfencing do not count, as that may wait for
+   * a stop.
+   */
   mayMakeNeedless({ operation, primitive }: GraphAction): boolean {
     if (!DISTURBING.has(operation)) return false;
     if (this.#isCapacityUnknown()) return true;
     return this.#ids.get(this.#related.setOf(primitive?.id ?? ""))?.some((id) => this.#run.isOpen(id)) === true;
   }
 
-  /** True for the stop of a connection that a probe still needs. The scheduler knows nothing of the probes of start records. */
+  /**
+   * True for the stop of a connection that a probe still needs. The scheduler knows nothing of the probes of start
+   * records.
+   */
   areCutOffBy({ operation, primitive }: GraphAction): boolean {
     return (
       operation === "stop" && primitive !== undefined && isConnection(primitive) && this.arePendingOn(primitive.id)

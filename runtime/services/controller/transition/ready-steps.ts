@@ -22,7 +22,8 @@ export class ReadySteps<Step extends Ranked> {
 
   /** The step's `isReady` must stay true until `took`. */
   add(step: Step): void {
-    let [low, high] = [0, this.#steps.length];
+    let low = 0;
+    let high = this.#steps.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       const other = this.#steps[middle];

@@ -1,6 +1,7 @@
 // Execution state of one transition graph.
 //
-// An action is ready when all its inputs are confirmed; pseudo actions are confirmed at once. Ready actions are ordered by priority, then id.
+// An action is ready when all its inputs are confirmed; pseudo actions are confirmed at once. Ready actions are ordered
+// by priority, then id.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
@@ -183,7 +184,10 @@ export class TransitionRun {
     this.#settlePseudo();
   }
 
-  /** Dependent actions never start, unless the action has can_fail. If it `isNotified`, its post-notifications do, once the transition is aborted. */
+  /**
+   * Dependent actions never start, unless the action has can_fail. If it `isNotified`, its post-notifications do, once
+   * the transition is aborted.
+   */
   fail(id: number, isNotified = false): void {
     const step = this.#steps.get(id);
     if (step === undefined || !this.#leave(step)) return;
@@ -197,8 +201,8 @@ export class TransitionRun {
   }
 
   /**
-   * Aborts the transition. Running operations finish, and what has happened is still announced; nothing else starts. The fence of a node that `isOff` counts as
-   * done, whoever has done it. The next plan takes over the other fences.
+   * Aborts the transition. Running operations finish, and what has happened is still announced; nothing else starts.
+   * The fence of a node that `isOff` counts as done, whoever has done it. The next plan takes over the other fences.
    */
   abort(isOff: (nodeId: string) => boolean): void {
     const implied = this.#leadingToImplied(this.#settleFences(isOff));
@@ -222,7 +226,10 @@ export class TransitionRun {
     return downing.filter(({ state }) => state === "confirmed");
   }
 
-  /** The stops and demotions that these fences imply, and what leads up to them. They have happened, so no later plan announces them. */
+  /**
+   * The stops and demotions that these fences imply, and what leads up to them. They have happened, so no later plan
+   * announces them.
+   */
   #leadingToImplied(fences: readonly Step[]): Set<Step> {
     const dependents = fences.flatMap(({ id }) => this.#dependents.get(id) ?? []);
     const found = new Set(dependents.filter(({ synapse }) => isImpliedByFence(synapse.action)));

@@ -1,4 +1,5 @@
-// Notifications: when a pool with notify=true changes, its instances that are active at that moment are told before and after each kind of step.
+// Notifications: when a pool with notify=true changes, its instances that are active at that moment are told before and
+// after each kind of step.
 
 import type { Verb } from "../compile/cluster.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";

@@ -1,4 +1,5 @@
-// What chores need to know of the steps: which of them run, and which nodes can execute operations before and after them.
+// What chores need to know of the steps: which of them run, and which nodes can execute operations before and after
+// them.
 
 import type { Cluster } from "../compile/cluster.ts";
 import type { Instance, Node } from "../observe/state.ts";

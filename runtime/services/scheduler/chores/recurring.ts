@@ -61,7 +61,10 @@ function suits({ role: wanted }: Operation, role: Role): boolean {
   return wanted === undefined ? role === "Started" || role === "Unpromoted" : wanted === role;
 }
 
-/** The instance's node and role after the steps. Undefined if a blocked step keeps it from them: its operations then stay as they are. */
+/**
+ * The instance's node and role after the steps. Undefined if a blocked step keeps it from them: its operations then
+ * stay as they are.
+ */
 function plannedState({ placement, steps }: Outlook, { index }: Instance): Path | undefined {
   const assigned = placement.assignments[index];
   const path = steps.paths[index];

@@ -1,4 +1,5 @@
-// Upkeep of the status section: outdated fail counts, history and locks are removed, and the maintenance of remote nodes is recorded.
+// Upkeep of the status section: outdated fail counts, history and locks are removed, and the maintenance of remote
+// nodes is recorded.
 
 import type { Fact, Instance } from "../observe/state.ts";
 import type { Chore } from "./chore.ts";
@@ -27,7 +28,10 @@ function isForgiven({ frozen }: Instance, { forgiven, node }: Fact): boolean {
   return forgiven === "parameters-changed" ? isKeptUp(node) : forgiven !== undefined;
 }
 
-/** The history is that of another agent, or of a removed resource. It is the only record of what runs, so it is kept until the stop. */
+/**
+ * The history is that of another agent, or of a removed resource. It is the only record of what runs, so it is kept
+ * until the stop.
+ */
 function isObsolete({ steps, reachable }: Outlook, instance: Instance, fact: Fact): boolean {
   if (!instance.removed && fact.agentChanged !== true) return false;
   if (fact.history === undefined || instance.frozen !== undefined || !isKeptUp(fact.node)) return false;

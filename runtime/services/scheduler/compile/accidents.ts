@@ -22,7 +22,10 @@ export function isWithinGroup({ dependent, primary }: Colocation): boolean {
   return dependent.service === primary.service && groupOf(primary.service)?.colocated === true;
 }
 
-/** Pacemaker may split a group whose members are colocated with each other. These rows run on several nodes, and stay so. */
+/**
+ * Pacemaker may split a group whose members are colocated with each other. These rows run on several nodes, and stay
+ * so.
+ */
 export function splitRows(colocations: readonly Colocation[]): Set<Row> {
   const services = new Set(colocations.filter(isWithinGroup).map(({ primary }) => primary.service));
   const isSplit = ({ instances }: Row) => new Set(instances.flatMap(({ active }) => active[0]?.node ?? [])).size > 1;

@@ -62,7 +62,9 @@ export interface Ordering {
   readonly first: readonly Event[];
   readonly then: Event;
   readonly kind: "mandatory" | "optional" | "serialize";
-  /** This many of `first` suffice, counted in rows for a clone (clone-min, require-all=false); absent if all are needed. */
+  /**
+   * This many of `first` suffice, counted in rows for a clone (clone-min, require-all=false); absent if all are needed.
+   */
   readonly minimum?: number | undefined;
   /** as-written or inverse: one half of a symmetrical constraint. one-way: symmetrical=false. */
   readonly direction: "as-written" | "inverse" | "one-way";

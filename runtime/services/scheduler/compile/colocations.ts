@@ -64,7 +64,10 @@ function sidesOf(scope: Scope, constraint: Element): Pair<Members> {
   };
 }
 
-/** In a sequence each member follows the one before it, as in a group. Members that repel each other do so in every pair. */
+/**
+ * In a sequence each member follows the one before it, as in a group. Members that repel each other do so in every
+ * pair.
+ */
 function bondWithin(set: Members, score: number): Bond {
   const { subjects, sequential, attributes } = set;
   const inOrder = !sequential ? [] : score > 0 ? neighbours(subjects) : allPairs(subjects);

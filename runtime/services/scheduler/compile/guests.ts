@@ -1,6 +1,7 @@
 // The resources that have no place in a guest, because a guest's machine needs them.
 //
-// A copy in the guest could not be stopped: its stop waits for that of the machine, which waits for everything in the guest. A failed probe counts as a copy.
+// A copy in the guest could not be stopped: its stop waits for that of the machine, which waits for everything in the
+// guest. A failed probe counts as a copy.
 
 import { isOwnStatus } from "../../../model/status/nodes.ts";
 import { copiesOf } from "../observe/queries.ts";

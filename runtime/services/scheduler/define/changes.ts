@@ -10,7 +10,9 @@ import type { Definitions, NodeValues, Primitive, Values } from "./definitions.t
 import { findOperation, operationOf } from "./operations.ts";
 import { parametersOf, usesHostAddress, withOperationParameters } from "./parameters.ts";
 
-/** unknown: the entry has no digest. A resource that is running is then restarted, as its parameters cannot be trusted. */
+/**
+ * unknown: the entry has no digest. A resource that is running is then restarted, as its parameters cannot be trusted.
+ */
 export type Change = "none" | "reload" | "restart" | "unknown";
 
 const TIMEOUT = metaName("timeout");
@@ -62,7 +64,9 @@ export function startDigests(definitions: Definitions, primitive: Primitive, nod
   return (start === undefined ? [probe] : [probe, start]).map((call) => callDigest(definitions, call, undefined));
 }
 
-/** The digests that the entry of a one-time operation would have if the service had been started as it is defined now. */
+/**
+ * The digests that the entry of a one-time operation would have if the service had been started as it is defined now.
+ */
 export function currentDigests(
   definitions: Definitions,
   primitive: Primitive,

@@ -46,8 +46,9 @@ export function containerParameters(blueprint: Blueprint, host: ReplicaHost): Re
 }
 
 /**
- * The options that the container had with another number of replicas, if they serve as well. They list all replicas for its /etc/hosts, where a name too many
- * does no harm, but a missing one may. With add-host=false, the list is dropped before Podman is called.
+ * The options that the container had with another number of replicas, if they serve as well. They list all replicas for
+ * its /etc/hosts, where a name too many does no harm, but a missing one may. With add-host=false, the list is dropped
+ * before Podman is called.
  */
 export function* resizedOptions(blueprint: Blueprint, host: ReplicaHost): Iterable<ReadonlyMap<string, string>> {
   const { bundle, engine, network, hosts } = blueprint;

@@ -1,4 +1,5 @@
-// Resources as configured, with templates, defaults and inheritance resolved. Nothing here depends on the status section.
+// Resources as configured, with templates, defaults and inheritance resolved. Nothing here depends on the status
+// section.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Properties } from "../../../model/cib/properties.ts";
@@ -48,7 +49,9 @@ export interface Operation {
   readonly timeoutMs: number;
   readonly onFail: OnFail;
   readonly enabled: boolean;
-  /** Its meta attributes, which agents receive as CRM_meta_NAME. timeout, interval and start-delay are in milliseconds. */
+  /**
+   * Its meta attributes, which agents receive as CRM_meta_NAME. timeout, interval and start-delay are in milliseconds.
+   */
   readonly meta: Values;
   /** Before its first run, by start-delay or interval-origin. */
   readonly startDelayMs: number;
@@ -96,7 +99,9 @@ export interface Primitive extends Common {
   readonly connectsTo?: string | undefined;
   /** For a remote node's connection: its reconnect_interval, which is also its failure timeout. Otherwise 0. */
   readonly reconnectMs: number;
-  /** Id of the primitive in which it runs: a guest's machine, a bundle's container, or the `container` meta attribute. */
+  /**
+   * Id of the primitive in which it runs: a guest's machine, a bundle's container, or the `container` meta attribute.
+   */
   readonly hostedBy?: string | undefined;
   /** Set for the resources that a bundle or remote-node implies. */
   readonly implicit?: "address" | "container" | "connection" | undefined;
@@ -168,7 +173,9 @@ export interface Environment {
 
 /** What the resources of one configuration have in common, filled on demand. */
 export interface Shared {
-  /** The operations that are not configured, by name and borrowed timeout. Absent if their defaults may differ by agent. */
+  /**
+   * The operations that are not configured, by name and borrowed timeout. Absent if their defaults may differ by agent.
+   */
   readonly operations: Map<string, Operation> | undefined;
   /** The `digests` of the primitives without parameters. */
   readonly digests: Digest[];

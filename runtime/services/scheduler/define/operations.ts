@@ -120,7 +120,9 @@ function withDefaults(environment: Environment, primitive: Primitive, slot: Slot
   };
 }
 
-/** By precedence: the attributes of the <op>, its meta attributes, for a probe the monitor's timeout, and the defaults. */
+/**
+ * By precedence: the attributes of the <op>, its meta attributes, for a probe the monitor's timeout, and the defaults.
+ */
 function writtenMeta(environment: Environment, primitive: Primitive, slot: Slot): Map<string, string> {
   const meta = new Map<string, string>();
   const attributes = slot.element?.attributes ?? {};

@@ -148,7 +148,10 @@ function printReasons(chain: Chain, depth: number, statement: string, because: r
   }
 }
 
-/** The instance that a reason refers to, preferring the one on the same node, then a promoted one, then one that has a node. */
+/**
+ * The instance that a reason refers to, preferring the one on the same node, then a promoted one, then one that has a
+ * node.
+ */
 function partnerOf({ report, node }: Chain, { code, resource }: Reason): InstanceExplanation | undefined {
   if (!["colocation", "member", "anti-colocation"].includes(code) || resource === undefined) return undefined;
   const members = instancesOf(report.cib, report.all, resource);

@@ -49,7 +49,10 @@ export function graphOf(
   return { synapses, ...settingsOf(cluster.definitions.properties, cluster.recheckAtEpochSeconds) };
 }
 
-/** What has happened is announced even if the transition is aborted: the post-notifications, and the barriers between them and their steps. */
+/**
+ * What has happened is announced even if the transition is aborted: the post-notifications, and the barriers between
+ * them and their steps.
+ */
 function owedAfterAbort({ tasks, inputs }: Plan): ReadonlySet<Task> {
   const owed = new Set<Task>(tasks.filter((task) => task.kind === "notify" && task.phase === "post"));
 

@@ -56,7 +56,10 @@ export function keyUnder(id: string, task: InstanceTask): string {
   return operationKey(id, operationName(task), task.kind === "monitor" ? task.operation.intervalMs : 0);
 }
 
-/** The number of an anonymous copy changes from plan to plan, so it goes by the id of its history, or by that of its primitive. */
+/**
+ * The number of an anonymous copy changes from plan to plan, so it goes by the id of its history, or by that of its
+ * primitive.
+ */
 export function executorId(task: InstanceTask): string {
   const { instance, node } = task;
   if (instance.service.pool?.unique !== false) return instance.id;

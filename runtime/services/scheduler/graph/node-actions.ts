@@ -80,7 +80,10 @@ function fenceRace(cluster: Cluster, target: Node): FenceRace | undefined {
   return { isDecided, delaySeconds: isDelayed ? millisecondsToSeconds(priorityFencingMs) : 0 };
 }
 
-/** The total priority of what runs without failure on each member, and in its guests. A promoted instance counts one more. */
+/**
+ * The total priority of what runs without failure on each member, and in its guests. A promoted instance counts one
+ * more.
+ */
 function memberPriorities({ nodes, instances, links }: Cluster): ReadonlyMap<Node, number> {
   const totals = new Map(nodes.filter(({ kind }) => kind === "member").map((node) => [node, 0]));
   for (const { primitive, active } of instances) {

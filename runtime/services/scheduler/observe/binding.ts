@@ -1,4 +1,5 @@
-// Decides which instance a history belongs to. The copies of an anonymous clone are interchangeable, so their histories bear no number.
+// Decides which instance a history belongs to. The copies of an anonymous clone are interchangeable, so their histories
+// bear no number.
 
 import { addRow, type Home, type Inventory } from "./inventory.ts";
 import type { Node } from "./state.ts";

@@ -32,7 +32,10 @@ export function hasOtherAgent({ agent }: Primitive, { attributes }: Element): bo
   );
 }
 
-/** `expired` are the failures that no longer count. A monitor whose own entry is one, or that has no result yet, is begun again. */
+/**
+ * `expired` are the failures that no longer count. A monitor whose own entry is one, or that has no result yet, is
+ * begun again.
+ */
 export function driftOf(
   definitions: Definitions,
   primitive: Primitive,

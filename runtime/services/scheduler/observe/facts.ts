@@ -45,7 +45,8 @@ export function readFact(
     recoveryOf: (failure) => recoveryOf(definitions, primitive, node, failure),
   });
   const { role, pending } = state;
-  // The fence of a lost node recovers from all that has failed there. Without fencing, a remote node comes back as it was.
+  // The fence of a lost node recovers from all that has failed there. Without fencing, a remote node comes back as it
+  // was.
   const isGone = node.presence === "offline" && (node.kind !== "remote" || definitions.properties.fencingEnabled);
   const isMoot = state.failed !== undefined && (isGone || survey.distrusted.has(node));
   const failed = isMoot ? undefined : state.failed;

@@ -1,4 +1,5 @@
-// Fail counts, from the node attributes fail-count-RESOURCE#OPERATION_INTERVAL and last-failure-RESOURCE#OPERATION_INTERVAL.
+// Fail counts, from the node attributes fail-count-RESOURCE#OPERATION_INTERVAL and
+// last-failure-RESOURCE#OPERATION_INTERVAL.
 
 import { baseId } from "../../../model/cib/resources.ts";
 import { addScores, parseScore } from "../../../model/values/score.ts";
@@ -16,7 +17,10 @@ export const NO_FAILURES: FailCount = { count: 0, lastEpochSeconds: 0 };
 
 const ATTRIBUTE = /^(?:fail-count|last-failure)-([^#]+)#.+_\d+$/;
 
-/** The totals over all operations, by history id. Numbered ids are also summed up under the plain one, for anonymous clones. */
+/**
+ * The totals over all operations, by history id. Numbered ids are also summed up under the plain one, for anonymous
+ * clones.
+ */
 export function failCountsOn({ attributes }: Node): ReadonlyMap<string, FailCount> {
   const totals = new Map<string, FailCount>();
   for (const name of attributes.keys()) {
@@ -34,7 +38,10 @@ export function failCountsOn({ attributes }: Node): ReadonlyMap<string, FailCoun
   return totals;
 }
 
-/** The failures of the resources in a container or a guest count towards its host's migration threshold. A bundle's do not. */
+/**
+ * The failures of the resources in a container or a guest count towards its host's migration threshold. A bundle's do
+ * not.
+ */
 export function chargeHosts({ instances }: Inventory): void {
   for (const { primitive, service, facts } of instances.values()) {
     const host =

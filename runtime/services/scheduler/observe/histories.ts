@@ -120,7 +120,10 @@ function readingsOn(reader: Reader, node: NodeDraft): Reading[] {
   return readings;
 }
 
-/** With shutdown-lock, Pacemaker reads the whole history of a node that is away, and so never recovers from its crash. Only plans for its CIBs do that. */
+/**
+ * With shutdown-lock, Pacemaker reads the whole history of a node that is away, and so never recovers from its crash.
+ * Only plans for its CIBs do that.
+ */
 function isPacemakerState({ definitions }: Survey, { state }: NodeDraft): boolean {
   return !definitions.properties.unfenced && state?.attributes["systole-incarnation"] === undefined;
 }
@@ -130,7 +133,8 @@ function attach(reader: Reader, reading: Reading): InstanceDraft | undefined {
   const { home, fact } = reading;
   const { node } = fact;
 
-  // A copy that need not wait for the fence must not hold a row back on a lost node, unless every node has a row anyway.
+  // A copy that need not wait for the fence must not hold a row back on a lost node, unless every node has a row
+  // anyway.
   const { requires } = home.primitive.settings;
   const isDisposable =
     (requires === "nothing" || requires === "quorum") &&

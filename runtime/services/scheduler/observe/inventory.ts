@@ -37,7 +37,10 @@ export function unlistedGuests({ cib, resources }: Definitions): ReadonlySet<str
   return guests;
 }
 
-/** By default a clone has a copy for each of `nodeCount` nodes, and for the `unlisted` guests of the bundles that are configured before it. */
+/**
+ * By default a clone has a copy for each of `nodeCount` nodes, and for the `unlisted` guests of the bundles that are
+ * configured before it.
+ */
 export function takeInventory(
   resources: readonly Definition[],
   nodeCount: number,
@@ -118,7 +121,10 @@ function membersOf(definition: Definition, number: number): readonly Primitive[]
   return definition.content === undefined ? parts : [...parts, definition.content];
 }
 
-/** The configured primitive, or earlier orphan, that a history belongs to. Only copies bear a number, and unique ones must. */
+/**
+ * The configured primitive, or earlier orphan, that a history belongs to. Only copies bear a number, and unique ones
+ * must.
+ */
 export function homeOf({ homes, orphans }: Inventory, historyId: string): Home | undefined {
   const id = baseId(historyId);
   const home = homes.get(id);

@@ -1,4 +1,5 @@
-// Live migrations that have not run to their end. Only the histories of both nodes together tell where the resource may be active.
+// Live migrations that have not run to their end. Only the histories of both nodes together tell where the resource may
+// be active.
 
 import { compareWithoutCallIds, type Entry, isProbe, STATUS } from "../../../model/history/entries.ts";
 import { type Verdict, verdictOf } from "../../../model/history/verdict.ts";
@@ -126,7 +127,10 @@ function observeDeparture(
   }
 }
 
-/** The migrate_from that answers a migrate_to. That of an earlier migration was followed by something else before this one began. */
+/**
+ * The migrate_from that answers a migrate_to. That of an earlier migration was followed by something else before this
+ * one began.
+ */
 function arrivalOf(departure: Entry, source: NodeDraft, { entries }: Peer): Entry | undefined {
   const arrival = entries.findLast(
     ({ operation, element }) => operation === "migrate_from" && element.attributes["migrate_source"] === source.name,

@@ -1,5 +1,6 @@
-// Where a connection is, by the coordinator's record of its owner. The histories alone mislead after an interrupted migration or the return of a former owner:
-// they show a failure or a second copy, although the daemon obeys only one member, and the node would be fenced or its services restarted.
+// Where a connection is, by the coordinator's record of its owner. The histories alone mislead after an interrupted
+// migration or the return of a former owner: they show a failure or a second copy, although the daemon obeys only one
+// member, and the node would be fenced or its services restarted.
 
 import { type Entry, entriesOf, STATUS } from "../../../model/history/entries.ts";
 import { INCARNATION } from "../../../model/status/nodes.ts";

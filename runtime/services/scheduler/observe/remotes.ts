@@ -56,7 +56,8 @@ export function observeLink(survey: Survey, node: NodeDraft, link: LinkDraft): v
   const { connection, host } = link;
   const { settings } = connection.primitive;
 
-  // Only a fence could stop its services before it is connected again. A daemon that has shut down gives no such prospect.
+  // Only a fence could stop its services before it is connected again. A daemon that has shut down gives no such
+  // prospect.
   node.maintenance ||= host === undefined && !node.leaving && isTrue(node.state?.attributes[LEFT_RUNNING]);
   node.leaving ||= settings.roleLimit === "Stopped" || connection.removed;
   node.maintenance ||=
@@ -71,7 +72,10 @@ export function observeLink(survey: Survey, node: NodeDraft, link: LinkDraft): v
   if (isConnected(link) && !isCutOff) node.presence = "online";
 }
 
-/** The services of a guest in maintenance are not stopped, so its machine must not be stopped under them, unless it is to be fenced. */
+/**
+ * The services of a guest in maintenance are not stopped, so its machine must not be stopped under them, unless it is
+ * to be fenced.
+ */
 export function freezeHosts(
   { distrusted, definitions }: Survey,
   links: ReadonlyMap<NodeDraft, LinkDraft>,

@@ -79,8 +79,8 @@ export interface Exclusion {
 }
 
 /**
- * What is known of one instance on one node. The copies of an anonymous clone have one history on a node, which only one of them has as a fact: see
- * `sharedFactOn`.
+ * What is known of one instance on one node. The copies of an anonymous clone have one history on a node, which only
+ * one of them has as a fact: see `sharedFactOn`.
  */
 export interface Fact {
   readonly node: Node;
@@ -115,7 +115,10 @@ export interface Fact {
   readonly lastFailureEpochSeconds?: number | undefined;
   /** Its fail count is to be cleared, and why. */
   readonly forgiven?: "expired" | "parameters-changed" | "removed" | undefined;
-  /** migration-threshold does not apply: the operation that failed has been reconfigured, or it is a bundle's connection, which follows its container. */
+  /**
+   * migration-threshold does not apply: the operation that failed has been reconfigured, or it is a bundle's
+   * connection, which follows its container.
+   */
   readonly retried?: boolean | undefined;
   /** It was stopped, or is about to be, by this node's shutdown, and is locked to it (shutdown-lock). */
   readonly lockedAtEpochSeconds?: number | undefined;
@@ -147,7 +150,10 @@ export interface Instance {
   readonly row: Row;
   /** One for each node with history or a fail count. */
   readonly facts: readonly Fact[];
-  /** The facts whose role is not Stopped; more than one is a fault. The one to keep, such as a migration's target, comes first. */
+  /**
+   * The facts whose role is not Stopped; more than one is a fault. The one to keep, such as a migration's target, comes
+   * first.
+   */
   readonly active: readonly Fact[];
   readonly migrations: readonly Migration[];
   /** It is active on several nodes, not counting an unfinished migration or a lost node that it need not wait for. */
@@ -191,7 +197,10 @@ export interface Link {
   readonly connection: Instance;
   /** For a guest node: its machine or container. */
   readonly host?: Instance | undefined;
-  /** A guest that runs on, but whose connection has been stopped or was on a member that is lost. Another member can take it over. */
+  /**
+   * A guest that runs on, but whose connection has been stopped or was on a member that is lost. Another member can
+   * take it over.
+   */
   readonly isOwnerless?: boolean;
 }
 

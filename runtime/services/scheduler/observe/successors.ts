@@ -1,4 +1,5 @@
-// Which resources may be the successor of an orphan. A renamed resource is an orphan and a new resource, and nothing in the CIB links the two.
+// Which resources may be the successor of an orphan. A renamed resource is an orphan and a new resource, and nothing in
+// the CIB links the two.
 
 import { flatMap, NONE } from "../../../kernel/objects.ts";
 import { SUCCESSORS } from "../../../model/history/entries.ts";
@@ -27,7 +28,10 @@ export function configuredAs({ definitions }: Observation, instance: Instance, n
   return startDigests(definitions, instance.primitive, node).map((digest) => `${agentOf(instance)} ${digest}`);
 }
 
-/** What may replace an orphan that cannot be stopped. That may last, and must not hold up the services that have run beside it. */
+/**
+ * What may replace an orphan that cannot be stopped. That may last, and must not hold up the services that have run
+ * beside it.
+ */
 export function successorsOf(cluster: Observation, orphan: Instance): Instance[] {
   // With stop-orphan-resources=false, no new resource would ever start.
   const isTemporary = cluster.definitions.properties.stopRemoved;

@@ -34,7 +34,10 @@ export function orderUnprobedGuests({ agenda, draft }: Context): void {
   draft.link(draft.join("guests_stopped", stops), unsettled, "unprobed-guest");
 }
 
-/** Whether the guest may hold an instance unnoticed. What would never be looked for there does not wait for a stop that may be held up. */
+/**
+ * Whether the guest may hold an instance unnoticed. What would never be looked for there does not wait for a stop that
+ * may be held up.
+ */
 function doubtsIn(cluster: Cluster, guest: Node): (instance: Instance) => boolean {
   const sought = isOwnStatus(cluster.definitions.cib) ? new Set(unprobedOn(cluster, guest)) : undefined;
   return (instance) => sharedFactOn(instance, guest) === undefined && sought?.has(instance) !== false;

@@ -89,7 +89,10 @@ function orderByStarts({ agenda, draft }: Context, nodes: ReadonlySet<Node>): vo
   }
 }
 
-/** The call that gave the instance its role. An orphan that a probe has found counts as the first: a group restarts only what comes after it. */
+/**
+ * The call that gave the instance its role. An orphan that a probe has found counts as the first: a group restarts only
+ * what comes after it.
+ */
 function startCallOf({ instance, node }: RoleStep): number {
   const entries = factOn(instance, node)?.history?.children ?? NONE;
   const calls = entries

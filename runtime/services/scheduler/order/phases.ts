@@ -10,7 +10,10 @@ import type { Draft } from "./draft.ts";
 import type { Task } from "./plan.ts";
 import type { Scope, Scopes } from "./scopes.ts";
 
-/** Without notifications, the announcement is the entry and the completion is the exit. An instance's steps are all four. */
+/**
+ * Without notifications, the announcement is the entry and the completion is the exit. An instance's steps are all
+ * four.
+ */
 interface Phase {
   readonly announcement: readonly Task[];
   readonly entry: readonly Task[];
@@ -77,7 +80,8 @@ export class Phases {
     const parts = scope.parts.map((part) => this.of(part, verb)).filter((part) => part !== IDLE);
     const notifications = this.#notifications.get(scope)?.filter((chore) => chore.verb === verb) ?? NONE;
 
-    // A pool may count as started although some starts are blocked or in flight. Its phase then still passes the order on.
+    // A pool may count as started although some starts are blocked or in flight. Its phase then still passes the order
+    // on.
     const isEmpty = parts.length === 0 && notifications.length === 0;
     const isUnsettled = (instance: Instance) =>
       this.#agenda.isBlocked(instance, verb) || instance.active.some(({ pending }) => pending === verb);

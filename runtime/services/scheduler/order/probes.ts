@@ -21,7 +21,9 @@ export function orderProbes(context: Context, precedences: readonly Precedence[]
   orderBeforeRestarts(context, probesOf, precedences);
 }
 
-/** Joins a scope's probes, except those that wait for steps themselves: each of these must be able to give way alone. */
+/**
+ * Joins a scope's probes, except those that wait for steps themselves: each of these must be able to give way alone.
+ */
 function probeIndex({ agenda, draft }: Context): ProbesOf {
   const index = new Map<Scope, readonly Task[]>();
   const waits = (probe: InstanceChore) => draft.inputs.has(probe);

@@ -2,7 +2,9 @@
 
 /** Rules that always hold. Tasks that they join in a cycle cannot run. */
 type Requirement =
-  /** A task lies between the barriers of its phase, such as the start of a clone. The edge beyond the barrier says why. */
+  /**
+   * A task lies between the barriers of its phase, such as the start of a clone. The edge beyond the barrier says why.
+   */
   | "phase"
   /** An instance is demoted, stopped, started and promoted in that order. So is a group, clone or bundle as a whole. */
   | "lifecycle"
@@ -12,7 +14,9 @@ type Requirement =
   | "monitor"
   /** A monitor ends before the role changes, and before its replacement begins. */
   | "cancel"
-  /** History is deleted after the stop, and before the start. A removed resource's failures are cleared before its stop. */
+  /**
+   * History is deleted after the stop, and before the start. A removed resource's failures are cleared before its stop.
+   */
   | "history"
   /** Members start and are promoted in order, and are demoted and stopped in reverse. */
   | "group"
@@ -47,7 +51,10 @@ type Requirement =
 export const PREFERENCES = [
   /** What ran on a guest has stopped when the guest has. The guest's stop may itself be ordered after it. */
   "guest-fence",
-  /** Starts wait for the fences of guests, except a start that such a fence needs: that of the connection to its host's node. */
+  /**
+   * Starts wait for the fences of guests, except a start that such a fence needs: that of the connection to its host's
+   * node.
+   */
   "guest-recovery",
   /** A node is unfenced again only when what needs unfencing has stopped there. */
   "stop-before-unfencing",
@@ -69,7 +76,9 @@ export const PREFERENCES = [
   "target-reachable",
   /** Stops free a node's capacity before starts and migrations use it. */
   "capacity",
-  /** A deleted or changed service stops before a resource that may be its successor is probed there, or starts anywhere. */
+  /**
+   * A deleted or changed service stops before a resource that may be its successor is probed there, or starts anywhere.
+   */
   "replacement",
   /** An orphan has lost its constraints. It stops after what was started after it on its node, and before the rest. */
   "start-order",

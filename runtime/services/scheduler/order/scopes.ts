@@ -5,7 +5,9 @@ import type { Cluster, Subject } from "../compile/cluster.ts";
 import type { Instance, Row, Service } from "../observe/state.ts";
 
 export interface Scope {
-  /** pool: the copies of a clone, or of a bundle's primitive. selection: the part of a resource that a constraint names. */
+  /**
+   * pool: the copies of a clone, or of a bundle's primitive. selection: the part of a resource that a constraint names.
+   */
   readonly kind: "instance" | "group" | "pool" | "bundle" | "selection";
   readonly id: string;
   readonly parts: readonly Scope[];

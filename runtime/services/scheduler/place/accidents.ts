@@ -92,7 +92,8 @@ function mispairing(id: string): Problem {
 }
 
 function toleration({ dependent, primary }: Bond): Problem {
-  const [{ id }, rival] = [serviceOf(dependent), serviceOf(primary)];
+  const { id } = serviceOf(dependent);
+  const rival = serviceOf(primary);
   const text = `"${id}" already runs beside "${rival.id}", and their negative colocation does not separate them. Ban one of them from that node with a location constraint.`;
   return { severity: "warning", code: "anti-colocation-ineffective", element: id, text };
 }

@@ -1,7 +1,9 @@
-// Aversions: bans that hold only as far as they stop nothing. They come from crash loops, and from links without a carrier.
+// Aversions: bans that hold only as far as they stop nothing. They come from crash loops, and from links without a
+// carrier.
 //
-// A placement with them is compared with the one without. Where fewer instances would run or be promoted, or a primary that clients can reach would be
-// demoted, the aversion gives way by one step, until nothing is lost. So it cannot take the last node, whatever the constraints are.
+// A placement with them is compared with the one without. Where fewer instances would run or be promoted, or a primary
+// that clients can reach would be demoted, the aversion gives way by one step, until nothing is lost. So it cannot take
+// the last node, whatever the constraints are.
 //
 // A score would not do: a finite one loses against stickiness, and an infinite one takes the last node. The second step
 // spares the instance's own node, or a rebooting switch would let it fall back to a preferred one. Promotion scores are
@@ -34,7 +36,9 @@ export interface AversionTerm {
   readonly term: Term;
 }
 
-/** What an aversion bans at each step. `present`: the instance on its node, if any. After the last step it bans nothing. */
+/**
+ * What an aversion bans at each step. `present`: the instance on its node, if any. After the last step it bans nothing.
+ */
 const STEPS: readonly ((aversion: Aversion, present: Fact | undefined) => boolean)[] = [
   ({ isUrgent }, present) => isUrgent || !isHealthy(present),
   (_, present) => present === undefined,

@@ -59,7 +59,9 @@ function demandOf(instances: readonly Instance[]): Map<string, number> {
   return demand;
 }
 
-/** The instance, and the undecided ones that mandatory bonds tie to it. A bundle counts as one container, a clone not. */
+/**
+ * The instance, and the undecided ones that mandatory bonds tie to it. A bundle counts as one container, a clone not.
+ */
 function companionsOf(board: Board, instance: Instance): Instance[] {
   const companions = new Set([instance]);
   const replicas = new Set<Instance>();

@@ -45,7 +45,10 @@ export function choose(board: Board, instance: Instance, sheet: Sheet, preferred
   return { node, role, terms, scores, why };
 }
 
-/** The best available node with room for the instance itself, whatever has to run with it. Then those in a cycle with it. */
+/**
+ * The best available node with room for the instance itself, whatever has to run with it. Then those in a cycle with
+ * it.
+ */
 export function favourites(board: Board, instance: Instance, sheet: Sheet): Node[] {
   const { nodes, definitions } = board.cluster;
   const fits = (node: Node) =>

@@ -36,7 +36,9 @@ export function place(cluster: Cluster): Placement {
   return { assignments, sequence, precedence, cutOff, problems: placementProblems(board) };
 }
 
-/** In a cycle, one instance is decided before its primary. If it would start without it, it is banned in another round. */
+/**
+ * In a cycle, one instance is decided before its primary. If it would start without it, it is banned in another round.
+ */
 function placeAll(cluster: Cluster, aversions: readonly AversionTerm[]): Round {
   const banned = new Map<Party, Term>();
   for (;;) {

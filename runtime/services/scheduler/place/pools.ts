@@ -86,7 +86,10 @@ function hasRowFailed(lead: Instance): boolean {
   return residentsOf(lead).some(hasFailed);
 }
 
-/** First the rows that may stay, then by promotion score, then those that run once, and then by their claim to their node. */
+/**
+ * First the rows that may stay, then by promotion score, then those that run once, and then by their claim to their
+ * node.
+ */
 function meritsOf(spread: Spread, lead: Instance): number[] {
   const { board, service } = spread;
   const node = rowNodeOf(lead.row);

@@ -96,7 +96,9 @@ function candidateOf(board: Board, lead: Instance | undefined): Candidate | unde
   return { lead, members, host, terms, fitness };
 }
 
-/** `node` is where the row's members run. For the promoted role, a location names a replica's guest node, not its host. */
+/**
+ * `node` is where the row's members run. For the promoted role, a location names a replica's guest node, not its host.
+ */
 function standingTerms({ cluster, standing }: Board, lead: Instance, host: Node, node: Node): Term[] {
   const isPromotedReplica = host !== node && coreOf(lead.row).some(isPromoted);
   return (standing.promotionTerms.get(lead) ?? []).flatMap(({ scores, why }) => {

@@ -221,7 +221,9 @@ function addHistory({ nodes }: Cluster, terms: Terms, instance: Instance): void 
   }
 }
 
-/** A replica's content has no other node to go to, so excluding its node gains nothing while it can be recovered there. */
+/**
+ * A replica's content has no other node to go to, so excluding its node gains nothing while it can be recovered there.
+ */
 function recoversInPlace(instance: Instance, fact: Fact): boolean {
   return isContent(instance) && fact.failed?.recovery !== "stop" && instance.active.includes(fact);
 }

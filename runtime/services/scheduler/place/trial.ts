@@ -31,7 +31,9 @@ export function weigh(board: Board, instance: Instance, limits: readonly Term[])
   return sheet;
 }
 
-/** A stopped copy of a group whose own scores are negative on every free node is not started for its dependents' sake. */
+/**
+ * A stopped copy of a group whose own scores are negative on every free node is not started for its dependents' sake.
+ */
 function isUnwantedGroup(board: Board, instance: Instance, limits: readonly Term[]): boolean {
   const { service, row } = instance;
   if (groupOf(service) === undefined || row.instances.some(({ active }) => active.length > 0)) return false;

@@ -1,4 +1,5 @@
-// A promotion that is wrong, but on which Pacemaker comes to rest. It is kept with a warning, so that an upgrade promotes nothing.
+// A promotion that is wrong, but on which Pacemaker comes to rest. It is kept with a warning, so that an upgrade
+// promotes nothing.
 
 import { flatMap, NONE } from "../../../kernel/objects.ts";
 import type { Problem } from "../result.ts";

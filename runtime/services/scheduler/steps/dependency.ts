@@ -7,7 +7,9 @@ import type { Tie } from "./step.ts";
 export type Rows = readonly (readonly Instance[])[];
 
 export type DependencyKind =
-  /** A mandatory ordering. The step of `first` is required, required only for a new step, or repeated by a dependent. */
+  /**
+   * A mandatory ordering. The step of `first` is required, required only for a new step, or repeated by a dependent.
+   */
   | "required"
   | "one-way"
   | "repeated"

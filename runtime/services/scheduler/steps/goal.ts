@@ -10,7 +10,9 @@ export interface Goal {
   /** The assigned node and role. */
   readonly node: Node | undefined;
   readonly role: Role;
-  /** Where it is active. If it does not require fencing, a copy on an unclean node is disregarded beside one elsewhere. */
+  /**
+   * Where it is active. If it does not require fencing, a copy on an unclean node is disregarded beside one elsewhere.
+   */
   readonly copies: readonly Fact[];
   /** It is promoted now. */
   readonly promoted: boolean;
@@ -40,7 +42,9 @@ function copiesThatCount({ distrusted }: Cluster, { active, primitive }: Instanc
   return trusted.length === 0 ? active : trusted;
 }
 
-/** An agent cannot be relied on to migrate from a node that is to be fenced, or that the configuration no longer knows. */
+/**
+ * An agent cannot be relied on to migrate from a node that is to be fenced, or that the configuration no longer knows.
+ */
 function isOnUnfitNode({ links, distrusted }: Cluster, { active, primitive }: Instance): boolean {
   const isUnfit = ({ node }: Fact) => distrusted.has(node) || links.get(node)?.connection.removed === true;
   return primitive.settings.allowMigrate && active.some(isUnfit);
@@ -75,7 +79,9 @@ export function isActive({ instance }: Goal): boolean {
   return instance.active.length > 0;
 }
 
-/** A failure, a second copy or a lost ticket keeps the cluster from acting on it, so that nothing can rely on its state. */
+/**
+ * A failure, a second copy or a lost ticket keeps the cluster from acting on it, so that nothing can rely on its state.
+ */
 export function isStuck({ frozen }: Instance): boolean {
   return frozen === "failed" || frozen === "multiple-active" || frozen === "ticket";
 }

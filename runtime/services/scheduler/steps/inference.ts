@@ -1,4 +1,5 @@
-// Applies the rules until no claim is added. Each claim is visited once, so the time is linear in the size of the dependencies.
+// Applies the rules until no claim is added. Each claim is visited once, so the time is linear in the size of the
+// dependencies.
 
 import { append, flat, groupBy, NONE } from "../../../kernel/objects.ts";
 import type { Instance } from "../observe/state.ts";

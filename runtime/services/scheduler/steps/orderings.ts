@@ -52,7 +52,8 @@ function lowered(situation: Situation, ordering: Ordering, rows: Rows, direction
     return [{ ...whole, dependents: copiesBeneath(situation, whole.first, rowsOf(then)) }];
   if (direction !== "as-written") return [whole];
 
-  // A clone's copy that starts on another node is of no concern to a resource that is not cloned. A bundle counts as a whole.
+  // A clone's copy that starts on another node is of no concern to a resource that is not cloned. A bundle counts as a
+  // whole.
   const machine = machineOf(situation, whole.dependents);
   const isLocal = isPool(event) && event.subject.definition.kind === "clone" && !isPool(then);
   const triggers = flat(whole.first.filter((row) => !isLocal || machineOf(situation, row) === machine));
@@ -95,7 +96,10 @@ function stacked(whole: Dependency, direction: Ordering["direction"]): Dependenc
   });
 }
 
-/** The copies that wait for users that cannot stop: those on their nodes, or all if such a node is out of reach, unless the partition has to stop. */
+/**
+ * The copies that wait for users that cannot stop: those on their nodes, or all if such a node is out of reach, unless
+ * the partition has to stop.
+ */
 function copiesBeneath({ cluster, fences }: Situation, users: Rows, copies: Rows): Instance[] {
   const nodes = new Set(flatMap(flat(users), ({ active }) => active).map((fact) => fact.node));
   const mayWait = cluster.quorate || isFrozenPartition(cluster);
@@ -103,7 +107,10 @@ function copiesBeneath({ cluster, fences }: Situation, users: Rows, copies: Rows
   return flat(copies.filter((row) => row.some(({ active }) => active.some(({ node }) => nodes.has(node)))));
 }
 
-/** The instances that take part in an event, by row. Of a bundle, only the content has roles, and the addresses are not ordered. */
+/**
+ * The instances that take part in an event, by row. Of a bundle, only the content has roles, and the addresses are not
+ * ordered.
+ */
 function rowsOf({ subject, verb }: Event): Rows {
   if (subject.service.definition.kind !== "bundle") return subject.rows;
 

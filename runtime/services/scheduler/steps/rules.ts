@@ -112,7 +112,10 @@ export function claimOf(pattern: Pattern, verb: Dependency["firstVerb"]): Claim 
   return pattern === "no step" || pattern === "no new step" ? DENIALS[verb][pattern] : pattern;
 }
 
-/** Only a step that the instance can take is ever needed: one that leaves its present role, or leads to its assigned one. */
+/**
+ * Only a step that the instance can take is ever needed: one that leaves its present role, or leads to its assigned
+ * one.
+ */
 export function admits(goal: Goal, claim: Claim): boolean {
   const isFree = isManaged(goal);
   switch (claim) {

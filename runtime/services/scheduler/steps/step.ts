@@ -52,7 +52,10 @@ export type Premise =
   | { readonly kind: "missing"; readonly tie: Tie }
   /** Whether the instance runs on this joining node is unknown, and cannot be probed yet. */
   | { readonly kind: "unprobed"; readonly instance: Instance; readonly node: Node }
-  /** It follows by `rule` from `claim` about `instance`, which holds by `premise`. Without a tie, the instance is the same. */
+  /**
+   * It follows by `rule` from `claim` about `instance`, which holds by `premise`. Without a tie, the instance is the
+   * same.
+   */
   | {
       readonly kind: "derived";
       readonly rule: string;

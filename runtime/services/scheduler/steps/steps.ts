@@ -1,7 +1,7 @@
 // Derives the steps of a plan from the observed facts and the placement.
 //
-// Fences are decided first. seeds.ts then states what each instance needs and cannot do by itself, rules.ts carries these claims along the dependencies, and
-// path.ts reads the steps from the result.
+// Fences are decided first. seeds.ts then states what each instance needs and cannot do by itself, rules.ts carries
+// these claims along the dependencies, and path.ts reads the steps from the result.
 
 import type { Cluster } from "../compile/cluster.ts";
 import { isHalted } from "../observe/queries.ts";
@@ -44,7 +44,10 @@ function stepsWith(known: Omit<Situation, "unfencings">, placement: Placement, b
   return stepsWith({ cluster, goals, fences: fencesOf({ ...cluster, distrusted }, goals) }, placement, distrusted);
 }
 
-/** The ownerless guests whose resources no connection will reach: it gets no member, or would have to wait for the restart of their host. */
+/**
+ * The ownerless guests whose resources no connection will reach: it gets no member, or would have to wait for the
+ * restart of their host.
+ */
 function strandedGuests({ cluster, goals, fences }: Omit<Situation, "unfencings">, paths: readonly Path[]) {
   return [...cluster.links].flatMap(([node, { isOwnerless, connection, host }]): [Node, Distrust][] => {
     if (isOwnerless !== true || host === undefined || fences.has(node)) return [];

@@ -94,7 +94,10 @@ function stateText(needsPromotion: boolean): string {
   return needsPromotion ? "not being promoted" : "being stopped";
 }
 
-/** Why the instance is not assigned to the node: the decision itself, or else the term that counts most against it there. */
+/**
+ * Why the instance is not assigned to the node: the decision itself, or else the term that counts most against it
+ * there.
+ */
 function placementText(assignment: Assignment | undefined, node: Node): string {
   if (assignment === undefined || assignment.node === node) return "placement";
 

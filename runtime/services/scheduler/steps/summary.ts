@@ -97,7 +97,9 @@ function isLeftover(why: RoleStep["why"]): boolean {
 
 /** "n1", "n1 -> n2", "Promoted n1", "Promoted -> Unpromoted n1" or "Promoted n1 -> Unpromoted n2". */
 function changeText(instance: Instance, stop: RoleStep, start: RoleStep, { role: after }: Path): string {
-  const [before, from, to] = [roleOf(instance), stop.node.name, start.node.name];
+  const before = roleOf(instance);
+  const from = stop.node.name;
+  const to = start.node.name;
   if (before === "Started" && after !== "Promoted") return from === to ? from : `${from} -> ${to}`;
   if (before === after) return from === to ? `${before} ${from}` : `${from} -> ${to} ${after}`;
   return from === to ? `${before} -> ${after} ${from}` : `${before} ${from} -> ${after} ${to}`;

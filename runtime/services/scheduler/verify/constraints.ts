@@ -78,7 +78,10 @@ function nodesBeside(
   );
 }
 
-/** Without an ordering, a primary may follow its dependent later, so only one that stays elsewhere or nowhere is a fault. */
+/**
+ * Without an ordering, a primary may follow its dependent later, so only one that stays elsewhere or nowhere is a
+ * fault.
+ */
 function endsBeside(course: Course, colocation: Colocation, unit: Unit, change: Change): boolean {
   return nodesBeside(course, colocation, unit, unit.after, change).length > 0;
 }
@@ -146,7 +149,10 @@ function testOf(course: Course, { minimum, then, direction }: Ordering, event: E
     awaited.every((first) => !isAwaited(first, change) || course.precedence.precedes(first.id, change.id));
 }
 
-/** Nothing stops for good beneath a dependent that keeps running on its node. An unmanaged one counts only in an interleaved clone. */
+/**
+ * Nothing stops for good beneath a dependent that keeps running on its node. An unmanaged one counts only in an
+ * interleaved clone.
+ */
 export function* strandedDependents(course: Course): Iterable<Objection> {
   const { orderings } = course.cluster;
   const withAlternatives = new Set(orderings.map(({ minimum, origin }) => minimum !== undefined && origin.constraint));

@@ -28,7 +28,10 @@ function isHeldWithoutQuorum({ cluster }: Course, { before }: Unit): boolean {
   return lacksQuorum(cluster) && [...before.keys()].some(({ presence }) => presence === "online");
 }
 
-/** The copies of a clone move within such a partition. It ends with no more of them, so none takes over from the other side. */
+/**
+ * The copies of a clone move within such a partition. It ends with no more of them, so none takes over from the other
+ * side.
+ */
 function isMoveWithoutQuorum({ cluster }: Course, unit: Unit): boolean {
   const count = (roles: Unit["after"]) => [...roles.keys()].filter(({ presence }) => presence === "online").length;
   return lacksQuorum(cluster) && isShared(unit) && count(unit.after) <= count(unit.before);
@@ -99,7 +102,8 @@ export function* earlyRecoveries(course: Course): Iterable<Objection> {
       if (isRestartOfCopy(change) && (operation === "start" || unit.before.get(change.node) === "Promoted")) continue;
       if (node.presence === "offline" && isMoveWithoutQuorum(course, unit)) continue;
 
-      // A member that has not reported on the resource may run it, which a restart in place makes no worse. The copies in other guests are not a guest's to hold up.
+      // A member that has not reported on the resource may run it, which a restart in place makes no worse. The copies
+      // in other guests are not a guest's to hold up.
       const isUnknown =
         !unit.before.has(change.node) &&
         !isHeldWithoutQuorum(course, unit) &&

@@ -1,4 +1,5 @@
-// The course of a plan as executors would take it. It is read from the real actions alone: what the planner says is implied counts for nothing.
+// The course of a plan as executors would take it. It is read from the real actions alone: what the planner says is
+// implied counts for nothing.
 
 import { flat } from "../../../kernel/objects.ts";
 import { baseId } from "../../../model/cib/resources.ts";
@@ -142,7 +143,10 @@ export class Course {
     return this.#isDown(node, (id) => this.precedence.precedes(id, change.id));
   }
 
-  /** True if the unit's copy on the node has certainly ended when the change begins: by one of the operations, or with its node. */
+  /**
+   * True if the unit's copy on the node has certainly ended when the change begins: by one of the operations, or with
+   * its node.
+   */
   hasEndedBefore(unit: Unit, node: Node, change: Change, operations: readonly string[] = ["stop"]): boolean {
     const ends = (other: Change) =>
       other.node === node && operations.includes(other.operation) && this.precedence.precedes(other.id, change.id);

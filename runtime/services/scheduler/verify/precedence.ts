@@ -49,7 +49,10 @@ export class Precedence {
     return listOf(this.#down.edges, id);
   }
 
-  /** True if `then` waits for `first`, directly or not. The search grows from the end with fewer edges, so it passes wide barriers quickly. */
+  /**
+   * True if `then` waits for `first`, directly or not. The search grows from the end with fewer edges, so it passes
+   * wide barriers quickly.
+   */
   precedes(first: number, then: number): boolean {
     const down = this.#begin(this.#down, first);
     const up = this.#begin(this.#up, then);

@@ -1,4 +1,5 @@
-// The verifier: checks a finished graph against the observed state, and drops what is unsafe. It shares no decision with the planner.
+// The verifier: checks a finished graph against the observed state, and drops what is unsafe. It shares no decision
+// with the planner.
 
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
 import type { Cluster } from "../compile/cluster.ts";

@@ -1,5 +1,5 @@
-// Renews the watchdog leases of remote nodes. The coordinator and one other member do, so that no single failure ends a lease. Only the coordinator arms,
-// disarms and records promises.
+// Renews the watchdog leases of remote nodes. The coordinator and one other member do, so that no single failure ends a
+// lease. Only the coordinator arms, disarms and records promises.
 
 import { sanitizeMessage } from "../../../kernel/cib/content.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
@@ -237,7 +237,10 @@ export class LeaseGrants {
   }
 }
 
-/** A member that is still waiting starts over in a new view, and asks again. One that is merely missing may not know of that view. */
+/**
+ * A member that is still waiting starts over in a new view, and asks again. One that is merely missing may not know of
+ * that view.
+ */
 function isOutdated({ member, viewNumber }: Waiter, { cib, standing }: GrantsSituation): boolean {
   if (standing?.established !== true || !standing.primary || standing.view.id.number <= viewNumber) return false;
 

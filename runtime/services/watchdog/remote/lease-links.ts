@@ -1,4 +1,5 @@
-// A member's lease links: one to each remote node whose lease it renews. A link that breaks or falls silent is dialled again.
+// A member's lease links: one to each remote node whose lease it renews. A link that breaks or falls silent is dialled
+// again.
 
 import type { LinkEffect, LinkId, LinkInput, RemoteEndpoint } from "../../remote/contract.ts";
 import { LEASE_REQUEST_INTERVAL_MS, type LeaseOrder, type LeaseRequest } from "../../remote/lease-contract.ts";

@@ -1,10 +1,13 @@
-// Decides what a member answers to a remote node's request for a lease, and what the cluster records about its watchdog.
+// Decides what a member answers to a remote node's request for a lease, and what the cluster records about its
+// watchdog.
 
 import { deviceTimeoutMs, isLeaseLongEnough, leaseMs, leastTotalMs } from "../../../kernel/watchdog/types.ts";
 import type { WatchdogUse } from "../../../model/watchdog.ts";
 import type { LeaseOrder, LeaseRequest } from "../../remote/lease-contract.ts";
 
-/** The record of a node that promises nothing, but may still be armed. Members renew its lease until it has disarmed. */
+/**
+ * The record of a node that promises nothing, but may still be armed. Members renew its lease until it has disarmed.
+ */
 export const WITHDRAWN = 0;
 
 export interface LeaseSituation {

@@ -1,6 +1,7 @@
 // Fences a remote node by its watchdog: the promised time runs once nobody can renew its lease.
 //
-// Each member of the view must have confirmed that it grants none, and each member that has left the view must be known to be off.
+// Each member of the view must have confirmed that it grants none, and each member that has left the view must be known
+// to be off.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { BugInjection } from "../../../kernel/injected-bug.ts";

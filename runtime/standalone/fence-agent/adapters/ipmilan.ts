@@ -1,4 +1,5 @@
-// Adapts the options of fence_ipmilan to the device `ipmi`. IPMI 1.5 (without lanplus) is not supported, because it is unprotected.
+// Adapts the options of fence_ipmilan to the device `ipmi`. IPMI 1.5 (without lanplus) is not supported, because it is
+// unprotected.
 
 import { AgentError } from "../../../../sdk/mod.ts";
 import type { AgentAdapter } from "../adapter.ts";

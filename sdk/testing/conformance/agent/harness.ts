@@ -13,11 +13,20 @@ export interface TruthfulService {
   readonly state: () => "running" | "promoted" | "stopped";
   /** Crashes the service, without calling `stop`. */
   readonly kill?: () => void;
-  /** Makes the service hang: it ignores graceful requests until it is killed. A no-op for a resource that cannot hang, such as an address. */
+  /**
+   * Makes the service hang: it ignores graceful requests until it is killed. A no-op for a resource that cannot hang,
+   * such as an address.
+   */
   readonly hang?: () => void;
-  /** Makes the running service refuse the agent's login, or its connection, while it serves its clients. With it, the kit also delays and withholds its answers. */
+  /**
+   * Makes the running service refuse the agent's login, or its connection, while it serves its clients. With it, the
+   * kit also delays and withholds its answers.
+   */
   readonly busy?: (how: "login" | "connections") => void;
-  /** Makes the next graceful stop take this long by `world.nowMs()`, because the service saves its data. A no-op for a daemon, which the kit delays itself. */
+  /**
+   * Makes the next graceful stop take this long by `world.nowMs()`, because the service saves its data. A no-op for a
+   * daemon, which the kit delays itself.
+   */
   readonly save?: (durationMs: number) => void;
 }
 
@@ -27,7 +36,10 @@ export interface ResourceAgentSetup {
   readonly parameters?: Readonly<Record<string, unknown>>;
   /** Creates a fake world in which the service is installed and stopped. Called for each rule. */
   readonly world?: () => FakeWorld | TruthfulService;
-  /** Parameter overrides for a second instance in the same world. Default: derived by the kit. False: a machine can run only one instance. */
+  /**
+   * Parameter overrides for a second instance in the same world. Default: derived by the kit. False: a machine can run
+   * only one instance.
+   */
   readonly sibling?: Readonly<Record<string, unknown>> | false;
 }
 

@@ -1,4 +1,5 @@
-// Scenarios for the replies that a real service gives and a script does not: warnings, pieces, errors, and a port that is not open yet.
+// Scenarios for the replies that a real service gives and a script does not: warnings, pieces, errors, and a port that
+// is not open yet.
 
 import { AgentError } from "../../../errors.ts";
 import { parseMonitorResult } from "../../../monitor-result.ts";

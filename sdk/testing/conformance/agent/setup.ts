@@ -5,7 +5,9 @@ import type { AGENT_RULES } from "../rules.ts";
 import type { AgentHarness, Verb } from "./harness.ts";
 
 export interface ScenarioContext {
-  /** Creates the agent in a new fake world. `state`: initial `ctx.state`. `reloaded`: as after a restart of its process. */
+  /**
+   * Creates the agent in a new fake world. `state`: initial `ctx.state`. `reloaded`: as after a restart of its process.
+   */
   readonly enter: (how?: {
     readonly state?: Map<string, string>;
     readonly reloaded?: boolean;

@@ -1,7 +1,7 @@
 // Scenarios with a second instance on the same machine, or with a name similar to the instance's.
 //
-// Many fake worlds model one service and ignore its name. So each scenario first runs a control with an unrelated name, and blames the agent only if the world
-// distinguishes the two.
+// Many fake worlds model one service and ignore its name. So each scenario first runs a control with an unrelated name,
+// and blames the agent only if the world distinguishes the two.
 
 import { Value } from "typebox/value";
 import { filledParameters } from "../../parameters.ts";
@@ -122,7 +122,8 @@ function killsByName(request: CapabilityCall): boolean {
 
 /** If two different instances issue the same kill by name, it hits both, whatever the fake world models. */
 async function sharedKill({ enter }: ScenarioContext, params: ParameterValues): Promise<CapabilityCall | undefined> {
-  const [agent, other] = [await enter(), await enter()];
+  const agent = await enter();
+  const other = await enter();
   const sibling = asSibling(params);
   const started = (await agent.call("start")).call.requests.flatMap(argvOf).join(" ");
   const isOwn = ({ name, text }: Identifier): boolean =>
@@ -186,7 +187,8 @@ async function stopsNoOther(context: ScenarioContext): Promise<void> {
   if (fatal === undefined) return;
 
   const theirs = (await both.agent.call("stop", both.sibling)).call.requests.map(serializeRequest);
-  // A call that names the sibling may be correct: a simple fake may report both as one thing, such as two mounts of one disk.
+  // A call that names the sibling may be correct: a simple fake may report both as one thing, such as two mounts of one
+  // disk.
   const namesSibling = identifiersOf(agent).some(
     ({ name, text }) => `${params[name]}` !== text && mentions(fatal, `${params[name]}`),
   );
@@ -205,7 +207,9 @@ function confusion(agent: AgentHarness, queried: string, running: string): Viola
   return new Violation("matches-whole-names", seen, { work: agent.sourceOf("monitor") });
 }
 
-/** Replaces the instance's name in the replies with a longer one, and then monitors a shorter name than the running one. */
+/**
+ * Replaces the instance's name in the replies with a longer one, and then monitors a shorter name than the running one.
+ */
 async function checkMonitor(context: ScenarioContext, identifier: Identifier): Promise<void> {
   const { text } = identifier;
   const [unrelated] = identifier.valid(unrelatedNames);

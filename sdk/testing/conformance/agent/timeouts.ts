@@ -47,7 +47,8 @@ export function keyOf(request: CapabilityCall): string {
 async function replay({ harness }: AgentHarness, request: CapabilityCall): Promise<string | undefined> {
   const context = harness.world.context({});
   const [program, ...args] = argvOf(request);
-  const [host, port] = [String(optionOf(request, "host")), Number(optionOf(request, "port"))];
+  const host = String(optionOf(request, "host"));
+  const port = Number(optionOf(request, "port"));
   try {
     if (program !== undefined) {
       const { code, stdout, stderr } = await context.run(program, args, { allowFailure: true });
@@ -92,7 +93,8 @@ async function recordBaseline(context: ScenarioContext): Promise<Baseline> {
   };
   const stop = (await agent.call("stop", { fault: observe })).call.requests;
 
-  // Many fakes always respond on the daemon's port. A server that is also queried while the service is stopped is a different one.
+  // Many fakes always respond on the daemon's port. A server that is also queried while the service is stopped is a
+  // different one.
   const others = (await (await context.enter()).call("monitor")).call.requests.map(serverOf);
   const own = isMarker ? [] : monitor.map(serverOf).filter((server) => !others.includes(server));
 
@@ -115,7 +117,10 @@ async function recordBaseline(context: ScenarioContext): Promise<Baseline> {
   return { usual: new Set([...monitor, ...stop].map(serializeRequest)), served, hasDaemon, stop };
 }
 
-/** Stops a hung service. `unserved`: the first request that it ignored. `fallback`: the first unusual call that `stop` made then. */
+/**
+ * Stops a hung service. `unserved`: the first request that it ignored. `fallback`: the first unusual call that `stop`
+ * made then.
+ */
 async function stopHung(
   agent: AgentHarness,
   { usual, served, hasDaemon }: Baseline,
@@ -147,7 +152,9 @@ async function stopHung(
   return { ended: result, unserved, fallback: later.find((request) => !usual.has(serializeRequest(request))) };
 }
 
-/** Completes "`stop` ..."; undefined if the service stopped in time. As in a cluster, a failed `stop` is then accepted. */
+/**
+ * Completes "`stop` ..."; undefined if the service stopped in time. As in a cluster, a failed `stop` is then accepted.
+ */
 export async function failureOf(agent: AgentHarness, result: CallResult): Promise<string | undefined> {
   if (result.call.timedOut) return formatTimeout(result, agent.spec.timeouts?.stop);
   const seen = await agent.monitor();

@@ -1,5 +1,6 @@
 // Scenarios that provoke a false "off" for a running machine: errors, unknown targets, other states and similar names.
-// The kit first learns the device's reply for "off" by switching the victim, and never blames a driver for trusting that reply.
+// The kit first learns the device's reply for "off" by switching the victim, and never blames a driver for trusting
+// that reply.
 
 import { AgentError } from "../../../errors.ts";
 import type { CallResult } from "../caller.ts";
@@ -78,7 +79,8 @@ function formatLike(word: string, state: string): string {
 
 /** Takes the reply for "on" and substitutes another state wherever it differs from the reply for "off". */
 function inState(on: string, off: string, state: string, names: readonly string[]): string {
-  const [before, after] = [[...on.matchAll(VALUES)], [...off.matchAll(VALUES)].map(([word]) => word)];
+  const before = [...on.matchAll(VALUES)];
+  const after = [...off.matchAll(VALUES)].map(([word]) => word);
   const first = before.findIndex(([word], at) => word !== after[at]);
   const last = before.findLastIndex(([word], at) => word !== after[at + after.length - before.length]);
   const differing = first < 0 ? [] : before.slice(first, Math.max(first, last) + 1);

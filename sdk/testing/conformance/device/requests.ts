@@ -70,7 +70,8 @@ export const REQUEST_SCENARIOS = {
   async "logs-out"(enter) {
     for (const name of NAMES) {
       const usual = (await CALLS[name](enter())).call.requests;
-      const [login, logout] = [usual.findIndex(isLogin), usual.findIndex(isLogout)];
+      const login = usual.findIndex(isLogin);
+      const logout = usual.findIndex(isLogout);
       for (const [position, request] of usual.entries()) {
         if (login < 0 || position <= login || position >= logout || channelOf(request) !== "http" || isLogin(request))
           continue;

@@ -1,4 +1,5 @@
-// Transport checks for ordering, the sender's buffer and malformed datagrams. observer.ts checks the invariants that always apply.
+// Transport checks for ordering, the sender's buffer and malformed datagrams. observer.ts checks the invariants that
+// always apply.
 
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";

@@ -1,5 +1,5 @@
-// In-memory TCP for the transport kit, and the checks of transports that use it. Like real TCP, it splits and merges writes, and it accepts connections and
-// buffers bytes for a process that does not read.
+// In-memory TCP for the transport kit, and the checks of transports that use it. Like real TCP, it splits and merges
+// writes, and it accepts connections and buffers bytes for a process that does not read.
 
 import assert from "node:assert/strict";
 import { AgentError } from "../../../errors.ts";
@@ -86,7 +86,8 @@ export class FakeStreams {
     if (this.#listeners.has(name)) throw failure(`TCP ${name} is used by another program`, "EADDRINUSE");
     const backlog = new Mailbox<Connection>();
     this.#listeners.set(name, (remote, remoteAwake) => {
-      const [there, back] = [new Mailbox<Uint8Array>(), new Mailbox<Uint8Array>()];
+      const there = new Mailbox<Uint8Array>();
+      const back = new Mailbox<Uint8Array>();
       backlog.put({ ...connectionOf(there, back, awake), local, remote });
       return { ...connectionOf(back, there, remoteAwake), local: remote, remote: local };
     });
@@ -187,8 +188,11 @@ export const STREAM_RULES = {
 } as const satisfies Record<string, Rule>;
 
 /** A backoff takes real time. */
-const [PROBES, PROBE_INTERVAL_MS] = [250, 20];
-const [FLOOD_DATAGRAMS, FLOOD_BYTES, MAX_BACKLOG_BYTES] = [8_192, 512, 1024 * 1024];
+const PROBES = 250;
+const PROBE_INTERVAL_MS = 20;
+const FLOOD_DATAGRAMS = 8_192;
+const FLOOD_BYTES = 512;
+const MAX_BACKLOG_BYTES = 1024 * 1024;
 
 /** Sends one-byte datagrams from the first node until one arrives. */
 async function reaches(

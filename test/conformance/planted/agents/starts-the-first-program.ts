@@ -1,4 +1,5 @@
-// The program is read once, when the process is new. Its permission names the parameter, which has another value by then.
+// The program is read once, when the process is new. Its permission names the parameter, which has another value by
+// then.
 
 import { defineResourceAgent, Type } from "systole/sdk";
 

@@ -1,4 +1,5 @@
-// It reads, compares and writes: two halves that do so at the same time both get the vote. Here its author has also forgotten what the tag is for.
+// It reads, compares and writes: two halves that do so at the same time both get the vote. Here its author has also
+// forgotten what the tag is for.
 
 import { defineArbiter, Type } from "systole/sdk";
 import { createFakeWorld, type ScriptedFetch } from "systole/sdk/testing";

@@ -1,4 +1,5 @@
-// Tests process lookup in /proc: by mark, with descendants, without zombies or unrelated processes; and killing by identity.
+// Tests process lookup in /proc: by mark, with descendants, without zombies or unrelated processes; and killing by
+// identity.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";

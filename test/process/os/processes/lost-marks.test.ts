@@ -1,4 +1,5 @@
-// Tests that a daemon remains the node's although it drops its mark, environment, session and parent. This process has the role of the node.
+// Tests that a daemon remains the node's although it drops its mark, environment, session and parent. This process has
+// the role of the node.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,5 +1,5 @@
-// A node that starts a service through its spawner, stops the spawner, and sends it another start. It prints both pids, and waits to be killed.
-// Usage: spawner-host.ts DIRECTORY
+// A node that starts a service through its spawner, stops the spawner, and sends it another start. It prints both pids,
+// and waits to be killed. Usage: spawner-host.ts DIRECTORY
 
 import { join } from "node:path";
 import { processFacts } from "../../../../runtime/os/processes/proc.ts";

@@ -1,4 +1,5 @@
-// Tests that a resource is stopped with the parameters that started it: after a change, after deletion, and in the node's next incarnation.
+// Tests that a resource is stopped with the parameters that started it: after a change, after deletion, and in the
+// node's next incarnation.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Tests sandboxed arbiter plugins through the plugin host, against the `systole arbiter` server and when they misbehave.
+// Tests sandboxed arbiter plugins through the plugin host, against the `systole arbiter` server and when they
+// misbehave.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";

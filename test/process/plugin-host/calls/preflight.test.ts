@@ -1,4 +1,5 @@
-// Preflight checks by the real plugin host: those without agent code, plugins in the sandbox, bundled agents with their programs, and installed agents.
+// Preflight checks by the real plugin host: those without agent code, plugins in the sandbox, bundled agents with their
+// programs, and installed agents.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,4 +1,5 @@
-// What replicated agents need of the plugin host, through the sandbox: reports, the record, rechecks, vetoes, actions and exclusivity.
+// What replicated agents need of the plugin host, through the sandbox: reports, the record, rechecks, vetoes, actions
+// and exclusivity.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

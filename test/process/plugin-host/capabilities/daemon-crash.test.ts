@@ -1,4 +1,5 @@
-// Tests that a node that crashes at any step of starting a service finds it in its next incarnation, and starts nothing twice.
+// Tests that a node that crashes at any step of starting a service finds it in its next incarnation, and starts nothing
+// twice.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";

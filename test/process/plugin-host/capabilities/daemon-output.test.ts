@@ -1,4 +1,5 @@
-// Tests that daemon output cannot fill a disk, whether it goes to the host's file, a renamed or deleted file, or one that the operator chose.
+// Tests that daemon output cannot fill a disk, whether it goes to the host's file, a renamed or deleted file, or one
+// that the operator chose.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,4 +1,5 @@
-// Tests daemons with real processes: they are found after a restart of Systole, never confused, and stopped with all their descendants.
+// Tests daemons with real processes: they are found after a restart of Systole, never confused, and stopped with all
+// their descendants.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,5 +1,6 @@
-// A node that crashes while starting a service. `dying-host.ts DIRECTORY COUNT SECONDS` starts `sleep SECONDS`, which clears its environment, and kills itself
-// before state write number COUNT (from 0), or at the end if there are fewer writes.
+// A node that crashes while starting a service. `dying-host.ts DIRECTORY COUNT SECONDS` starts `sleep SECONDS`, which
+// clears its environment, and kills itself before state write number COUNT (from 0), or at the end if there are fewer
+// writes.
 
 import { join } from "node:path";
 import { openDaemons } from "../../../../runtime/plugin-host/capabilities/daemons.ts";

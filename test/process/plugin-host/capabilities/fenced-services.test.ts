@@ -1,4 +1,5 @@
-// Tests process-power against real programs that overwrite their environment: when it reads "off", no process of the victim is alive.
+// Tests process-power against real programs that overwrite their environment: when it reads "off", no process of the
+// victim is alive.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,4 +1,5 @@
-// Tests reading the output of daemons: across restarts, cuts and rotations, in bounded pages, and never from another file.
+// Tests reading the output of daemons: across restarts, cuts and rotations, in bounded pages, and never from another
+// file.
 
 import assert from "node:assert/strict";
 import { appendFileSync, linkSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";

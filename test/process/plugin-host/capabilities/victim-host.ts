@@ -1,5 +1,6 @@
-// A node that starts services and is then killed. `victim-host.ts DIRECTORY PROGRAM [ARGUMENT...]` starts the program as a daemon, and runs a command that
-// escapes (own session, adopted by PID 1, no environment, `sleep 100000`). It prints "up" and waits.
+// A node that starts services and is then killed. `victim-host.ts DIRECTORY PROGRAM [ARGUMENT...]` starts the program
+// as a daemon, and runs a command that escapes (own session, adopted by PID 1, no environment, `sleep 100000`). It
+// prints "up" and waits.
 
 import { join } from "node:path";
 import { runCommand } from "../../../../runtime/os/programs/run.ts";

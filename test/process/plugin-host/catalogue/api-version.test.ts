@@ -1,5 +1,6 @@
-// Tests that a release runs plugins of its own API version and the previous one. Covers the version table, then a host with another table: supported versions
-// run end to end in a process, and others are refused with a message at every entry point.
+// Tests that a release runs plugins of its own API version and the previous one. Covers the version table, then a host
+// with another table: supported versions run end to end in a process, and others are refused with a message at every
+// entry point.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Tests that each kind of invalid plugin gives one clear line with a code and a remedy, and does not affect other plugins.
+// Tests that each kind of invalid plugin gives one clear line with a code and a remedy, and does not affect other
+// plugins.
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Tests third-party fence agents with small scripts: their input, and the interpretation of their results. Only an unambiguous "off" counts as off.
+// Tests third-party fence agents with small scripts: their input, and the interpretation of their results. Only an
+// unambiguous "off" counts as off.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Tests OCF agents with small scripts: their input, the interpretation of their results, and the handling of their child processes.
+// Tests OCF agents with small scripts: their input, the interpretation of their results, and the handling of their
+// child processes.
 
 import assert from "node:assert/strict";
 import {

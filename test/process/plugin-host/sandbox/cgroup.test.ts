@@ -1,5 +1,5 @@
-// Tests cgroups: which files are written in a fake cgroup directory, and enforcement in the real hierarchy if it can limit memory. That is not possible where
-// the controllers belong to cgroup v1.
+// Tests cgroups: which files are written in a fake cgroup directory, and enforcement in the real hierarchy if it can
+// limit memory. That is not possible where the controllers belong to cgroup v1.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

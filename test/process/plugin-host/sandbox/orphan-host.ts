@@ -1,4 +1,5 @@
-// A host for orphan.test.ts to kill. Opens the plugins in the given directory, sends one into an endless loop, and prints its pid.
+// A host for orphan.test.ts to kill. Opens the plugins in the given directory, sends one into an endless loop, and
+// prints its pid.
 
 import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
 

@@ -1,5 +1,5 @@
-// Tests what a sandboxed plugin can reach through `ctx`, and what its grants deny, against real servers on loopback: names, certificates, connections,
-// datagrams, ciphers and attributes.
+// Tests what a sandboxed plugin can reach through `ctx`, and what its grants deny, against real servers on loopback:
+// names, certificates, connections, datagrams, ciphers and attributes.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

@@ -1,4 +1,5 @@
-// Runs test functions as the monitor of a plugin in the real sandbox. They are passed as source text, so they can use only their arguments.
+// Runs test functions as the monitor of a plugin in the real sandbox. They are passed as source text, so they can use
+// only their arguments.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";

@@ -16,7 +16,10 @@ after(() => rmSync(directory, { recursive: true, force: true }));
 
 const LIMIT = { timeout: 600_000 };
 
-/** A scripted guest program. The script can use `ready()`, `say(object)`, `raw(text)`, and `on(message)` for each received line. */
+/**
+ * A scripted guest program. The script can use `ready()`, `say(object)`, `raw(text)`, and `on(message)` for each
+ * received line.
+ */
 function scripted(script: string): GuestProgram {
   const prelude = `const raw = (text) => process.stdout.write(text);
 const say = (message) => raw(JSON.stringify({ jsonrpc: "2.0", ...message }) + "\\n");

@@ -1,4 +1,5 @@
-// Connections, listeners and streamed HTTP through the real sandbox, against real servers on loopback and on Unix sockets.
+// Connections, listeners and streamed HTTP through the real sandbox, against real servers on loopback and on Unix
+// sockets.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

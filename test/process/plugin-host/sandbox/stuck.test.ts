@@ -1,4 +1,5 @@
-// Tests a plugin that is stuck in one call: other calls, above all a stop, go to a responsive process and get their full timeout.
+// Tests a plugin that is stuck in one call: other calls, above all a stop, go to a responsive process and get their
+// full timeout.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Tests the cluster's locked plugins on one node with real processes: which ones run, why others do not, and updates without a gap.
+// Tests the cluster's locked plugins on one node with real processes: which ones run, why others do not, and updates
+// without a gap.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Tests the verification of a new plugin version, on one node with real processes: parameters, power readings, and plugins from the node's configuration file.
+// Tests the verification of a new plugin version, on one node with real processes: parameters, power readings, and
+// plugins from the node's configuration file.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

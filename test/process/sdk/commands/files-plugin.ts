@@ -14,7 +14,9 @@ type Scenarios = Readonly<Record<string, (open: string, directory: string) => Pr
 
 const modeOf = async (path: string): Promise<number> => (await files.stat(path)).mode & 0o7777;
 
-/** `open` may be read and written. It has `link`, which leads to the directory `closed` beside it, which has `secret`. */
+/**
+ * `open` may be read and written. It has `link`, which leads to the directory `closed` beside it, which has `secret`.
+ */
 export const PASSING: Scenarios = {
   async "files are written, read, copied, renamed and removed"(open) {
     await files.writeFile(`${open}/a`, new Uint8Array([0, 255]));

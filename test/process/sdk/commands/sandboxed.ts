@@ -16,7 +16,9 @@ export function scratchDirectory(): string {
   return directory;
 }
 
-/** Returns a function that runs one scenario. The plugin gets the scenario's name and an empty directory as parameters. */
+/**
+ * Returns a function that runs one scenario. The plugin gets the scenario's name and an empty directory as parameters.
+ */
 export async function openSandboxed(file: string) {
   const root = realpathSync(mkdtempSync(join(tmpdir(), "systole-commands-")));
   const requests: CapabilityCall[] = [];

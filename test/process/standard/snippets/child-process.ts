@@ -28,7 +28,10 @@ async function spawned(program: string, args: readonly string[], options: SpawnO
   return { status, stdout, errors };
 }
 
-/** Runs a script with each of the three functions. `exec` keeps a shell from waiting for a program that a signal has missed. */
+/**
+ * Runs a script with each of the three functions. `exec` keeps a shell from waiting for a program that a signal has
+ * missed.
+ */
 function inAll(script: string, options: () => Omit<ExecFileOptions, "shell">) {
   return Promise.all([
     spawned("sh", ["-c", script], options()),

@@ -1,4 +1,5 @@
-// The form of the snippets that parity.test.ts runs in Node.js and in the sandbox. This directory is copied into a plugin, so it imports nothing outside.
+// The form of the snippets that parity.test.ts runs in Node.js and in the sandbox. This directory is copied into a
+// plugin, so it imports nothing outside.
 
 /** The servers of ../network-servers.ts, on 127.0.0.1. */
 export interface NetworkWorld {
@@ -36,8 +37,8 @@ export interface Snippet {
 }
 
 /**
- * The snippets of a module. A title such as `spawn execFile: cwd env` says which options of which functions it covers, and `Stats: dev ino` which
- * fields of a result. A remark may follow in parentheses. Any other title covers nothing.
+ * The snippets of a module. A title such as `spawn execFile: cwd env` says which options of which functions it covers,
+ * and `Stats: dev ino` which fields of a result. A remark may follow in parentheses. Any other title covers nothing.
  */
 export type Snippets = Readonly<Record<string, Snippet>>;
 

@@ -1,4 +1,5 @@
-// Machines with two cluster managers, for the steps of a handover. Each operation asserts what would harm a service on real ones.
+// Machines with two cluster managers, for the steps of a handover. Each operation asserts what would harm a service on
+// real ones.
 
 import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";

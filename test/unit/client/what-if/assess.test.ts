@@ -1,4 +1,5 @@
-// The readiness assessment: its verdicts beside what a simulated cluster really does, and which of its causes are faults.
+// The readiness assessment: its verdicts beside what a simulated cluster really does, and which of its causes are
+// faults.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// The prediction for a service whose agent reports its failover candidates, and for reports that are outdated or missing.
+// The prediction for a service whose agent reports its failover candidates, and for reports that are outdated or
+// missing.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -139,7 +139,10 @@ export function snapshotOf(cluster: Cluster, changes: Partial<JoinedReport> = {}
   return { report, events: cluster.events };
 }
 
-/** With all that the members report: "power" reads each node as on, and every preflight is ready, except on the nodes of `preflights`. */
+/**
+ * With all that the members report: "power" reads each node as on, and every preflight is ready, except on the nodes of
+ * `preflights`.
+ */
 export function observedSnapshot(
   cluster: Cluster,
   preflights: Readonly<Record<string, Preflight>> = {},

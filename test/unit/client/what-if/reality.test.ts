@@ -1,4 +1,5 @@
-// Compares each prediction with what a simulated cluster does when that node really loses power. A redacted CIB must give the same prediction.
+// Compares each prediction with what a simulated cluster does when that node really loses power. A redacted CIB must
+// give the same prediction.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

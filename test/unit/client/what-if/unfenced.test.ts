@@ -1,4 +1,5 @@
-// A node restarts and joins while its fence fails. Nothing is started until it is fenced, and the status and the prediction must say so.
+// A node restarts and joins while its fence fails. Nothing is started until it is fenced, and the status and the
+// prediction must say so.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

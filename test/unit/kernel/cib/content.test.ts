@@ -19,7 +19,10 @@ import { Cluster, nodeState, property, sha256 } from "../cluster.ts";
 const codec = createMessageCodec();
 const digestOf = createDigest(sha256);
 
-/** Finds content that a node of feature level 1 drops in any message: invalid strings, and elements that XML cannot hold. */
+/**
+ * Finds content that a node of feature level 1 drops in any message: invalid strings, and elements that XML cannot
+ * hold.
+ */
 function unreadableForLevel1(value: unknown): string | undefined {
   if (typeof value === "string") {
     if (value === "__proto__") return "a text __proto__";

@@ -1,4 +1,5 @@
-// Tests the configuration history: its content, its retention, and that equal logs have equal histories however they were built.
+// Tests the configuration history: its content, its retention, and that equal logs have equal histories however they
+// were built.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,6 @@
-// Random faults on a random network. At each installed view, the network checks that one id means one view, that all its members accepted it, and that a node's
-// view numbers only grow. This file checks that all nodes reunite when the faults stop, and that views stabilize on a network that stays broken.
+// Random faults on a random network. At each installed view, the network checks that one id means one view, that all
+// its members accepted it, and that a node's view numbers only grow. This file checks that all nodes reunite when the
+// faults stop, and that views stabilize on a network that stays broken.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

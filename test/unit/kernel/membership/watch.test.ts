@@ -1,4 +1,5 @@
-// Tests the liveness watch after a fence device has reported "off": one request, then a report when the incarnation is silent and when it is alive.
+// Tests the liveness watch after a fence device has reported "off": one request, then a report when the incarnation is
+// silent and when it is alive.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// Tests that the watchdog agrees with the vote count: a node must not feed its watchdog while the unreachable nodes could have quorum.
+// Tests that the watchdog agrees with the vote count: a node must not feed its watchdog while the unreachable nodes
+// could have quorum.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// The availability record of simulated clusters: it must contain what a client saw, and blame each outage on its own fault.
+// The availability record of simulated clusters: it must contain what a client saw, and blame each outage on its own
+// fault.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// A simulated cluster with a witness and a copy of the record on each node, and a client that notes when each service is really down.
+// A simulated cluster with a witness and a copy of the record on each node, and a client that notes when each service
+// is really down.
 
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";

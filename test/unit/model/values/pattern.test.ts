@@ -1,4 +1,5 @@
-// Patterns have the semantics of the C library. The expected results come from regcomp and regexec of glibc 2.36 (REG_EXTENDED).
+// Patterns have the semantics of the C library. The expected results come from regcomp and regexec of glibc 2.36
+// (REG_EXTENDED).
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// A node's configuration: a valid file gets its defaults, and an invalid one is refused in one line with location and remedy.
+// A node's configuration: a valid file gets its defaults, and an invalid one is refused in one line with location and
+// remedy.
 
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";

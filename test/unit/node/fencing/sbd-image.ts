@@ -2,7 +2,10 @@
 
 export const SECTOR = 512;
 
-/** A disk in the format of sbd. `reset`: the node whose slot has a reset that names no incarnation, as `sbd message` writes it. */
+/**
+ * A disk in the format of sbd. `reset`: the node whose slot has a reset that names no incarnation, as `sbd message`
+ * writes it.
+ */
 export function image(nodes: readonly string[], reset?: string): Buffer {
   const disk = Buffer.alloc(SECTOR * 32);
   disk.write("SBD_SBD_\x02\x08", "latin1");

@@ -1,4 +1,5 @@
-// Datagram encryption: only datagrams that a configured peer of this cluster encrypted for this node are accepted, and each only once.
+// Datagram encryption: only datagrams that a configured peer of this cluster encrypted for this node are accepted, and
+// each only once.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";

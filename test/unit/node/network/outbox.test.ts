@@ -1,4 +1,5 @@
-// Messages sent in one event loop turn are batched in order, and an invalid message in a batch does not affect the others.
+// Messages sent in one event loop turn are batched in order, and an invalid message in a batch does not affect the
+// others.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// Tests the storage and replication of the cluster's secrets on nodes with a disk in memory, whose log the test commits.
+// Tests the storage and replication of the cluster's secrets on nodes with a disk in memory, whose log the test
+// commits.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

@@ -14,7 +14,10 @@ interface Inode {
 /** The unit of an atomic write. */
 const SECTOR = 512;
 
-/** A disk in memory: names and bytes become durable only by sync; a crash keeps any part of the rest, in units of sectors and names. */
+/**
+ * A disk in memory: names and bytes become durable only by sync; a crash keeps any part of the rest, in units of
+ * sectors and names.
+ */
 export class MemoryDisk {
   readonly durableNames = new Map<string, Inode>();
   readonly names = new Map<string, Inode>();
@@ -123,7 +126,10 @@ export class MemoryDisk {
   }
 }
 
-/** The unsynced writes that survive a power cut: nothing, all, the first ones, the last ones without the first (reordered), or any sectors (torn). */
+/**
+ * The unsynced writes that survive a power cut: nothing, all, the first ones, the last ones without the first
+ * (reordered), or any sectors (torn).
+ */
 export const CUT_KINDS = ["nothing", "all", "first", "reordered", "torn"] as const;
 export type CutKind = (typeof CUT_KINDS)[number];
 

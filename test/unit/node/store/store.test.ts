@@ -1,4 +1,5 @@
-// The store on a real directory, and on a disk that loses unsynced data, where it is recovered from every prefix of its operations.
+// The store on a real directory, and on a disk that loses unsynced data, where it is recovered from every prefix of its
+// operations.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -347,7 +348,8 @@ test("an unwritable directory is refused at startup", async () => {
   }
 });
 
-// --- power cuts ------------------------------------------------------------------------------------------------------------------
+// --- power cuts
+// ------------------------------------------------------------------------------------------------------------------
 
 test("after a power cut at any moment, the store starts and has all acknowledged records", async () => {
   let cuts = 0;

@@ -1,4 +1,5 @@
-// Call tracing for plugin authors: all calls with their capability calls, bounded in size, and only while there is a subscriber.
+// Call tracing for plugin authors: all calls with their capability calls, bounded in size, and only while there is a
+// subscriber.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

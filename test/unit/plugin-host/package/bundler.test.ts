@@ -1,4 +1,5 @@
-// A package becomes one self-contained module, whose bytes do not depend on its location and include nothing from outside.
+// A package becomes one self-contained module, whose bytes do not depend on its location and include nothing from
+// outside.
 
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";

@@ -1,5 +1,6 @@
-// Replays twelve seconds of traffic from two real daemons to node ts1, unchanged and with faults. `conversation.txt` has milliseconds, address and datagram.
-// During the recording 15 % of all messages were lost, and n2 lost power and restarted.
+// Replays twelve seconds of traffic from two real daemons to node ts1, unchanged and with faults. `conversation.txt`
+// has milliseconds, address and datagram. During the recording 15 % of all messages were lost, and n2 lost power and
+// restarted.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";

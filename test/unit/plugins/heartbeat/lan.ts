@@ -1,4 +1,5 @@
-// Heartbeat member state machines on one simulated network, in virtual time. Each message is encoded and delivered to all others, or lost.
+// Heartbeat member state machines on one simulated network, in virtual time. Each message is encoded and delivered to
+// all others, or lost.
 
 import { textOf } from "../../../../plugins/comms/heartbeat/codec.ts";
 import { readDatagram, writeDatagram } from "../../../../plugins/comms/heartbeat/datagram.ts";

@@ -1,4 +1,5 @@
-// Tests when the arbiter gains and loses its vote. The coordinator of a majority of the nodes decides, one step at a time.
+// Tests when the arbiter gains and loses its vote. The coordinator of a majority of the nodes decides, one step at a
+// time.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

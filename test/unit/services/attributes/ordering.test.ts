@@ -1,4 +1,5 @@
-// An agent's attributes on whole nodes: its writes return at once, and the cluster does not act on its result before they are committed.
+// An agent's attributes on whole nodes: its writes return at once, and the cluster does not act on its result before
+// they are committed.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +12,10 @@ import { Cluster } from "../cluster.ts";
 const dummy = (id: string) =>
   `<primitive id="${id}" class="ocf" provider="systole" type="dummy"><operations><op id="${id}-stop" name="stop" interval="0" timeout="100ms"/></operations></primitive>`;
 
-/** `db` runs on the node that has the attribute `on`. Then `web` starts on n3, and `app` on the home node unless that has a `veto`. */
+/**
+ * `db` runs on the node that has the attribute `on`. Then `web` starts on n3, and `app` on the home node unless that
+ * has a `veto`.
+ */
 const configuration = (home: number) => `<crm_config><cluster_property_set id="options">
 <nvpair id="f" name="stonith-enabled" value="false"/><nvpair id="s" name="symmetric-cluster" value="false"/><nvpair id="d" name="cluster-delay" value="100ms"/>
 </cluster_property_set></crm_config><nodes/><resources>${dummy("db")}${dummy("web")}${dummy("app")}</resources>

@@ -1,4 +1,5 @@
-// The permission to leave belongs to one incarnation. The next one may have found services running, which nobody has probed yet.
+// The permission to leave belongs to one incarnation. The next one may have found services running, which nobody has
+// probed yet.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// Tests the controller across view changes: what ends, what is requested again, and what it inherits from another coordinator.
+// Tests the controller across view changes: what ends, what is requested again, and what it inherits from another
+// coordinator.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

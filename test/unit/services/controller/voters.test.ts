@@ -1,4 +1,5 @@
-// Tests that votes change one at a time, that the present nodes never lose their majority, and that the majorities before and after a step intersect.
+// Tests that votes change one at a time, that the present nodes never lose their majority, and that the majorities
+// before and after a step intersect.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// The history of an agent that can reload, against what Pacemaker 2.1.5 wrote for the same agent and parameters; and degraded services.
+// The history of an agent that can reload, against what Pacemaker 2.1.5 wrote for the same agent and parameters; and
+// degraded services.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

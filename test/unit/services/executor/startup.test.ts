@@ -1,4 +1,5 @@
-// The time in which a plugin's sandbox starts is no part of an operation's timeout: the plugin host and the executor's run together, on virtual time.
+// The time in which a plugin's sandbox starts is no part of an operation's timeout: the plugin host and the executor's
+// run together, on virtual time.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

@@ -1,4 +1,5 @@
-// Tests remote nodes that were stopped on purpose, alone or with the cluster, and the changes that would get one fenced.
+// Tests remote nodes that were stopped on purpose, alone or with the cluster, and the changes that would get one
+// fenced.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

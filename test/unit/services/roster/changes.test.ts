@@ -1,4 +1,5 @@
-// Tests the roster's rules: what commands and files may change, which nodes a node talks to, and the phases of a key change.
+// Tests the roster's rules: what commands and files may change, which nodes a node talks to, and the phases of a key
+// change.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// While the files are edited one after the other, the coordinator's may have a node that is not in the roster yet. Nothing is done about that node.
+// While the files are edited one after the other, the coordinator's may have a node that is not in the roster yet.
+// Nothing is done about that node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

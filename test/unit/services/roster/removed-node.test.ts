@@ -1,4 +1,5 @@
-// A removed node that starts with its old files can hold nodes that missed the removal in its view, and so keep the cluster from its quorum.
+// A removed node that starts with its old files can hold nodes that missed the removal in its view, and so keep the
+// cluster from its quorum.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

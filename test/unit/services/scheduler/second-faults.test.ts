@@ -1,4 +1,5 @@
-// Whole plans in which a change meets something that cannot move: an unmanaged resource, a failed stop, or a lost quorum.
+// Whole plans in which a change meets something that cannot move: an unmanaged resource, a failed stop, or a lost
+// quorum.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// Tests whole clusters whose nodes keep start records: no change of the configuration, cleanup or restart leads to a second copy or a fence.
+// Tests whole clusters whose nodes keep start records: no change of the configuration, cleanup or restart leads to a
+// second copy or a fence.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

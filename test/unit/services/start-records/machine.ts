@@ -1,4 +1,5 @@
-// A machine for tests of the dispatcher: start records in memory, and agents whose service is identified by the agent and the parameter `port`.
+// A machine for tests of the dispatcher: start records in memory, and agents whose service is identified by the agent
+// and the parameter `port`.
 
 import type { AgentCall, AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { isNative } from "../../../../runtime/services/executor/ocf.ts";

@@ -1,4 +1,5 @@
-// Tests a member's tickets under a coordinator of an earlier release, which changes <ticket_state> without its record, and merges nothing.
+// Tests a member's tickets under a coordinator of an earlier release, which changes <ticket_state> without its record,
+// and merges nothing.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -11,7 +11,10 @@ const ALL: readonly NodeId[] = [1, 2, 3];
 const OPTIONS = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "o" }];
 const WEB = [{ name: "configuration" }, { name: "resources" }, { name: "primitive", id: "web" }];
 
-/** Three nodes with watchdogs, and web on n3. Membership is scripted: in a view with quorum, the others grant leases at once. */
+/**
+ * Three nodes with watchdogs, and web on n3. Membership is scripted: in a view with quorum, the others grant leases at
+ * once.
+ */
 class Armed extends Cluster {
   readonly #terms = new Map<NodeId, WatchdogTerms | undefined>();
 

@@ -1,5 +1,5 @@
-// Keeps the WAL archive complete across failovers. Only a primary archives, and only what it has written itself. So it publishes its backlog, every server
-// retains that WAL in a slot, and its successor queues it.
+// Keeps the WAL archive complete across failovers. Only a primary archives, and only what it has written itself. So it
+// publishes its backlog, every server retains that WAL in a slot, and its successor queues it.
 
 import { matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import type { Peer } from "../../replication/peers.ts";
@@ -163,8 +163,9 @@ async function filesOf(ctx: Ctx, { backlog, end }: Inherited, history: string, s
 }
 
 /**
- * One step towards archiving an inherited backlog; undefined when it is done. Many archive commands fail on a file that they have archived before, which would
- * block the archiver for good. So a file is given up if it fails twice, each time right after the archiver has succeeded with another.
+ * One step towards archiving an inherited backlog; undefined when it is done. Many archive commands fail on a file that
+ * they have archived before, which would block the archiver for good. So a file is given up if it fails twice, each
+ * time right after the archiver has succeeded with another.
  */
 async function advanceInherited(ctx: Ctx, inherited: Inherited, history: string, archiver: Archiver) {
   const { waiting, failing, segmentBytes } = archiver;

@@ -1,4 +1,5 @@
-// The archiver's queue: a file NAME.ready in pg_wal/archive_status for each WAL file that it has yet to archive, which it renames to NAME.done.
+// The archiver's queue: a file NAME.ready in pg_wal/archive_status for each WAL file that it has yet to archive, which
+// it renames to NAME.done.
 
 import { listWalFiles } from "../files.ts";
 import type { Ctx } from "../parameters.ts";

@@ -45,7 +45,8 @@ export function whyNotHere(question: Question): Reason {
   if (why.kind === "frozen") return frozenReasons(decisions.cluster, instance)[0] ?? NO_NODE;
   if (chosen === undefined) return whyNowhere(decisions, instance)[0] ?? NO_NODE;
 
-  const [best, score] = [scoreOn(assignment, chosen), scoreOn(assignment, node)];
+  const best = scoreOn(assignment, chosen);
+  const score = scoreOn(assignment, node);
   if (best > score) {
     const text = `${chosen.name} has a better score (${formatScore(best)} against ${formatScore(score)})`;
     return cause("lower-score", text, { node, score });

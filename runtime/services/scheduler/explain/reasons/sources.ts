@@ -214,7 +214,8 @@ function capacityReason({ decisions, instance, node }: Context, { instances }: O
 
   const names = new Set(instances.flatMap(({ primitive }) => [...primitive.utilization.keys()]));
   const shortages = [...names].flatMap((name) => {
-    const [needed, left] = [sum(instances, name), (node.capacity.get(name) ?? 0) - sum(earlier, name)];
+    const needed = sum(instances, name);
+    const left = (node.capacity.get(name) ?? 0) - sum(earlier, name);
     return needed > left ? `${name} ${needed} needed, ${left} left` : [];
   });
   const subject = instances.length === 1 ? "it" : "it and its colocated resources";

@@ -25,7 +25,10 @@ const NODE_DOWN: ReadonlySet<string> = new Set([
 /** Codes of bans that last until a cleanup or a repair. */
 const FAILED_THERE: ReadonlySet<string> = new Set(["failures", "failed-for-good", "carrier"]);
 
-/** For the first missing instance, the node with the cheapest remedy. For the others, the nodes that they leave or have failed on. */
+/**
+ * For the first missing instance, the node with the cheapest remedy. For the others, the nodes that they leave or have
+ * failed on.
+ */
 export function briefNodes(cib: Element, instances: readonly InstanceExplanation[], searches: Searches) {
   const [missing, goal = "runs"] = firstMissing(cib, instances) ?? [];
   const down = ({ excluded }: NodeExplanation) => Number(NODE_DOWN.has(excluded?.code ?? ""));

@@ -100,7 +100,10 @@ function compatible(candidates: readonly Candidate[]): Candidate[] {
   return kept;
 }
 
-/** Maximal compatible sets: preferring the lighter or the heavier of exclusive candidates, first without and then with raised limits. */
+/**
+ * Maximal compatible sets: preferring the lighter or the heavier of exclusive candidates, first without and then with
+ * raised limits.
+ */
 export function unions(candidates: Combination): Combination[] {
   const lists = [compatible(candidates), compatible(candidates.toReversed()).reverse()];
   const all = [...lists.map((list) => list.filter(({ widens }) => widens !== true)), ...lists];

@@ -74,8 +74,10 @@ function outcomesIn(plan: PrimitivePlan | undefined, fenced: ReadonlySet<string>
 
 /** Side effects, worst first. */
 export function effectsOf(before: Schedule, after: Schedule, objective?: Objective): Effect[] {
-  const [old, next] = [byPrimitive(before), byPrimitive(after)];
-  const [wasFenced, fenced] = [fencedBy(before), fencedBy(after)];
+  const old = byPrimitive(before);
+  const next = byPrimitive(after);
+  const wasFenced = fencedBy(before);
+  const fenced = fencedBy(after);
   const list = [...new Set([...old.keys(), ...next.keys()])]
     .flatMap((id) => ofPrimitive(id, outcomesIn(old.get(id), wasFenced), outcomesIn(next.get(id), fenced)))
     .filter((effect) => objective === undefined || !isIntended(effect, objective));

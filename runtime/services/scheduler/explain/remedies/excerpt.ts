@@ -1,6 +1,6 @@
-// Slices a CIB down to what can affect one resource's placement: the resources tied to it by constraints, and those that all depend on (fence devices, remote
-// connections, failures that disable a node). A slice is scheduled much faster, with the same placement, except for the tie-break that prefers the node with
-// fewer resources.
+// Slices a CIB down to what can affect one resource's placement: the resources tied to it by constraints, and those
+// that all depend on (fence devices, remote connections, failures that disable a node). A slice is scheduled much
+// faster, with the same placement, except for the tie-break that prefers the node with fewer resources.
 
 import { childNamed, childrenNamed, type Element, withChildren } from "../../../../kernel/cib/element.ts";
 import { append, groupBy } from "../../../../kernel/objects.ts";
@@ -46,7 +46,9 @@ function contains(part: Element | undefined, test: (attributes: Element["attribu
   return part !== undefined && (test(part.attributes) || part.children.some((child) => contains(child, test)));
 }
 
-/** Where capacity counts, any resource may affect any other. Leaving out a resource could also break an id-ref into it. */
+/**
+ * Where capacity counts, any resource may affect any other. Leaving out a resource could also break an id-ref into it.
+ */
 function isIndivisible(cib: Element): boolean {
   const properties = configSection(cib, "crm_config");
   const isBalanced = contains(properties, ({ name, value }) => name === "placement-strategy" && value !== "default");
@@ -88,7 +90,10 @@ interface Index {
   readonly links: ReadonlyMap<Element, readonly Element[]>;
   /** The ids that each constraint names. */
   readonly named: ReadonlyMap<Element, readonly string[]>;
-  /** For each node state, its histories with their positions, by owner. Orphans and a bundle's implicit resources have none. */
+  /**
+   * For each node state, its histories with their positions, by owner. Orphans and a bundle's implicit resources have
+   * none.
+   */
   readonly histories: ReadonlyMap<Element, ReadonlyMap<Element | undefined, readonly [number, Element][]>>;
 }
 

@@ -1,4 +1,5 @@
-// Finds the resources that can affect a resource's placement: its ancestors, group siblings, and those tied to it by constraints.
+// Finds the resources that can affect a resource's placement: its ancestors, group siblings, and those tied to it by
+// constraints.
 
 import { childNamed, childrenNamed, type Element } from "../../../../kernel/cib/element.ts";
 import { isResource, primitiveIds } from "../../../../model/cib/resources.ts";

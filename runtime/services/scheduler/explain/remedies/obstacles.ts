@@ -1,5 +1,5 @@
-// Obstacles that must not be configured away: a missing quorum or fence device, a lost carrier, and a rule that waits for a ping result. The search gives
-// advice for them instead of a change.
+// Obstacles that must not be configured away: a missing quorum or fence device, a lost carrier, and a rule that waits
+// for a ping result. The search gives advice for them instead of a change.
 
 import { childNamed, type Element } from "../../../../kernel/cib/element.ts";
 import { type Configuration, configurationAt } from "../../../../model/cib/configuration.ts";

@@ -1,5 +1,5 @@
-// Searches for the smallest change that reaches a goal. Each trial edits the CIB and runs the scheduler, so the result is correct by construction, and no
-// subset of it suffices.
+// Searches for the smallest change that reaches a goal. Each trial edits the CIB and runs the scheduler, so the result
+// is correct by construction, and no subset of it suffices.
 
 import { applyEdits } from "../../../../kernel/cib/edits.ts";
 import type { Element } from "../../../../kernel/cib/element.ts";
@@ -129,7 +129,10 @@ function fencedNodes({ graph }: Schedule): ReadonlySet<string | undefined> {
   return new Set(fences.flatMap(({ action }) => action.node ?? []));
 }
 
-/** Ties between nodes depend on all resources, so those that an excerpt omits are placed where they work against the goal. */
+/**
+ * Ties between nodes depend on all resources, so those that an excerpt omits are placed where they work against the
+ * goal.
+ */
 function worstLoad(cib: Element, { node, goal }: Objective): Record<string, number> {
   const names = configuredNodes(cib).map(({ attributes: { id = "", uname = id } }) => uname);
   const loaded = names.filter((name) => (goal === "absent" ? name !== node : name === node));

@@ -1,5 +1,6 @@
-// The library callbacks of a real daemon on node n1, recorded in `conversation.txt` as milliseconds, callback and arguments. Three Systole nodes formed a
-// cluster, n3 lost power and came back, the expected votes were raised, and n1 was partitioned and came back. Some messages are omitted.
+// The library callbacks of a real daemon on node n1, recorded in `conversation.txt` as milliseconds, callback and
+// arguments. Three Systole nodes formed a cluster, n3 lost power and came back, the expected votes were raised, and n1
+// was partitioned and came back. Some messages are omitted.
 
 import { Buffer } from "node:buffer";
 import { readFileSync } from "node:fs";

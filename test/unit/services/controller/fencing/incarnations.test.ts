@@ -1,4 +1,5 @@
-// Tests which incarnations are accounted for: a clean leave covers only its own incarnation, and a power loss covers all earlier ones.
+// Tests which incarnations are accounted for: a clean leave covers only its own incarnation, and a power loss covers
+// all earlier ones.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

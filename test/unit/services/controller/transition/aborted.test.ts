@@ -1,4 +1,5 @@
-// Notifications of clones when a transition is aborted, by a failure or by a change. Pacemaker 2.1.5 was observed to do the same.
+// Notifications of clones when a transition is aborted, by a failure or by a change. Pacemaker 2.1.5 was observed to do
+// the same.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,5 @@
-// Tests that each cause names an existing CIB element, node or resource, that reported actions are in the plan, and that actions reported as impossible are
-// not. Runs on random clusters, and on reference cases if present.
+// Tests that each cause names an existing CIB element, node or resource, that reported actions are in the plan, and
+// that actions reported as impossible are not. Runs on random clusters, and on reference cases if present.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

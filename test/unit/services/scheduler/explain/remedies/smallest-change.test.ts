@@ -1,4 +1,5 @@
-// Tests that the smallest change reaches its goal and no proper subset does, on random clusters, and on reference cases if present.
+// Tests that the smallest change reaches its goal and no proper subset does, on random clusters, and on reference cases
+// if present.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
