@@ -46,6 +46,10 @@ export class FenceRetries {
     return { ...graph, synapses };
   }
 
+  isPending(target: string): boolean {
+    return this.#pending.has(target);
+  }
+
   /** Returns false if the same fence is already pending. */
   request(target: string, action: FenceAction): boolean {
     if (this.#pending.get(target) === action) return false;

@@ -198,7 +198,8 @@ export class Planning {
       context,
       ({ id }) => this.#throttle.reason !== undefined || engine.isProbing(id),
     );
-    engine.advance(context, (action) => isWanted(action) && mayStart(action));
+    // A returning node's probes may wait for its unfencing, so what that waits for cannot be held until they are in.
+    engine.advance(context, (action) => isWanted(action) && (mayStart(action) || engine.delaysUnfencing(action)));
     this.#explainIfBegun(context);
   }
 

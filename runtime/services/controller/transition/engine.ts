@@ -74,7 +74,7 @@ export class TransitionEngine {
     if (this.run !== undefined) this.#aborted.add(this.run, context.writer.working);
     this.run = new TransitionRun(this.#fences.retries.unblockShutdowns(graph), number, reason);
     this.#operations.clear();
-    this.#fences.transitionEnded();
+    this.#fences.transitionBegan(this.run);
     this.#offsets = {
       start: graph.attributes["failed-start-offset"] ?? "INFINITY",
       stop: graph.attributes["failed-stop-offset"] ?? "INFINITY",
@@ -115,8 +115,7 @@ export class TransitionEngine {
   clear(): void {
     this.run = undefined;
     this.pendingOperations.clear();
-    this.#fences.transitionEnded();
-    this.#fences.retries.clear();
+    this.#fences.clear();
     this.#sync.clear();
     this.#recorded.clear();
     this.#held.clear();
@@ -182,6 +181,10 @@ export class TransitionEngine {
     const isItsProbe = ({ node: on, operation: { action, intervalMs } }: PendingOperation) =>
       on === node && action === "monitor" && intervalMs === 0;
     return this.#probes?.arePendingOn(`${node}`) === true || this.pendingOperations.all.some(isItsProbe);
+  }
+
+  delaysUnfencing(action: GraphAction): boolean {
+    return this.run !== undefined && this.#fences.delaysUnfencing(this.run, action);
   }
 
   #tryStart(run: TransitionRun, action: GraphAction, members: number, context: ControllerContext): boolean {

@@ -13,14 +13,29 @@ export class PlannedFences {
   readonly retries = new FenceRetries();
   /** By target name. */
   readonly #waiting = new Map<string, { readonly id: number; readonly isOn: boolean }[]>();
+  #unfencings: readonly GraphAction[] = [];
 
   /** Unfencing does not count. */
   get isFencing(): boolean {
     return [...this.#waiting.values()].flat().some(({ isOn }) => !isOn);
   }
 
-  transitionEnded(): void {
+  transitionBegan(run: TransitionRun): void {
     this.#waiting.clear();
+    this.#unfencings = run.graph.synapses
+      .map(({ action }) => action)
+      .filter((action) => action.operation === "stonith" && fenceActionOf(action) === "on");
+  }
+
+  clear(): void {
+    this.#waiting.clear();
+    this.#unfencings = [];
+    this.retries.clear();
+  }
+
+  /** True if an unfencing waits for the action. One that an earlier plan has requested may still succeed without it. */
+  delaysUnfencing(run: TransitionRun, action: GraphAction): boolean {
+    return this.#unfencings.some(({ id, node = "" }) => !this.retries.isPending(node) && run.dependsOn(id, action.id));
   }
 
   /** Returns false if the fence has to wait. */
