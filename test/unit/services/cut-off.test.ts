@@ -185,3 +185,33 @@ for (const victim of ["lost", "a member"] as const) {
     assert.ok(nodeRecord(cluster.node(3).machine.cib, "2", CUT_OFF) !== undefined);
   });
 }
+
+test("a node that returns with a deleted service is unfenced, although the first attempt has failed", () => {
+  const cluster = running(`<primitive id="other" class="ocf" provider="systole" type="dummy"/>`);
+  const deletion = (name: string, id: string, section: string) =>
+    ({ edit: "delete", path: [{ name: "configuration" }, { name: section }, { name, id }] }) as const;
+
+  cluster.input(2, { type: "attribute", name: "maintenance", value: "true" });
+  cluster.run(100);
+  cluster.input(2, { type: "shutdown" });
+  cluster.run(SETTLE_MS);
+  cluster.view([1, 3], "left");
+  cluster.run(SETTLE_MS);
+
+  const edits = [deletion("rsc_location", "l", "constraints"), deletion("primitive", "web", "resources")];
+  cluster.input(1, { type: "change", request: { id: "c", edits, who: "root", why: "" } });
+  cluster.run(SETTLE_MS);
+  assert.deepEqual(cluster.where("web"), ["n2"]);
+
+  const returnMs = cluster.nowMs;
+  cluster.devices.set("scsi", "hangs");
+  cluster.start(2);
+  cluster.view([1, 2, 3]);
+  cluster.run(SETTLE_MS);
+  cluster.devices.set("scsi", "cuts");
+  cluster.run(120_000);
+
+  assert.ok(cluster.whenEvent({ code: "fence-failed", node: "n2" }, returnMs));
+  assert.deepEqual(cluster.where("web"), []);
+  assert.deepEqual(lettings(cluster, returnMs), ["n2 lets in n2"]);
+});
