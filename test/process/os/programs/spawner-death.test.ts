@@ -6,9 +6,10 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync,
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
+import { OCF } from "../../../../runtime/model/cib/ocf-codes.ts";
 import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
 import type { AgentOutcome, AgentVerb } from "../../../../runtime/services/calls.ts";
-import { exitStatusOf, OCF_OK } from "../../../../runtime/services/executor/ocf.ts";
+import { exitStatusOf } from "../../../../runtime/services/executor/ocf.ts";
 import { eventually } from "../../../eventually.ts";
 import { freshSpawner, PATIENCE, startedBy } from "./spawner-fixture.ts";
 
@@ -91,10 +92,10 @@ for (const [kind, provider] of [
 ] as const) {
   test(`the start and the stop of a ${kind} are not interrupted by the death of the spawner`, async (t) => {
     for (const verb of ["start", "stop"] as const)
-      assert.deepEqual(await killSpawnerDuring(t, provider, verb), { rc: OCF_OK, runs: [verb] });
+      assert.deepEqual(await killSpawnerDuring(t, provider, verb), { rc: OCF.ok, runs: [verb] });
   });
 
   test(`the monitor of a ${kind} is repeated after the death of the spawner`, async (t) => {
-    assert.deepEqual(await killSpawnerDuring(t, provider, "monitor"), { rc: OCF_OK, runs: ["monitor", "monitor"] });
+    assert.deepEqual(await killSpawnerDuring(t, provider, "monitor"), { rc: OCF.ok, runs: ["monitor", "monitor"] });
   });
 }
