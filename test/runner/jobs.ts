@@ -40,7 +40,7 @@ const PATIENT = [
   "unit/services/scheduler/explain/remedies/smallest-change.test.ts",
 ];
 
-/** The kits locate a plugin's file from its code. */
+/** The kits locate a plugin's file from its code, so they are not bundled, and have shards of their own. */
 const KITS = /^conformance\/(?!sandbox\/)/;
 /** They need threads and plugins from the sources, not from dist/. */
 const FROM_SOURCE = [
@@ -108,8 +108,8 @@ function fileJob(file: string): Job {
 }
 
 /** Neighbouring files stay together, because they exercise the same code. */
-function shardJobs(files: readonly string[]): Job[] {
-  const size = Math.ceil(files.length / SHARDS);
+function shardJobs(files: readonly string[], shards = SHARDS): Job[] {
+  const size = Math.ceil(files.length / shards);
   const jobs: Job[] = [];
 
   for (let start = 0; start < files.length; start += size) {
@@ -128,11 +128,13 @@ export function jobsOf(files: readonly string[], { quick }: Suite): Job[] {
   const patient = quick ? [] : files.filter((file) => isIn(file, PATIENT));
   const long = LONG.flatMap((prefix) => files.filter((file) => file.startsWith(prefix)));
   const others = files.filter((file) => !long.includes(file) && !patient.includes(file));
+  const kits = others.filter((file) => KITS.test(file));
 
   return [
     ...long.map(fileJob),
     ...shardJobs(others.filter((file) => isIn(file, SHARDED))),
-    ...others.filter((file) => !isIn(file, SHARDED)).map(fileJob),
+    ...shardJobs(kits, availableParallelism()),
+    ...others.filter((file) => !isIn(file, SHARDED) && !kits.includes(file)).map(fileJob),
     ...shardJobs(patient).map((job): Job => ({ ...job, patient: true })),
   ];
 }
