@@ -64,7 +64,7 @@ export class Owner {
           this.#waiting.delete(wake);
           resolve();
         };
-        const timer = setTimeout(wake, endMs - nowMs()).unref();
+        const timer = setTimeout(wake, Math.max(0, endMs - nowMs())).unref();
         this.#waiting.add(wake);
       });
     }

@@ -167,12 +167,9 @@ test("systemd's refusals are explained; a slow start is awaited, and a hung stop
   const children = () =>
     cluster.nodes.map((node) => cluster.machine(node).run("sh", "-c", "pgrep -xf 'sleep 4711'; true")).join("");
   await eventually(() => children() !== "", "the unit has a child");
-  await cluster.systole(witness, "resource", "stop", "parent");
-  await cluster.event(
-    "parent has stopped",
-    since,
-    ({ code, resource }) => code === "stop-done" && resource === "parent",
-  );
+  // Not by its event: a move of the unit has the same.
+  const parentStop = await cluster.systole(witness, "resource", "stop", "parent", "--wait");
+  assert.equal(parentStop.code, 0, parentStop.err);
   assert.equal(children(), "", "no process outlives its unit");
 
   const { code, err } = await stopped;
