@@ -232,7 +232,7 @@ export class Witness {
       if (node !== this.#config.name && isMeant(node)) this.#instances.delete(key);
   }
 
-  /** One that the initial record has as serving stays: made anew from that record, it would go down a second time. */
+  /** Keeps instances that serve in the initial record: recreated from it, they would count as down a second time. */
   #forgetDeleted(): void {
     const { primitives } = this.#configured;
     for (const [key, { resource, node, hasRole, serves }] of this.#instances) {
