@@ -1,4 +1,4 @@
-// Keeps a node's process small while it has little to do. docs/internals/optimisations.md has the figures.
+// Keeps a node's process small, above all while it has little to do. docs/internals/optimisations.md has the figures.
 //
 // Half of the process is pages of the Node.js executable. Unmapping them would free nothing, since they are page cache.
 
@@ -16,6 +16,11 @@ const QUIET_FLAGS = {
 };
 /** The release that the package ships. Earlier ones have no Maglev, and the flags of later ones are unknown. */
 const TUNED_NODE = "24.";
+
+/** The heap may double between two full collections. On a machine with much memory, V8 would let it quadruple. */
+const HEAP_GROWTH_FLAG = "--heap-growing-percent=100";
+/** V8 rejects the code cache once a flag has changed, so the node loads its code first. */
+const HEAP_GROWTH_DELAY_MS = 30_000;
 
 const LOAD_INTERVAL_MS = 1_000;
 /** The share of a core that any node may use for ever. */
@@ -58,8 +63,10 @@ function favourSizeUntilBusy(): void {
 
 /** Call before the node's modules are loaded: that alone would bring in the compilers. */
 export function saveMemory(): void {
-  const favoursSpeed = process.env["SYSTOLE_FAVOUR_SPEED"] === "1";
-  if (process.versions.node.startsWith(TUNED_NODE) && !favoursSpeed) favourSizeUntilBusy();
+  if (process.env["SYSTOLE_FAVOUR_SPEED"] !== "1") {
+    setTimeout(() => setFlagsFromString(HEAP_GROWTH_FLAG), HEAP_GROWTH_DELAY_MS).unref();
+    if (process.versions.node.startsWith(TUNED_NODE)) favourSizeUntilBusy();
+  }
 
   Buffer.poolSize = BUFFER_POOL_BYTES;
   setInterval(releaseFreeMemory, RELEASE_INTERVAL_MS).unref();
