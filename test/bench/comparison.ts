@@ -2,6 +2,8 @@
 // chart.
 
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
+import { groupBy } from "../../runtime/kernel/objects.ts";
+import { median } from "./figures.ts";
 
 /** The environment variable that names the file for the comparisons, one JSON object a line. */
 export const COMPARISONS_FILE = "SYSTOLE_BENCH_COMPARISONS";
@@ -38,4 +40,17 @@ export function reportComparison(comparison: Comparison): void {
 export function readComparisons(file: string): Comparison[] {
   const lines = existsSync(file) ? readFileSync(file, "utf8").split("\n") : [];
   return lines.filter((line) => line !== "").map((line) => JSON.parse(line));
+}
+
+/** One comparison for all runs of the same measurement, with the median of each side. */
+export function mergeRuns(comparisons: readonly Comparison[]): Comparison[] {
+  const measurements = groupBy(comparisons, ({ name, peer }) => JSON.stringify([name, peer]));
+  return [...measurements.values()].flatMap((runs) =>
+    runs.slice(0, 1).map((first) => ({
+      ...first,
+      ours: median(runs.map(({ ours }) => ours)),
+      theirs: median(runs.map(({ theirs }) => theirs)),
+      isPeerUnfinished: runs.some(({ isPeerUnfinished }) => isPeerUnfinished),
+    })),
+  );
 }

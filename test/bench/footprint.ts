@@ -35,6 +35,12 @@ wake-ups: context switches of all threads
 guest:    the sandbox of one plugin
 Not counted: nginx, the simulated BMC, the kernel, and the memory of short-lived processes.`;
 
+interface Times {
+  readonly detectionMs: number | undefined;
+  readonly settleMs: number;
+  readonly seconds: number;
+}
+
 function print(name: string, cells: readonly string[]): void {
   const line = `${name.padEnd(NAME_WIDTH)}${cells.map((cell) => cell.padStart(COLUMN_WIDTH)).join("")}`;
   process.stdout.write(`${line.trimEnd()}\n`);
@@ -104,7 +110,6 @@ function footprintMissing(managers: readonly Manager[]): string | false {
   );
 }
 
-/** Prints each node by process and thread, and then the totals of both managers side by side. */
 export async function benchFootprint(options: readonly string[]): Promise<void> {
   const managers: readonly Manager[] = options.includes("--alone") ? ["systole"] : ["systole", "pacemaker"];
   const lacking = footprintMissing(managers);
@@ -119,6 +124,12 @@ export async function benchFootprint(options: readonly string[]): Promise<void> 
   const detection = detectionMs === undefined ? "default detection times" : `detection time ${detectionMs} ms`;
   process.stdout.write(`Node.js ${version}, ${detection}, ${seconds} s measured\n${LEGEND}\n`);
 
+  for (let run = 0; run < numberOption(options, "runs", 1); run += 1)
+    await measure(managers, { detectionMs, settleMs, seconds });
+}
+
+/** Starts new clusters, and prints each node by process and thread, and then both managers' totals side by side. */
+async function measure(managers: readonly Manager[], { detectionMs, settleMs, seconds }: Times): Promise<void> {
   const totals = await withScope(async (scope) => {
     const sites: Site[] = [];
     for (const manager of managers) sites.push(await Site.start(scope, manager, detectionMs));

@@ -127,14 +127,16 @@ async function compareWithPacemaker(resources: number, ours: number): Promise<vo
   reportComparison({ name, peer: "Pacemaker", ours, theirs, unit: "s", isPeerUnfinished: running < resources });
 }
 
-/** Prints some lines for each size and run. */
+/** Prints some lines for each size and run. `--runs` has a number for each size, and the last counts for the rest. */
 export async function benchLive(options: readonly string[]): Promise<void> {
   const limitMs = numberOption(options, "limit", DEFAULT_LIMIT_SECONDS) * 1_000;
   const config = { detectionTimeoutMs: numberOption(options, "detection", 1_000) };
   const stops = !options.includes("--no-stop");
+  const runs = numbersOption(options, "runs", [1]);
   raisePriority();
-  for (const resources of numbersOption(options, "resources", SIZES)) {
-    for (let run = 0; run < numberOption(options, "runs", 1); run += 1) {
+
+  for (const [at, resources] of numbersOption(options, "resources", SIZES).entries()) {
+    for (let run = 0; run < (runs[at] ?? runs.at(-1) ?? 1); run += 1) {
       process.stdout.write(`${resources} resources\n`);
       const seconds = await withCluster({ config }, (cluster, members) =>
         measure(cluster, members, { resources, limitMs, stops }),

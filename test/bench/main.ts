@@ -19,7 +19,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   },
   all: {
     summary:
-      "all figures of docs/performance.md in half an hour, with a table and a chart of the ratios to the peers [--into DIRECTORY] [--only NAME,NAME [--options=TEXT]] [--busy]",
+      "all figures of docs/performance.md in 45 minutes, with a table and a chart of the ratios to the peers [--into DIRECTORY] [--only NAME,NAME [--options=TEXT]] [--busy]",
     run: async (options) => (await import("./all/all.ts")).benchAll(options),
   },
   backends: {
@@ -58,12 +58,12 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   },
   footprint: {
     summary:
-      "memory, CPU time and wake-ups of idle nodes with a small web site; Pacemaker beside it [--node DIRECTORY] [--detection MS] [--settle SECONDS] [--minutes N] [--alone]",
+      "memory, CPU time and wake-ups of idle nodes with a small web site; Pacemaker beside it [--node DIRECTORY] [--detection MS] [--settle SECONDS] [--minutes N] [--runs N] [--alone]",
     run: async (options) => (await import("./footprint.ts")).benchFootprint(options),
   },
   live: {
     summary:
-      "many resources on three nodes start, fail over and stop; Pacemaker beside it [--resources N,N] [--limit SECONDS] [--detection MS] [--runs N] [--no-stop] [--alone]",
+      "many resources on three nodes start, fail over and stop; Pacemaker beside it [--resources N,N] [--limit SECONDS] [--detection MS] [--runs N,N] [--no-stop] [--alone]",
     run: async (options) => (await import("./live.ts")).benchLive(options),
   },
   monitors: {

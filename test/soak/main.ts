@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { CHAOS_USAGE, chaos } from "./chaos/chaos.ts";
+import { CHAOS_OPTIONS, chaos } from "./chaos/chaos.ts";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "../..");
 const PROGRAM = join(ROOT, "dist/systole.mjs");
@@ -90,35 +90,69 @@ const heartbeat = (): boolean => testsPass(["interop/heartbeat"], { SYSTOLE_ALL_
 /** Every bundled agent with its real service, with all rules. */
 const conform = (): boolean => testsPass(["interop/real-service/agents"], { SYSTOLE_ALL_RULES: "1" });
 
-const CAMPAIGNS: Readonly<Record<string, (options: readonly string[]) => boolean | Promise<boolean>>> = {
-  failover,
-  simulation,
-  "power-cuts": cuts,
-  mutations,
-  heartbeat,
-  conform,
-  chaos: (options) => chaos(options, PROGRAM),
-  endurance: async (options) => (await import("./endurance/endurance.ts")).endurance(options),
-  databases: async (options) => (await import("./databases/databases.ts")).databases(options),
-  "front-ends": async (options) => (await import("./front-ends/front-ends.ts")).frontEnds(options),
-  differential: async (options) => (await import("./differential/differential.ts")).differential(options),
-  machines: async (options) => (await import("./machines/machines.ts")).machines(options),
-  routine: async (options) => (await import("./routine/routine.ts")).routine(options),
-  output: async (options) => (await import("./output.ts")).output(options),
-  predictions: async (options) => (await import("./predictions/predictions.ts")).predictions(options),
-  plans: async (options) => (await import("./plans/plans.ts")).plans(options),
+interface Campaign {
+  /** For the usage text. */
+  readonly options: string;
+  run(options: readonly string[]): boolean | Promise<boolean>;
+}
+
+const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
+  failover: { options: "[--runs N]", run: failover },
+  simulation: { options: "[--seed FIRST] [--seeds N]", run: simulation },
+  "power-cuts": { options: "[--cuts N] [--seed FIRST] [--together N]", run: cuts },
+  mutations: { options: "[--messages N]", run: mutations },
+  heartbeat: { options: "", run: heartbeat },
+  conform: { options: "", run: conform },
+  chaos: { options: CHAOS_OPTIONS, run: (options) => chaos(options, PROGRAM) },
+  endurance: {
+    options: "[--minutes N] [--seed N] [--detection-ms N] [--keep]",
+    run: async (options) => (await import("./endurance/endurance.ts")).endurance(options),
+  },
+  databases: {
+    options:
+      "[--kind KIND] [--prefix DIRECTORY] [--minutes N] [--seed N] [--round FIRST] [--faults NAME,...] [--settings NAME,...] [--detection-ms N] [--keep]",
+    run: async (options) => (await import("./databases/databases.ts")).databases(options),
+  },
+  "front-ends": {
+    options: "[--manager systole|pacemaker] [--chapter NAME]",
+    run: async (options) => (await import("./front-ends/front-ends.ts")).frontEnds(options),
+  },
+  differential: {
+    options:
+      "[--seed FIRST] [--sequences N] [--steps N] [--together N] [--retries N] [--recordings DIRECTORY] [--resume]",
+    run: async (options) => (await import("./differential/differential.ts")).differential(options),
+  },
+  machines: {
+    options: "[--scenarios NAME,...] [--directory DIRECTORY] [--package FILE] [--keep] [--help]",
+    run: async (options) => (await import("./machines/machines.ts")).machines(options),
+  },
+  routine: {
+    options: "[--minutes N] [--seed N] [--only NAME,...] [--from-release] [--keep]",
+    run: async (options) => (await import("./routine/routine.ts")).routine(options),
+  },
+  output: {
+    options: "[--calls TEXT] [--cache DIRECTORY] [--save DIRECTORY] [CASE...]",
+    run: async (options) => (await import("./output.ts")).output(options),
+  },
+  predictions: {
+    options: "[--runs N] [--seed FIRST] [--parallel N] [--detection-ms N] [--only PATTERN]",
+    run: async (options) => (await import("./predictions/predictions.ts")).predictions(options),
+  },
+  plans: {
+    options: "[--clusters N] [--seed FIRST] [--show SEED] [--save DIRECTORY] [--cases DIRECTORY] [--release PROGRAM]",
+    run: async (options) => (await import("./plans/plans.ts")).plans(options),
+  },
 };
 
 const [name = "", ...options] = process.argv.slice(2);
 const campaign = CAMPAIGNS[name];
 if (campaign === undefined) {
-  process.stderr.write(
-    `usage: npm run soak -- failover [--runs N] | simulation [--seed FIRST] [--seeds N] | power-cuts [--cuts N] [--seed FIRST] [--together N] | mutations [--messages N] | heartbeat | conform | plans [--clusters N] [--seed FIRST] [--show SEED] [--save DIRECTORY] [--cases DIRECTORY] [--release PROGRAM] | predictions [--runs N] [--seed FIRST] [--parallel N] [--detection-ms N] [--only PATTERN] | output [--calls TEXT] [--cache DIRECTORY] [--save DIRECTORY] [CASE...] | databases [--kind KIND] [--prefix DIRECTORY] [--minutes N] [--seed N] | endurance [--minutes N] [--seed N] [--detection-ms N] [--keep] | routine [--minutes N] [--seed N] [--from-release] | front-ends [--manager systole|pacemaker] [--chapter NAME] | differential [--seed FIRST] [--sequences N] [--together N] [--recordings DIRECTORY] | machines [--help] | ${CHAOS_USAGE}\n`,
-  );
+  const list = Object.entries(CAMPAIGNS).map(([each, { options }]) => `  ${each.padEnd(12)} ${options}`.trimEnd());
+  process.stderr.write(`usage: npm run soak -- NAME [OPTIONS]\n${list.join("\n")}\n`);
   process.exitCode = 64;
 } else if (name !== "plans" && !existsSync(PROGRAM)) {
   process.stderr.write("There is no dist/systole.mjs to run. Build it first: npm run build\n");
   process.exitCode = 1;
 } else {
-  process.exitCode = (await campaign(options)) ? 0 : 1;
+  process.exitCode = (await campaign.run(options)) ? 0 : 1;
 }

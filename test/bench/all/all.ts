@@ -12,7 +12,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { nodeRelease } from "../../../runtime/packaging/node-release.ts";
-import { readComparisons } from "../comparison.ts";
+import { mergeRuns, readComparisons } from "../comparison.ts";
 import { describeCommit, describeMachine, machineBusy, machineMissing, PROJECT } from "./machine.ts";
 import { ratioChart, ratioTable } from "./ratios.ts";
 import { runStep } from "./run-step.ts";
@@ -77,7 +77,7 @@ function summarize(directory: string, machine: string): string {
     return `- ${existsSync(file) ? readFileSync(file, "utf8") : `${name}: not run`}\n`;
   });
   const leftOut = Object.entries(LEFT_OUT).map(([name, reason]) => `- ${name}: left out (${reason})\n`);
-  const comparisons = STEPS.flatMap(({ name }) => readComparisons(join(directory, `${name}.jsonl`)));
+  const comparisons = STEPS.flatMap(({ name }) => mergeRuns(readComparisons(join(directory, `${name}.jsonl`))));
   const summary = `${machine}\n\n${[...outcomes, ...leftOut].join("")}\n${ratioTable(comparisons)}`;
   writeFileSync(join(directory, "summary.md"), summary);
   writeFileSync(join(directory, "performance.svg"), ratioChart(comparisons));

@@ -1,4 +1,5 @@
-// The benchmarks of `npm run bench -- all`, with their sizes. Those that matter most come first.
+// The benchmarks of `npm run bench -- all`, with their sizes. Those that matter most come first. A figure
+// that the README repeats has three runs.
 
 export interface Step {
   readonly name: string;
@@ -14,8 +15,8 @@ export interface Step {
 export const STEPS: readonly Step[] = [
   { name: "takeover", options: "", expectedSeconds: 295, compares: true },
   { name: "recovery", options: "--runs 1", expectedSeconds: 145, compares: true },
-  { name: "live", options: "", expectedSeconds: 550, compares: true },
-  { name: "footprint", options: "", expectedSeconds: 170, compares: true, isOnShippedNode: true },
+  { name: "live", options: "--runs 3,1", expectedSeconds: 680, compares: true },
+  { name: "footprint", options: "--runs 3", expectedSeconds: 510, compares: true, isOnShippedNode: true },
   { name: "commands", options: "", expectedSeconds: 95, compares: true, isOnShippedNode: true },
   { name: "postgresql", options: "--runs 1", expectedSeconds: 150, compares: true },
   { name: "scheduler", options: "--runs 1 --no-growth", expectedSeconds: 85, compares: true },

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SaxesParser } from "saxes";
 import { ratioChart, ratioTable } from "../../bench/all/ratios.ts";
-import type { Comparison } from "../../bench/comparison.ts";
+import { type Comparison, mergeRuns } from "../../bench/comparison.ts";
 
 const compared = (ours: number, theirs: number, more: Partial<Comparison> = {}): Comparison => ({
   name: "Start",
@@ -36,6 +36,15 @@ test("the table has both figures, and says which is better by how much", () => {
     "| Start | 0.173 ms | Other | 0.1 ms | 1.7× worse |",
     "| Start | 100 ms | Other | 103 ms | equal |",
     "| Start | 12 ms | Other | over 60 ms | over 5.0× better |",
+  ]);
+});
+
+test("the runs of one measurement make one row, with the medians", () => {
+  const unfinished = compared(2, 60, { isPeerUnfinished: true });
+  const runs = [compared(9, 20), compared(1, 1, { peer: "Third" }), compared(1, 10), unfinished];
+  assert.deepEqual(ratioTable(mergeRuns(runs)).trimEnd().split("\n").slice(2), [
+    "| Start | 2 ms | Other | over 20 ms | over 10× better |",
+    "| Start | 1 ms | Third | 1 ms | equal |",
   ]);
 });
 
