@@ -61,7 +61,7 @@ export class SecretOperations {
     this.#deps = deps;
   }
 
-  /** @throws SystoleError `no-quorum`, `node-too-old`, `too-large`, `secret-unstored`, `stale`, `unknown` */
+  /** @throws SystoleError as `commit`, and `too-large`, `secret-unstored` */
   async set({ who, name, value }: ApiParams<"secret-set">): Promise<ApiResult<"secret-set">> {
     if (Buffer.byteLength(value) > MAX_SECRET_BYTES)
       throw new SystoleError("too-large", `The value has more than ${MAX_SECRET_BYTES} bytes. Nothing was changed.`);
@@ -73,7 +73,7 @@ export class SecretOperations {
     return confirmations(await this.#collectHoldings(version), ({ current }) => current.includes(name));
   }
 
-  /** @throws SystoleError `no-quorum`, `node-too-old`, `not-found`, `needed`, `stale`, `unknown` */
+  /** @throws SystoleError as `commit`, and `not-found`, `needed` */
   async delete({ who, name, force }: ApiParams<"secret-delete">): Promise<ApiResult<"secret-delete">> {
     const version = await this.commit(who, `The secret ${name} is deleted.`, async (cib) => {
       const records = secretRecords(cib);
@@ -121,8 +121,8 @@ export class SecretOperations {
   }
 
   /**
-   * The edits apply to exactly the configuration that `prepare` has seen. @throws SystoleError `no-quorum`,
-   * `node-too-old`, `stale`, `unknown`
+   * The edits apply to exactly the configuration that `prepare` has seen.
+   * @throws SystoleError `no-coordinator`, `no-quorum`, `node-too-old`, `stale`, `unknown`
    */
   commit(who: string, why: string, prepare: (cib: Element) => Promise<readonly CibEdit[]>): Promise<CibVersion> {
     const { host } = this.#deps;
@@ -149,10 +149,15 @@ export class SecretOperations {
   /** The members of a primary view, which all know secrets. */
   #requireMembers(): readonly number[] {
     const { standing } = this.#deps.host;
-    if (standing?.primary !== true || !standing.established)
+    if (standing?.established !== true)
+      throw new SystoleError(
+        "no-coordinator",
+        "Nothing was changed: the membership is changing. Try again in a moment.",
+      );
+    if (!standing.primary)
       throw new SystoleError(
         "no-quorum",
-        `Secrets and keys cannot be changed without quorum. ${standing?.reason ?? ""}`.trim(),
+        `Secrets and keys cannot be changed without quorum. ${standing.reason}`.trim(),
       );
 
     const { members } = standing.view;

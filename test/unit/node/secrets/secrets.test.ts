@@ -188,6 +188,14 @@ test("without quorum a value is read, but neither changed nor erased", async (t)
   assert.deepEqual(await valuesOn(one.disk), ["first"]);
 });
 
+test("a membership change is not reported as a loss of quorum", async (t) => {
+  const { one } = threeNodes(t);
+  one.host.standing = { ...standingOf([1, 2], false), established: false };
+
+  await assert.rejects(one.operations.set({ ...WORD, value: "first" }), { code: "no-coordinator" });
+  assert.deepEqual(await valuesOn(one.disk), []);
+});
+
 test("a fetched value that cannot be written is used, reported, and written later", async (t) => {
   const { one, three, formView } = threeNodes(t);
   formView(1, 2);
