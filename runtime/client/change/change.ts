@@ -11,14 +11,13 @@ import { newCycle } from "../../model/order-cycles.ts";
 import { withActivations } from "../../model/records/activation.ts";
 import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
 import { orThrow, refused, SystoleError } from "../../os/errors.ts";
-import { momentNow } from "../../os/time-zone.ts";
 import { readUndisturbedBase } from "../cib/history.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
 import { commit, commitError } from "./commit.ts";
+import { dangersOf } from "./dangers.ts";
 import { deferredRestarts } from "./deferred-restarts.ts";
 import { estimateDowntime } from "./downtime.ts";
-import { lostFencing } from "./fencing-loss.ts";
 import { withOptionWarnings } from "./ignored-options.ts";
 import { aclRefusal, aclWarnings } from "./permission.ts";
 import { checkRemoteNodes } from "./remote-nodes.ts";
@@ -184,7 +183,7 @@ export class Change {
       await check?.(draft);
       if (draft.edits.length === 0) return this.#unchanged(draft);
 
-      isWarned ||= await warnOfDangers(draft, options);
+      isWarned ||= await warnOfDangers(draft, goal?.(draft.before), options);
       await confirm?.(draft);
 
       // An operator may have taken minutes to confirm, and agents must be asked about the present state.
@@ -259,10 +258,10 @@ export class Change {
 }
 
 /** True if there are any. */
-async function warnOfDangers(draft: Draft, { onDanger }: ApplyOptions): Promise<boolean> {
+async function warnOfDangers(draft: Draft, goal: Goal | undefined, { onDanger }: ApplyOptions): Promise<boolean> {
   if (onDanger === undefined) return false;
 
-  const dangers = [...lostFencing(draft, momentNow()).map(({ text }) => text), ...(await unreadyTargets(draft))];
+  const dangers = await dangersOf(draft, goal);
   if (dangers.length > 0) await onDanger(dangers);
   return dangers.length > 0;
 }

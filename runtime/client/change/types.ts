@@ -58,8 +58,8 @@ export interface ApplyOptions extends PreviewOptions, WaitOptions {
   /** Called before running services are interrupted. False cancels the change with `not-confirmed`. */
   readonly confirm?: (impact: Impact) => boolean | Promise<boolean>;
   /**
-   * Called before quorum or fencing is ended, or a service moves to a node that is not ready, with a text for each. It
-   * cancels by throwing.
+   * Called with a text for each danger: quorum or fencing ends, a stopped node is fenced, a service moves to a node
+   * that is not ready, or a stop or standby misses its purpose. It cancels by throwing.
    */
   readonly onDanger?: (dangers: readonly string[]) => void | Promise<void>;
 }

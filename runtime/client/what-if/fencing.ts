@@ -43,7 +43,7 @@ export function fenceProspect(input: FenceInput, target: LostNode, survivors: Su
   const prospect = deviceProspect(input, target, survivors);
   const mayFence = survivors.standing.quorate || noQuorumPolicy === "ignore";
   if (mayFence || prospect.outlook.code !== "ready") return prospect;
-  return withoutDevices("no-quorum", `Without quorum, the other nodes may not fence ${target.name}.`);
+  return withoutDevices("no-quorum", `If ${target.name} fails, the other nodes have no quorum, and may not fence it.`);
 }
 
 /** Whether the devices would do it, if the survivors were to call them. */

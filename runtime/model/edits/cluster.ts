@@ -65,7 +65,7 @@ function nodeFlag(
 }
 
 export function standbyEdits(cib: Element, node: string): EditResult {
-  return nodeFlag(cib, node, "standby", true, ["in standby: what runs there moves away", "online"]);
+  return nodeFlag(cib, node, "standby", true, ["in standby: it may not run resources", "online"]);
 }
 
 export function onlineEdits(cib: Element, node: string): EditResult {

@@ -68,8 +68,8 @@ export class RemoteKeys {
   }
 
   /**
-   * Resolves once every member has the key on its disk. @throws SystoleError `usage`, `no-quorum`, `node-too-old`,
-   * `secret-unstored`, `unknown`
+   * Resolves once every member has the key on its disk.
+   * @throws SystoleError as `SecretOperations.commit`, and `usage`, `secret-unstored`
    */
   async set(node: string, key: Uint8Array, who: string, alongside: Alongside = () => []): Promise<void> {
     await this.#deps.operations.commit(who, `The remote node ${node} has a new key.`, async (cib) => [
@@ -86,7 +86,7 @@ export class RemoteKeys {
     ]);
   }
 
-  /** A change that is ordered with those of the keys. @throws SystoleError `no-quorum`, `node-too-old`, `unknown` */
+  /** A change that is ordered with those of the keys. @throws SystoleError as `SecretOperations.commit` */
   async commit(who: string, why: string, edits: Alongside): Promise<void> {
     await this.#deps.operations.commit(who, why, async (cib) => edits(cib));
   }

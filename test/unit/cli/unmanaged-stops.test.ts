@@ -304,3 +304,39 @@ for (const command of [undefined, "maintenance on --node n2", "maintenance on"])
     assert.deepEqual([code, JSON.parse(out).error?.code], [1, "unmanaged"]);
   });
 }
+
+const warningsOf = ({ err }: { err: string }) => err.split("\n").filter((line) => line.startsWith("Warning: "));
+
+for (const command of ["standby n1", "resource stop a"]) {
+  test(`${command} warns of a service that stays because of maintenance, and only then`, async (t) => {
+    const managed = await cluster(t);
+    assert.deepEqual(warningsOf(await managed.run(command)), []);
+
+    const node = await cluster(t);
+    await node.run("maintenance on");
+    const result = await node.run(command, { columns: 1000 });
+    assert.equal(result.code, 0, result.err);
+    assert.match(warningsOf(result).join(), /^Warning: a .* n1.*maintenance\.$/);
+  });
+}
+
+test("the standby of the last node warns of each service that will run nowhere", async (t) => {
+  const node = await cluster(t);
+  assert.deepEqual(warningsOf(await node.run("standby n1")), []);
+
+  const subjects = warningsOf(await node.run("standby n2", { columns: 1000 })).map((line) => line.split(" ")[1]);
+  assert.deepEqual(subjects, ["a", "b"]);
+});
+
+test("maintenance off warns if it gets a node fenced that has stopped during the maintenance", async (t) => {
+  const node = await cluster(t, true);
+  await node.run("maintenance on");
+  assert.deepEqual(warningsOf(await node.run("maintenance off")), [], "--keep-services protects it");
+
+  await node.run("maintenance on");
+  const path = [{ name: "status" }, { name: "node_state", id: "3" }, { name: "transient_attributes", id: "3" }];
+  const edited = applyEdits(node.cib, [{ edit: "delete", path }]);
+  assert.ok(edited.ok);
+  node.cib = edited.cib;
+  assert.match(warningsOf(await node.run("maintenance off", { columns: 1000 })).join(), /n3 will be fenced.* c /);
+});

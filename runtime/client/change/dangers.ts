@@ -1,0 +1,59 @@
+// Finds what an operator must hear before a change is committed, also in a script, which gets no plan. The scheduler
+// is large, so it is loaded only where a cheap test leaves a doubt.
+
+import { isPartialView } from "../../model/acl/partial.ts";
+import { resourcePlaces } from "../../model/edits/plan.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import { leftOffline, leftRunning } from "../left-running.ts";
+import type { Goal } from "../wait/goal.ts";
+import { lostFencing } from "./fencing-loss.ts";
+import type { CibPair, Risk } from "./types.ts";
+import { unreadyTargets } from "./unready-targets.ts";
+
+/** One warning for each. */
+export async function dangersOf(change: CibPair, goal: Goal | undefined): Promise<string[]> {
+  return [
+    ...lostFencing(change, momentNow()).map(({ text }) => text),
+    ...(await unreadyTargets(change)),
+    ...(await fencedNodes(change)),
+    ...(await missedGoal(change, goal)),
+  ];
+}
+
+/** A stopped node is fenced once the services that it has left running are managed again. */
+async function fencedNodes({ before, after }: CibPair): Promise<string[]> {
+  const left = leftOffline(after);
+  if (left.length === 0) return [];
+
+  const { planChange } = await import("./plan.ts");
+  const fences = planChange(before, after).actions.filter(({ verb }) => verb.startsWith("Fence"));
+  return left
+    .filter(({ node }) => fences.some(({ subject }) => subject === node))
+    .map(
+      ({ node, resources }) =>
+        `${node} will be fenced, because it has stopped and left ${resources.join(", ")} running. To avoid that, start ${node} first.`,
+    );
+}
+
+/** What a stop or a standby will not stop, and what a standby leaves without a node. */
+async function missedGoal(change: CibPair, goal: Goal | undefined): Promise<string[]> {
+  const codes = isPartialView(change.before) ? [] : riskCodes(change, goal);
+  if (codes.length === 0) return [];
+
+  const { risksOf } = await import("./risks.ts");
+
+  // A fence device works even if no node monitors it.
+  const places = resourcePlaces(change.after);
+  const isService = (id: string) => places.get(id)?.element.attributes["class"] !== "stonith";
+  return risksOf(change, goal)
+    .filter(({ code, subjects }) => codes.includes(code) && subjects.some(isService))
+    .map(({ text }) => text);
+}
+
+function riskCodes({ after }: CibPair, goal: Goal | undefined): Risk["code"][] {
+  if (goal?.kind === "vacated") return ["not-stopped", "not-running"];
+
+  // A goal that lists what is left running has taken that into account.
+  const mayStay = goal?.kind === "stopped" && goal.left === undefined && leftRunning(after).length > 0;
+  return mayStay ? ["not-stopped"] : [];
+}
