@@ -1,6 +1,6 @@
 // Measures what a node uses, from outside: through /proc, its directories and its control socket.
 
-import { lstatSync, readdirSync } from "node:fs";
+import { lstatSync, readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { systemCode } from "../../../runtime/os/errors.ts";
@@ -55,7 +55,7 @@ export function diskUsage(node: ClusterNode): Usage {
   const usage: Usage = {
     "output files": output.length,
     "other state files": files.length - output.length,
-    "run files": readdirSync(RUN_DIRECTORY).length + readdirSync(node.directory).length,
+    "run files": registryFiles(node).length + readdirSync(node.directory).length,
   };
 
   for (const { path, bytes } of files) usage[partOf(path)] = (usage[partOf(path)] ?? 0) + bytes / KIB;
@@ -70,6 +70,12 @@ export async function cibUsage(member: ClusterNode): Promise<Usage> {
 
 export function commandOf(pid: number): string {
   return procText(`${pid}/comm`)?.trim() ?? "";
+}
+
+/** Only those of the machine's current boot: the lab's reboots do not empty the shared directory, as real ones do. */
+function registryFiles(node: ClusterNode): string[] {
+  const bootId = readFileSync(join(node.directory, "boot-id"), "utf8").trim();
+  return readdirSync(RUN_DIRECTORY).filter((name) => readFileSync(join(RUN_DIRECTORY, name), "utf8").includes(bootId));
 }
 
 function partOf(path: string): keyof Usage {
