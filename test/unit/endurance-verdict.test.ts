@@ -27,13 +27,6 @@ test("warm-up, garbage collection and a spike are no leak", () => {
   );
 });
 
-test("more garbage between collections is no leak", () => {
-  assert.deepEqual(
-    verdicts((minute) => ({ "memory MiB": 100 + (minute % 10) * minute })),
-    ["level"],
-  );
-});
-
 test("a return to an earlier level is no leak", () => {
   assert.deepEqual(
     verdicts((minute) => ({ "memory MiB": minute >= 60 && minute < 90 ? 80 : 100 })),

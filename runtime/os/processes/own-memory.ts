@@ -1,72 +1,103 @@
-// Keeps a node's process small, above all while it has little to do. docs/internals/optimisations.md has the figures.
+// Keeps a node's process small, unless that would slow it down. docs/internals/optimisations.md has the figures.
 //
 // Half of the process is pages of the Node.js executable. Unmapping them would free nothing, since they are page cache.
 
 import { setFlagsFromString } from "node:v8";
 import { releaseFreeMemory } from "../native.ts";
 
-/** V8's flags in a quiet node. Each is the opposite of its default. */
-const QUIET_FLAGS = {
-  // The baseline and top-tier compilers, with their output, take 8 MiB. Maglev, the tier between them, stays on.
+/** V8's flags that leave out the baseline and top-tier compilers, which take 8 MiB. Maglev, between them, stays on. */
+const FEWER_COMPILERS = {
   sparkplug: false,
   turbofan: false,
   // Otherwise what Maglev compiles meanwhile would never reach TurboFan.
   "force-emit-interrupt-budget-checks": true,
-  "optimize-for-size": true,
 };
+/** Collects garbage earlier, and shrinks the young generation. Without it, a heap is up to six times its live size. */
+const SMALL_HEAP = { "optimize-for-size": true };
 /** The release that the package ships. Earlier ones have no Maglev, and the flags of later ones are unknown. */
 const TUNED_NODE = "24.";
 
-/** The heap may double between two full collections. On a machine with much memory, V8 would let it quadruple. */
-const HEAP_GROWTH_FLAG = "--heap-growing-percent=100";
-/** V8 rejects the code cache once a flag has changed, so the node loads its code first. */
-const HEAP_GROWTH_DELAY_MS = 30_000;
+/** A process reaches a load once it has used `excessMs` of CPU time beyond `share` of a core. */
+interface Load {
+  readonly share: number;
+  readonly excessMs: number;
+}
 
+/** More than a small cluster needs to form or to fail over. */
+const BUSY: Load = { share: 0.1, excessMs: 3_000 };
+/** Enough for garbage collection to delay the work. */
+const SATURATED: Load = { share: 0.4, excessMs: 1_000 };
+/** Older work is forgotten, so that the end of a load is noticed within a minute or so. */
+const MAX_EXCESS_MS = 20_000;
 const LOAD_INTERVAL_MS = 1_000;
-/** The share of a core that any node may use for ever. */
-const QUIET_SHARE = 0.1;
-/** More CPU time beyond that share than a small cluster needs to form or to fail over. */
-const BUSY_MS = 3_000;
 
 const RELEASE_INTERVAL_MS = 15_000;
 /** A message to another thread carries the whole pool in which it lies. Newer releases have eight times this. */
 const BUFFER_POOL_BYTES = 8_192;
 
-/** A leaky bucket of CPU time. Returns a function that takes the totals, and says whether the process is busy. */
-export function loadGauge(): (cpuMs: number, nowMs: number) => boolean {
+/** What a node does without, to save memory. */
+interface Savings {
+  readonly fewerCompilers: boolean;
+  readonly smallHeap: boolean;
+}
+
+/** Takes the totals of a process. */
+type Gauge<Reading> = (cpuMs: number, nowMs: number) => Reading;
+
+/** A leaky bucket of CPU time. The load lasts until the bucket is empty. */
+function loadGauge(load: Load): Gauge<boolean> {
   let last: { readonly cpuMs: number; readonly nowMs: number } | undefined;
   let excessMs = 0;
+  let isLoaded = false;
 
   return (cpuMs, nowMs) => {
-    if (last !== undefined) excessMs = Math.max(0, excessMs + cpuMs - last.cpuMs - QUIET_SHARE * (nowMs - last.nowMs));
+    if (last !== undefined) excessMs += cpuMs - last.cpuMs - load.share * (nowMs - last.nowMs);
+    excessMs = Math.min(Math.max(0, excessMs), MAX_EXCESS_MS);
     last = { cpuMs, nowMs };
-    return excessMs >= BUSY_MS;
+
+    isLoaded = isLoaded ? excessMs > 0 : excessMs >= load.excessMs;
+    return isLoaded;
   };
 }
 
-function setQuiet(isQuiet: boolean): void {
-  for (const [name, value] of Object.entries(QUIET_FLAGS))
-    setFlagsFromString(value === isQuiet ? `--${name}` : `--no-${name}`);
+/** The compilers stay once they are loaded, because their memory does not come back. That of the heap does. */
+export function savingsGauge(): Gauge<Savings> {
+  const busy = loadGauge(BUSY);
+  const saturated = loadGauge(SATURATED);
+  let wasBusy = false;
+
+  return (cpuMs, nowMs) => {
+    wasBusy ||= busy(cpuMs, nowMs);
+    const isSaturated = saturated(cpuMs, nowMs);
+    return { fewerCompilers: !wasBusy, smallHeap: !(wasBusy && isSaturated) };
+  };
 }
 
-function favourSizeUntilBusy(): void {
-  setQuiet(true);
+/** Each flag is the opposite of its default. */
+function setFlags(flags: Readonly<Record<string, boolean>>, isOn: boolean): void {
+  for (const [name, value] of Object.entries(flags)) setFlagsFromString(value === isOn ? `--${name}` : `--no-${name}`);
+}
 
-  const isBusy = loadGauge();
-  const timer = setInterval(() => {
+function followLoad(): void {
+  const gauge = savingsGauge();
+  let current: Savings = { fewerCompilers: false, smallHeap: false };
+
+  const apply = (wanted: Savings): void => {
+    if (wanted.fewerCompilers !== current.fewerCompilers) setFlags(FEWER_COMPILERS, wanted.fewerCompilers);
+    if (wanted.smallHeap !== current.smallHeap) setFlags(SMALL_HEAP, wanted.smallHeap);
+    current = wanted;
+  };
+
+  apply({ fewerCompilers: true, smallHeap: true });
+  setInterval(() => {
     const { user, system } = process.cpuUsage();
-    if (!isBusy((user + system) / 1_000, performance.now())) return;
-    clearInterval(timer);
-    setQuiet(false);
+    apply(gauge((user + system) / 1_000, performance.now()));
   }, LOAD_INTERVAL_MS).unref();
 }
 
 /** Call before the node's modules are loaded: that alone would bring in the compilers. */
 export function saveMemory(): void {
-  if (process.env["SYSTOLE_FAVOUR_SPEED"] !== "1") {
-    setTimeout(() => setFlagsFromString(HEAP_GROWTH_FLAG), HEAP_GROWTH_DELAY_MS).unref();
-    if (process.versions.node.startsWith(TUNED_NODE)) favourSizeUntilBusy();
-  }
+  if (process.env["SYSTOLE_FAVOUR_SPEED"] !== "1" && process.versions.node.startsWith(TUNED_NODE)) followLoad();
 
   Buffer.poolSize = BUFFER_POOL_BYTES;
   setInterval(releaseFreeMemory, RELEASE_INTERVAL_MS).unref();

@@ -5,9 +5,6 @@ const QUARTERS = [0, 1, 2, 3] as const;
 /** Fewer samples in a quarter have no meaningful median. */
 const MIN_SAMPLES = 3;
 
-/** Garbage makes it a sawtooth with a period of minutes, so only its low points show a leak. */
-const MEMORY = "memory MiB";
-
 /** What the campaign has done by the time of a sample. */
 export interface Progress {
   readonly resources: number;
@@ -28,7 +25,7 @@ type Rule =
 /** The bounds are those of docs/node-process.md. */
 const RULES = {
   // A member also holds the availability record in memory, as objects. Two hours do not fill it.
-  [MEMORY]: { noise: 8, explained: { measure: "availability KiB", factor: 6 / KIB_PER_MIB } },
+  "memory MiB": { noise: 8, explained: { measure: "availability KiB", factor: 6 / KIB_PER_MIB } },
   descriptors: { noise: 3 },
   threads: { noise: 1 },
   "other processes": { noise: 4 },
@@ -58,7 +55,7 @@ export interface Sample extends Progress {
 export interface Series {
   readonly node: string;
   readonly measure: string;
-  /** The median of each quarter; for the node's memory, the minimum. */
+  /** The median of each quarter. */
   readonly quarters: readonly number[];
   readonly verdict: "level" | "within its bound" | "GROWS" | "EXCEEDS ITS BOUND" | "TOO FEW SAMPLES";
 }
@@ -99,12 +96,7 @@ function judgeSeries(samples: readonly Sample[], measure: string, rule: Rule): P
 function quartersOf(samples: readonly Sample[], measure: string): number[] {
   const values = samples.map(({ usage }) => usage[measure] ?? 0);
   const length = values.length / QUARTERS.length;
-  const summary = measure === MEMORY ? minimum : median;
-  return QUARTERS.map((quarter) => summary(values.slice(quarter * length, (quarter + 1) * length)));
-}
-
-function minimum(values: readonly number[]): number {
-  return values.length === 0 ? 0 : Math.min(...values);
+  return QUARTERS.map((quarter) => median(values.slice(quarter * length, (quarter + 1) * length)));
 }
 
 function median(values: readonly number[]): number {
