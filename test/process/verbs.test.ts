@@ -33,7 +33,7 @@ test("commands on three nodes", async (t) => {
     const args = ["--param", "program=sleep", "--param", "arguments=1000", "--on", "n2,n3"];
     assert.match(await run("resource", "create", "web", "process", ...args), /"web" runs on n2 now\.\n$/);
 
-    assert.match(await run("resource", "delete", "web"), /"web" will be stopped\.\n"web" is deleted\.\n/);
+    assert.match(await run("resource", "delete", "web"), /"web" is now disabled.*\n"web" is deleted\.\n/);
     assert.doesNotMatch(await run("cib", "query", "--section", "configuration"), /"web/);
     assert.match(await run("cib", "history", "--limit", "1"), /"web" is deleted/);
   });

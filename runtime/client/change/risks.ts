@@ -8,7 +8,7 @@ import { clusterStatus } from "../../model/status.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { Reason } from "../../services/scheduler/mod.ts";
 import { type Goal, type MoveGoal, namedBy } from "../wait/goal.ts";
-import { Snapshot } from "../wait/snapshot.ts";
+import { isRunning, Snapshot } from "../wait/snapshot.ts";
 import { lostFencing } from "./fencing-loss.ts";
 import type { CibPair, Risk } from "./types.ts";
 
@@ -33,13 +33,20 @@ export function risksOf(change: CibPair, goal: Goal = { kind: "settled" }): Risk
   ];
 }
 
+/** Where it runs, or was left running by a node that has stopped. */
+function currentNodes(snapshot: Snapshot, id: string): string[] {
+  return snapshot
+    .activities(id)
+    .flatMap((activity) => (isRunning(activity) || activity.leftRunning ? [activity.node] : []));
+}
+
 /** Where it runs when the plan is done. An assignment alone does not count: the start may be blocked. */
 function plannedNodes(snapshot: Snapshot, id: string): string[] {
   const { actions } = snapshot.planned(id);
   const nodesOf = (isMeant: (operation: string) => boolean) =>
     actions.flatMap(({ operation, node }) => (isMeant(operation) && node !== undefined ? [node] : []));
   const left = nodesOf((operation) => operation === "stop");
-  const kept = snapshot.running(id).flatMap(({ node }) => (left.includes(node) ? [] : [node]));
+  const kept = currentNodes(snapshot, id).filter((node) => !left.includes(node));
   return [...new Set([...kept, ...nodesOf((operation) => STARTS.has(operation))])].sort();
 }
 
@@ -140,7 +147,10 @@ function because(cause: string | undefined): string {
 function hindrance(after: Snapshot, id: string): string | undefined {
   const { maintenance, nodes } = after.status;
   if (maintenance) return "the cluster is in maintenance";
-  const host = nodes.find((one) => one.maintenance && after.running(id).some(({ node }) => node === one.name));
+  const hosts = nodes.filter(({ name }) => currentNodes(after, id).includes(name));
+  const stopped = hosts.find(({ leftRunning }) => leftRunning !== undefined);
+  if (stopped !== undefined) return `${stopped.name} has stopped and left it running. Start ${stopped.name} first`;
+  const host = hosts.find(({ maintenance }) => maintenance);
   if (host !== undefined) return `${host.name} is in maintenance`;
   const resource = after.primitives.get(id);
   if (resource?.maintenance || resource?.managed === false) return "it is not managed";

@@ -1,6 +1,7 @@
 // `resource start` and `resource stop`, `manage` and `unmanage`: the meta attributes target-role and is-managed.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { isResource } from "../cib/resources.ts";
 import { isTrue } from "../values/text.ts";
 import { defaultsTarget, metaTarget } from "./meta.ts";
 import { deleteOption, readOption, setOption } from "./options.ts";
@@ -36,9 +37,14 @@ export function stopEdits(cib: Element, id: string): EditResult {
   if ("refused" in place) return place;
   const edits = setOption(cib, metaTarget(place), "target-role", "Stopped");
   const group = place.parents.find((parent) => parent.name === "group");
-  const notes =
-    group === undefined ? [] : [`The members after "${id}" in the group "${group.attributes["id"]}" stop with it.`];
-  return plan(edits, edits.length === 0 ? `"${id}" is already disabled.` : `"${id}" will be stopped.`, notes);
+  const hasLaterMembers = group !== undefined && group.children.findLast(isResource) !== place.element;
+  const notes = hasLaterMembers
+    ? [`The members after "${id}" in the group "${group.attributes["id"]}" must stop first.`]
+    : [];
+
+  // Whether it does stop depends on maintenance and on other resources.
+  const summary = `"${id}" is now disabled, which tells the cluster to stop it.`;
+  return plan(edits, edits.length === 0 ? `"${id}" is already disabled.` : summary, notes);
 }
 
 export function manageEdits(cib: Element, id: string, wanted: boolean): EditResult {

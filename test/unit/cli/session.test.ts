@@ -24,7 +24,7 @@ describe("changes", () => {
     };
     const { code, out } = await node.run("resource stop web");
     assert.equal(code, 0);
-    assert.equal(out, '"web" will be stopped.\n');
+    assert.equal(out, '"web" is now disabled, which tells the cluster to stop it.\n');
     assert.equal(node.requests.length, 3);
   });
 

@@ -328,6 +328,18 @@ test("the standby of the last node warns of each service that will run nowhere",
   assert.deepEqual(subjects, ["a", "b"]);
 });
 
+test("the standby of the last node does not warn of a fence device, which works without a monitor", async (t) => {
+  const node = await cluster(t);
+  const parent = [{ name: "status" }];
+  const edited = applyEdits(node.cib, [{ edit: "put", parent, element: parseXml(nodeState(2, ONLINE, "power")) }]);
+  assert.ok(edited.ok);
+  node.cib = edited.cib;
+  await node.run("standby n1");
+
+  const subjects = warningsOf(await node.run("standby n2", { columns: 1000 })).map((line) => line.split(" ")[1]);
+  assert.deepEqual(subjects, ["a"]);
+});
+
 test("maintenance off warns if it gets a node fenced that has stopped during the maintenance", async (t) => {
   const node = await cluster(t, true);
   await node.run("maintenance on");
@@ -339,4 +351,32 @@ test("maintenance off warns if it gets a node fenced that has stopped during the
   assert.ok(edited.ok);
   node.cib = edited.cib;
   assert.match(warningsOf(await node.run("maintenance off", { columns: 1000 })).join(), /n3 will be fenced.* c /);
+});
+
+/** n3 was stopped during its maintenance, without --keep-services, and has left c running. */
+async function stoppedInMaintenance(t: TestContext): Promise<FakeNode> {
+  const node = await cluster(t, true);
+  await node.run("maintenance on --node n3");
+  const path = [{ name: "status" }, { name: "node_state", id: "3" }, { name: "transient_attributes", id: "3" }];
+  const edited = applyEdits(node.cib, [{ edit: "delete", path }]);
+  assert.ok(edited.ok);
+  node.cib = edited.cib;
+  return node;
+}
+
+for (const command of ["standby n3", "resource stop c"]) {
+  test(`${command} warns of a service that a stopped node has left running`, async (t) => {
+    for (const node of [await stoppedInMaintenance(t), await cluster(t, true)])
+      assert.match(warningsOf(await node.run(command, { columns: 1000 })).join(), /^Warning: c will not .* n3/);
+  });
+}
+
+test("the explanation of a service names the fence that the end of a maintenance brings", async (t) => {
+  const node = await stoppedInMaintenance(t);
+  const fencesFor = async (resource: string) =>
+    JSON.parse((await node.run(`explain --live --resource ${resource} --json`)).out).afterMaintenance.filter(
+      ({ effect }: { effect: string }) => effect === "fences",
+    );
+  assert.deepEqual(await fencesFor("c"), [{ effect: "fences", node: "n3" }]);
+  assert.deepEqual(await fencesFor("a"), []);
 });

@@ -86,14 +86,17 @@ export function explainReport(request: ReportRequest): ExplainReport | undefined
     one.nodes.filter(isAsked).map((each) => searches.answer(one, each, goals(one, each)));
   const nodesOf = brief ? briefNodes(cib, wanted, searches) : inFull;
 
-  const isHost = (action: ActionExplanation) => wanted.some(({ activeOn }) => activeOn.includes(action.node ?? ""));
+  const isHost = (about: { readonly node?: string }) =>
+    wanted.some(({ activeOn }) => activeOn.includes(about.node ?? ""));
+  const isRelevant = (effect: Effect) =>
+    ids === undefined || (effect.effect === "fences" ? isHost(effect) : ids.has(effect.resource));
   return {
     cib,
     instances: wanted.map((one) => ({ ...one, nodes: nodesOf(one) })),
     nodeActions: nodeActions.filter(resource === undefined ? isAsked : isHost),
     ...(node === undefined || resource !== undefined ? {} : { nodeView: nodeView(node, all) }),
     unanswered: searches.skipped.size,
-    afterMaintenance: afterMaintenance(cib, plan, schedule).filter((effect) => ids?.has(effect.resource) ?? true),
+    afterMaintenance: afterMaintenance(cib, plan, schedule).filter(isRelevant),
     all,
   };
 }
