@@ -48,8 +48,8 @@ function repeatedPreNotification(): Rewriter {
 }
 
 /**
- * After a change, Pacemaker passes the new parameters to a demotion, and sometimes to the stop. Systole passes those of
- * the start.
+ * After a change, Pacemaker passes the new parameters to a demotion and a notification, and sometimes to the stop.
+ * Systole passes those of the start.
  */
 function parametersAsStarted(): Rewriter {
   const started = new Map<string, Call["variables"]>();
@@ -58,7 +58,7 @@ function parametersAsStarted(): Rewriter {
     const instance = instanceOf(call);
     if (["start", "migrate_from", "reload-agent"].includes(call.action))
       started.set(instance, { OCF_RESKEY_fixed, OCF_RESKEY_tunable });
-    const parameters = ["demote", "stop"].includes(call.action) ? started.get(instance) : undefined;
+    const parameters = ["demote", "stop", "notify"].includes(call.action) ? started.get(instance) : undefined;
     if (call.action === "stop") started.delete(instance);
     return withVariables(call, parameters ?? {});
   };
