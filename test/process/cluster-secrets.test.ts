@@ -8,6 +8,7 @@ import { type TestContext, test } from "node:test";
 import { connectApi } from "../../runtime/client/connection.ts";
 import { connect } from "../../runtime/client/mod.ts";
 import { formatXml } from "../../runtime/formats/xml.ts";
+import { systemCode } from "../../runtime/os/errors.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, pairs } from "../lab/cluster.ts";
 import { releaseMissing, releaseProgram } from "../releases.ts";
@@ -83,9 +84,19 @@ function filesBelow(directory: string): string[] {
     .filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile());
 }
 
+/** A node may erase a file after it was listed. */
+function contentOf(file: string): string {
+  try {
+    return readFileSync(file, "utf8");
+  } catch (error) {
+    if (systemCode(error) === "ENOENT") return "";
+    throw error;
+  }
+}
+
 const valuesIn = (text: string): string[] => text.match(/kiwi-\w+/g) ?? [];
 const storedOn = (node: ClusterNode): string[] =>
-  filesBelow(join(node.directory, "state/secrets")).flatMap((file) => valuesIn(readFileSync(file, "utf8")));
+  filesBelow(join(node.directory, "state/secrets")).flatMap((file) => valuesIn(contentOf(file)));
 
 /** Searches every other file of the nodes, and what the API tells root and read-only users. */
 async function assertNoLeak(cluster: Cluster, node: ClusterNode, printed: readonly string[]): Promise<void> {
