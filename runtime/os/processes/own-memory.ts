@@ -12,7 +12,7 @@ const FEWER_COMPILERS = {
   // Otherwise what Maglev compiles meanwhile would never reach TurboFan.
   "force-emit-interrupt-budget-checks": true,
 };
-/** Collects garbage earlier, and shrinks the young generation. Without it, a heap is up to six times its live size. */
+/** Collects garbage earlier, and shrinks the young generation, which otherwise grows to 128 MiB. */
 const SMALL_HEAP = { "optimize-for-size": true };
 /** The release that the package ships. Earlier ones have no Maglev, and the flags of later ones are unknown. */
 const TUNED_NODE = "24.";
