@@ -6,6 +6,9 @@ import { instanceKey, type Mark } from "./marks.ts";
 /** A failover takes about one mark for each resource. */
 export const MAX_MARKS = 20_000;
 
+/** Old marks are dropped in batches of this share of the limit. */
+const BATCH_SHARE = 0.1;
+
 const DAY_MS = 86_400_000;
 /** The order of marks with the same time. */
 const KINDS: readonly Mark["kind"][] = ["started", "lost", "fence", "down", "disabled", "joined", "up"];
@@ -16,13 +19,10 @@ const KINDS: readonly Mark["kind"][] = ["started", "lost", "fence", "down", "dis
  */
 export type Digest = Readonly<Record<string, number>>;
 
-interface Entry {
-  readonly mark: Mark;
-  readonly key: string;
-  readonly checksum: number;
-}
+/** Zero only for equal marks. */
+type Order = (first: Mark, second: Mark) => number;
 
-export interface Retained {
+interface Retained {
   /** Oldest first. */
   readonly marks: readonly Mark[];
   /**
@@ -34,26 +34,38 @@ export interface Retained {
 
 export class MarkSet {
   readonly #limit: number;
-  #entries = new Map<string, Entry>();
+  readonly #checksums = new Map<number, number>();
+  #marks: Mark[] = [];
   #retained: Retained | undefined;
+  #retainedCount = 0;
 
   constructor(limit = MAX_MARKS) {
     this.#limit = limit;
   }
 
-  /** Returns those that are new. */
+  /** Returns those that are new, oldest first. */
   add(marks: readonly Mark[]): Mark[] {
-    const added: Mark[] = [];
-    for (const mark of marks) {
-      const key = JSON.stringify(mark, Object.keys(mark).sort());
-      if (this.#entries.has(key)) continue;
-      this.#entries.set(key, { mark, key, checksum: checksumOf(key) });
-      added.push(mark);
-    }
+    const order = timeOrder();
+    const isSame = (mark: Mark, other: Mark | undefined): boolean => other !== undefined && order(mark, other) === 0;
+    const added = marks
+      .toSorted(order)
+      .filter((mark, index, sorted) => !isSame(mark, sorted[index - 1]))
+      .filter((mark) => !isSame(mark, this.#marks[lowerBound(this.#marks, mark, order)]));
+    const [oldest] = added;
+    if (oldest === undefined) return [];
 
-    if (added.length > 0) this.#retained = undefined;
-    if (this.#entries.size > 3 * this.#limit) this.#retain();
+    const later = this.#marks.splice(lowerBound(this.#marks, oldest, order));
+    for (const mark of [...later, ...added].sort(order)) this.#marks.push(mark);
+    for (const mark of added) this.#updateChecksum(mark, 1);
+
+    this.#retained = undefined;
+    if (this.#marks.length > this.#retainedCount + BATCH_SHARE * this.#limit) this.#retain();
     return added;
+  }
+
+  /** Includes marks that are about to be dropped. The list grows in place, and is replaced when marks are dropped. */
+  get sorted(): readonly Mark[] {
+    return this.#marks;
   }
 
   /** The same object until a mark is added. */
@@ -63,10 +75,7 @@ export class MarkSet {
 
   get digest(): Digest {
     if (this.#retained === undefined) this.#retain();
-    const sums: Record<string, number> = {};
-    for (const { mark, checksum } of this.#entries.values())
-      sums[dayOf(mark)] = ((sums[dayOf(mark)] ?? 0) + checksum) >>> 0;
-    return sums;
+    return Object.fromEntries(this.#checksums);
   }
 
   /** The marks that a copy with this digest may lack. */
@@ -77,21 +86,62 @@ export class MarkSet {
 
   /** Keeps the newest marks, and of the older ones the last about each subject. */
   #retain(): Retained {
-    const all = [...this.#entries.values()].sort(byTime);
-    const recent = all.slice(-this.#limit);
-    const older = all.slice(0, all.length - recent.length);
-    const last = new Map(older.map((entry) => [subjectOf(entry.mark), entry]));
-    const kept = [...[...last.values()].sort(byTime).slice(-this.#limit), ...recent];
+    const older = this.#marks.slice(0, -this.#limit);
+    const sinceEpochMs = this.#marks[older.length]?.epochMs;
 
-    this.#entries = new Map(kept.map((entry) => [entry.key, entry]));
-    this.#retained = { marks: kept.map(({ mark }) => mark), sinceEpochMs: recent[0]?.mark.epochMs };
+    const subjects = new Set<string>();
+    const dropped = new Set<Mark>();
+    for (const mark of older.reverse()) {
+      const subject = subjectOf(mark);
+      if (subjects.has(subject) || subjects.size === this.#limit) dropped.add(mark);
+      else subjects.add(subject);
+    }
+
+    for (const mark of dropped) this.#updateChecksum(mark, -1);
+    if (dropped.size > 0) this.#marks = this.#marks.filter((mark) => !dropped.has(mark));
+
+    this.#retainedCount = this.#marks.length;
+    this.#retained = { marks: [...this.#marks], sinceEpochMs };
     return this.#retained;
+  }
+
+  #updateChecksum(mark: Mark, sign: 1 | -1): void {
+    const day = dayOf(mark);
+    const sum = ((this.#checksums.get(day) ?? 0) + sign * checksumOf(keyOf(mark))) >>> 0;
+    if (sum === 0) this.#checksums.delete(day);
+    else this.#checksums.set(day, sum);
   }
 }
 
-function byTime(one: Entry, other: Entry): number {
-  const kinds = KINDS.indexOf(one.mark.kind) - KINDS.indexOf(other.mark.kind);
-  return one.mark.epochMs - other.mark.epochMs || kinds || (one.key < other.key ? -1 : 1);
+/** The number of marks before this one. */
+function lowerBound(sorted: readonly Mark[], mark: Mark, order: Order): number {
+  let low = 0;
+  let high = sorted.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (order(sorted[middle] ?? mark, mark) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** Thousands of marks can have the same time, so an order caches their keys. The set does not: they are too large. */
+function timeOrder(): Order {
+  const keys = new Map<Mark, string>();
+  const cachedKey = (mark: Mark): string => {
+    const key = keys.get(mark) ?? keyOf(mark);
+    keys.set(mark, key);
+    return key;
+  };
+
+  return (first, second) =>
+    first.epochMs - second.epochMs ||
+    KINDS.indexOf(first.kind) - KINDS.indexOf(second.kind) ||
+    (cachedKey(first) < cachedKey(second) ? -1 : Number(cachedKey(first) > cachedKey(second)));
+}
+
+function keyOf(mark: Mark): string {
+  return JSON.stringify(mark, Object.keys(mark).sort());
 }
 
 function subjectOf(mark: Mark): string {

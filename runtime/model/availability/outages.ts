@@ -19,14 +19,14 @@ export interface Ending {
 
 interface Service extends ServiceRecord {
   readonly outages: Outage[];
-  /** The nodes on which it serves. */
-  readonly nodes: Set<string>;
   /** The latest over all instances that have ended. */
   lastGoodEpochMs: number;
 }
 
 export class Outages {
   readonly #services = new Map<string, Service>();
+  /** The nodes on which each service serves. Without those that are down, of which a long record has thousands. */
+  readonly #nodes = new Map<string, Set<string>>();
   /** The outages that an instance has opened by the loss of its node, until more is known of that instance. */
   readonly #presumed = new Map<string, { readonly node: string; readonly outage: Outage }>();
 
@@ -39,13 +39,21 @@ export class Outages {
     }));
   }
 
+  get servingInstances(): Set<string> {
+    return new Set([...this.#nodes].flatMap(([id, nodes]) => [...nodes].map((node) => instanceKey(id, node))));
+  }
+
+  get failedServices(): string[] {
+    return [...this.#services.keys()].filter((id) => this.open(id)?.incident !== undefined);
+  }
+
   /** The services that a node provides. */
   on(node: string): string[] {
-    return [...this.#services.values()].filter(({ nodes }) => nodes.has(node)).map(({ id }) => id);
+    return [...this.#nodes.keys()].filter((id) => this.serves(id, node));
   }
 
   serves(resource: string, node: string): boolean {
-    return this.#services.get(resource)?.nodes.has(node) === true;
+    return this.#nodes.get(resource)?.has(node) === true;
   }
 
   open(resource: string): Outage | undefined {
@@ -56,12 +64,12 @@ export class Outages {
   /** Returns the outage that has ended. */
   up(mark: MarkOf<"up">): Outage | undefined {
     const { resource, node, epochMs, earliestEpochMs, isFound } = mark;
-    const service = this.#serviceOf(mark);
+    this.#register(mark);
     const outage = this.open(resource);
     const key = instanceKey(resource, node);
     const mayNotHaveStopped = isFound && outage !== undefined && this.#presumed.get(key)?.outage === outage;
     this.#presumed.delete(key);
-    service.nodes.add(node);
+    this.#nodes.set(resource, (this.#nodes.get(resource) ?? new Set<string>()).add(node));
     if (outage === undefined) return undefined;
 
     close(outage, epochMs, mayNotHaveStopped ? "found" : "recovered");
@@ -74,11 +82,13 @@ export class Outages {
   /** An instance has stopped or failed. */
   down(mark: Pick<MarkOf<"up">, "resource" | "node" | "epochMs" | "isPromotable">, ending: Ending): void {
     const { resource, node } = mark;
-    const service = this.#serviceOf(mark);
-    const hasServed = service.nodes.delete(node);
+    const service = this.#register(mark);
+    const nodes = this.#nodes.get(resource);
+    const hasServed = nodes?.delete(node) === true;
+    if (nodes?.size === 0) this.#nodes.delete(resource);
     if (!ending.isPresumed) this.#confirm(instanceKey(resource, node), ending.downEpochMs);
     if (hasServed) service.lastGoodEpochMs = Math.max(service.lastGoodEpochMs, ending.lastGoodEpochMs);
-    if (service.nodes.size > 0) return;
+    if (this.#nodes.has(resource)) return;
 
     const before = this.open(resource);
     if (before?.incident !== undefined) return;
@@ -124,14 +134,13 @@ export class Outages {
       outage.downEpochMs = Math.max(outage.lastGoodEpochMs, Math.min(outage.downEpochMs, epochMs));
   }
 
-  #serviceOf(mark: Pick<MarkOf<"up">, "resource" | "epochMs" | "isPromotable">): Service {
+  #register(mark: Pick<MarkOf<"up">, "resource" | "epochMs" | "isPromotable">): Service {
     const { resource: id, epochMs: sinceEpochMs } = mark;
     const service = this.#services.get(id) ?? {
       id,
       role: "started",
       sinceEpochMs,
       outages: [],
-      nodes: new Set(),
       lastGoodEpochMs: 0,
     };
     if (mark.isPromotable) service.role = "promoted";

@@ -9,9 +9,14 @@ const SAME_PARTITION_MS = 30_000;
 
 type Lost = MarkOf<"lost">;
 
+/** Such a mark can overrule an earlier loss, or be overruled. */
+export function isAboutPartitions(mark: Mark): mark is MarkOf<"lost" | "joined" | "fence"> {
+  return mark.kind === "lost" || mark.kind === "joined" || mark.kind === "fence";
+}
+
 /** `marks`: oldest first. */
 export function withoutOverruledLosses(marks: readonly Mark[]): Mark[] {
-  const ofNodes = marks.filter((mark) => mark.kind === "lost" || mark.kind === "joined" || mark.kind === "fence");
+  const ofNodes = marks.filter(isAboutPartitions);
   const about = groupBy(ofNodes, ({ node }) => node);
   const aboutNode = (node: string): readonly Mark[] => about.get(node) ?? [];
 

@@ -2,11 +2,9 @@
 // its own unless it is a consequence of an earlier one.
 
 import { incidentId } from "../incidents/ids.ts";
-import type { Retained } from "./mark-set.ts";
 import type { Mark, MarkOf } from "./marks.ts";
 import { type Ending, Outages } from "./outages.ts";
-import { withoutOverruledLosses } from "./partitions.ts";
-import type { AvailabilityRecord, GrowingIncident, RecordedFault } from "./record.ts";
+import type { GrowingIncident, RecordedFault } from "./record.ts";
 
 /**
  * Nodes that fall silent within this time have one fault in common, and a resource that fails again so soon has not
@@ -30,13 +28,6 @@ const OPERATION_NAMES: Readonly<Record<string, string>> = {
   "reload-agent": "Reload",
 };
 
-export interface Replayed {
-  readonly record: AvailabilityRecord;
-  readonly outages: Pick<Outages, "serves" | "open">;
-  /** When each node was last counted as lost. */
-  readonly lostEpochMs: (node: string) => number;
-}
-
 /** The latest absence of a node. */
 interface Absence {
   readonly incident: GrowingIncident;
@@ -46,19 +37,7 @@ interface Absence {
   isOver?: boolean;
 }
 
-export function replay({ marks, sinceEpochMs = 0 }: Retained): Replayed {
-  const reader = new Reader();
-  for (const mark of withoutOverruledLosses(marks)) reader.read(mark);
-
-  const { outages, incidents, absences } = reader;
-  return {
-    record: { sinceEpochMs, services: outages.services, incidents: [...incidents.values()] },
-    outages,
-    lostEpochMs: (node) => absences.get(node)?.noticedEpochMs ?? 0,
-  };
-}
-
-class Reader {
+export class Replay {
   readonly outages = new Outages();
   readonly incidents = new Map<string, GrowingIncident>();
   readonly absences = new Map<string, Absence>();

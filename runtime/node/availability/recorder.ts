@@ -66,7 +66,7 @@ export async function openRecorder(deps: RecorderDeps): Promise<Recorder> {
 
   const started = startedMark(replica.marks, deps);
   write([started]);
-  const witness = new Witness({ ...identityOf(config, started), replayed: () => replica.replayed }, host.cib);
+  const witness = new Witness({ ...identityOf(config, started), record: replica.replayer }, host.cib);
 
   let { standing } = host;
   const changed = (): void => {
@@ -90,7 +90,7 @@ export async function openRecorder(deps: RecorderDeps): Promise<Recorder> {
 
   return {
     get record() {
-      return replica.replayed.record;
+      return replica.replayer.record;
     },
     close() {
       stopListening();

@@ -3,9 +3,9 @@
 
 import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import { MarkSet, type Retained } from "../../model/availability/mark-set.ts";
+import { MarkSet } from "../../model/availability/mark-set.ts";
 import type { Mark } from "../../model/availability/marks.ts";
-import { type Replayed, replay } from "../../model/availability/replay.ts";
+import { Replayer } from "../../model/availability/replayer.ts";
 import type { RpcParams, RpcResult } from "../../protocol/peer/rpc.ts";
 
 /** The first mark is sent at once. Those that follow within this time are sent together. */
@@ -26,7 +26,7 @@ export interface ReplicaDeps {
 export class Replica {
   readonly #deps: ReplicaDeps;
   readonly #marks = new MarkSet();
-  #replayed: { readonly of: Retained; readonly result: Replayed } | undefined;
+  readonly replayer = new Replayer(this.#marks);
   #unsent: Mark[] = [];
   #cancelBatch: (() => void) | undefined;
   readonly #comparisons = new Map<NodeId, () => void>();
@@ -39,12 +39,6 @@ export class Replica {
 
   get marks(): readonly Mark[] {
     return this.#marks.retained.marks;
-  }
-
-  get replayed(): Replayed {
-    const { retained } = this.#marks;
-    if (this.#replayed?.of !== retained) this.#replayed = { of: retained, result: replay(retained) };
-    return this.#replayed.result;
   }
 
   /** Adds marks of this node. */

@@ -11,7 +11,7 @@ import { given } from "../../kernel/objects.ts";
 import { FEATURES } from "../../kernel/release.ts";
 import { REMOTE_AGENT } from "../../model/agent-names.ts";
 import { instanceKey, MAX_ADDRESSES, type Mark, type MarkOf } from "../../model/availability/marks.ts";
-import type { Replayed } from "../../model/availability/replay.ts";
+import type { Replayer } from "../../model/availability/replayer.ts";
 import { isWanted } from "../../model/availability/wanted.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { lastWritten } from "../../model/cib/moment.ts";
@@ -37,7 +37,7 @@ export interface WitnessConfig extends MemberWitnessConfig {
   /** When the previous incarnation is last known to have run. */
   readonly lastRunEpochMs: number;
   /** The record as this node has it now. */
-  readonly replayed: () => Replayed;
+  readonly record: Omit<Replayer, "record">;
 }
 
 export interface ClusterState {
@@ -73,8 +73,8 @@ export class Witness {
   readonly #failedBackends = new Map<Instance, string>();
   /** The histories of older members that have been read. */
   readonly #read = new WeakSet<Element>();
-  /** The record at the start. Reading it for each first result would delay the start of many resources. */
-  readonly #initial: Replayed["outages"];
+  /** What served at the start. Reading the record for each first result would delay the start of many resources. */
+  readonly #initial: ReadonlySet<string>;
   #state: ClusterState;
   #lastCallId = 0;
   /** This node has been asked to stop. Without quorum, the CIB does not show that. */
@@ -83,7 +83,7 @@ export class Witness {
   constructor(config: WitnessConfig, cib: Element) {
     this.#config = config;
     this.#members = new MemberWitness(config);
-    this.#initial = config.replayed().outages;
+    this.#initial = config.record.servingInstances;
     this.#state = { cib, standing: undefined, fencingHistory: [] };
   }
 
@@ -120,7 +120,8 @@ export class Witness {
 
     const sighting = sightingOf(result, this.#config.name);
     if (sighting === undefined) return [];
-    return this.#see(sighting, this.#instance(sighting, this.#initial)).flatMap((mark) => this.#withAddresses(mark));
+    const instance = this.#instance(sighting, this.#initial.has(instanceKey(sighting.resource, sighting.node)));
+    return this.#see(sighting, instance).flatMap((mark) => this.#withAddresses(mark));
   }
 
   /** A recurring monitor that began at this time has found the resource in this role. */
@@ -163,20 +164,19 @@ export class Witness {
    */
   reconcile(epochMs: number): Mark[] {
     if (this.#state.standing?.established !== true) return [];
-    const { record, outages, lostEpochMs } = this.#config.replayed();
+    const { record } = this.#config;
     this.#forgetDeleted();
 
     // The others have counted a member as lost, and its services have run on.
     const spokenFor = new Set([this.#config.name, ...this.#olderIds().map(this.#config.nameOf)]);
     const found = [...this.#instances.values()]
-      .filter(({ resource, node, serves }) => serves && spokenFor.has(node) && !outages.serves(resource, node))
-      .filter(({ node }) => lostEpochMs(node) < epochMs)
+      .filter(({ resource, node, serves }) => serves && spokenFor.has(node) && !record.serves(resource, node))
+      .filter(({ node }) => record.lostEpochMs(node) < epochMs)
       .map((instance) => this.#up(instance, epochMs, { isFound: true }));
 
-    const isDropped = (id: string) => outages.open(id)?.incident !== undefined && !isWanted(this.#configured, id);
-    const dropped = this.#isSpeaker ? record.services.filter(({ id }) => isDropped(id)) : [];
+    const dropped = this.#isSpeaker ? record.failedServices.filter((id) => !isWanted(this.#configured, id)) : [];
     const times = { earliestEpochMs: epochMs, epochMs };
-    return [...found, ...dropped.map(({ id }): Mark => ({ kind: "disabled", resource: id, ...times }))];
+    return [...found, ...dropped.map((id): Mark => ({ kind: "disabled", resource: id, ...times }))];
   }
 
   get #configured(): Configured {
@@ -235,8 +235,8 @@ export class Witness {
   /** Keeps instances that serve in the initial record: recreated from it, they would count as down a second time. */
   #forgetDeleted(): void {
     const { primitives } = this.#configured;
-    for (const [key, { resource, node, hasRole, serves }] of this.#instances) {
-      const isIdle = !hasRole && !serves && !this.#initial.serves(resource, node);
+    for (const [key, { resource, hasRole, serves }] of this.#instances) {
+      const isIdle = !hasRole && !serves && !this.#initial.has(key);
       if (isIdle && !primitives.has(baseId(resource))) this.#instances.delete(key);
     }
   }
@@ -245,7 +245,7 @@ export class Witness {
     const sightings = histories.flatMap((history) => recordedSighting(history, node, epochMs) ?? []);
     return sightings.flatMap((sighting) => {
       const known = this.#instances.get(instanceKey(sighting.resource, node));
-      const instance = known ?? this.#instance(sighting, this.#config.replayed().outages);
+      const instance = known ?? this.#instance(sighting, this.#config.record.serves(sighting.resource, node));
       instance.goodEpochMs = sighting.startEpochMs;
       // A failure stays in the history, so it is only news if the instance has served or tried to.
       const isOld = sighting.failure !== undefined && !instance.serves && (!known || sighting.operation === "monitor");
@@ -257,9 +257,9 @@ export class Witness {
     return marks.flatMap((mark) => (mark.kind === "lost" ? withLostGuests(mark, this.#state.cib) : mark));
   }
 
-  #instance({ resource, node }: Sighting, record: Replayed["outages"]): Instance {
+  /** `serves`: what the record says of an instance that is new here. */
+  #instance({ resource, node }: Sighting, serves: boolean): Instance {
     const key = instanceKey(resource, node);
-    const serves = record.serves(resource, node);
     const instance = this.#instances.get(key) ?? { resource, node, hasRole: serves, serves, goodEpochMs: undefined };
     this.#instances.set(key, instance);
     return instance;

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { MarkSet } from "../../../../runtime/model/availability/mark-set.ts";
-import { replay } from "../../../../runtime/model/availability/replay.ts";
+import { Replayer } from "../../../../runtime/model/availability/replayer.ts";
 import { Witness } from "../../../../runtime/services/availability/witness.ts";
 
 const primitive = (id: string, type: string) => `<primitive id="${id}" class="ocf" provider="systole" type="${type}"/>`;
@@ -23,8 +23,8 @@ function witnessedNode() {
   const marks = new MarkSet();
   marks.add([{ kind: "up", resource: "web", node: "n2", epochMs: 0, earliestEpochMs: 0 }]);
   const times = { detectionTimeoutMs: 1_000, startedEpochMs: 0, lastRunEpochMs: 0 };
-  const replayed = () => replay(marks.retained);
-  const witness = new Witness({ self: 1, name: "n1", nameOf: (id) => `n${id}`, ...times, replayed }, CIB);
+  const replayer = new Replayer(marks);
+  const witness = new Witness({ self: 1, name: "n1", nameOf: (id) => `n${id}`, ...times, record: replayer }, CIB);
 
   let callId = 0;
   const perform = (id: string, action: string, seconds: number, rc = 0) => {
@@ -37,7 +37,7 @@ function witnessedNode() {
   const pass = (id: string, seconds: number) =>
     marks.add(witness.monitored(id, "started", seconds * 1_000, seconds * 1_000));
   const outages = () =>
-    replayed().record.services.flatMap(({ id, outages }) =>
+    replayer.record.services.flatMap(({ id, outages }) =>
       outages.map((one) => [id, one.lastGoodEpochMs, one.downEpochMs, one.endEpochMs, one.incident !== undefined]),
     );
   return { perform, pass, outages, marks };

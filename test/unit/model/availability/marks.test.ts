@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MarkSet } from "../../../../runtime/model/availability/mark-set.ts";
 import type { Mark, MarkOf } from "../../../../runtime/model/availability/marks.ts";
-import { replay } from "../../../../runtime/model/availability/replay.ts";
+import { Replayer } from "../../../../runtime/model/availability/replayer.ts";
 import { availabilityOf } from "../../../../runtime/model/availability/totals.ts";
 
 const at = (seconds: number, earliest = seconds) => ({ epochMs: seconds * 1_000, earliestEpochMs: earliest * 1_000 });
@@ -35,7 +35,7 @@ const lost = (node: string, by: string, seconds: number): Mark => ({
 function recordOf(...marks: readonly Mark[]) {
   const set = new MarkSet();
   set.add(marks);
-  return replay(set.retained).record;
+  return new Replayer(set).record;
 }
 
 const causesOf = ({ incidents }: ReturnType<typeof recordOf>) =>
@@ -116,5 +116,5 @@ test("copies are bounded, keep the state at their horizon, and agree whatever th
   assert.deepEqual(one.retained, other.retained);
   assert.deepEqual([one.retained.marks.length, one.retained.sinceEpochMs], [12, 190 * 9_000_000]);
   assert.deepEqual(one.beyond(other.digest), []);
-  assert.ok(replay(one.retained).outages.serves("old", "n1"));
+  assert.ok(new Replayer(one).serves("old", "n1"));
 });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MarkSet } from "../../../../runtime/model/availability/mark-set.ts";
-import { replay } from "../../../../runtime/model/availability/replay.ts";
+import { Replayer } from "../../../../runtime/model/availability/replayer.ts";
 import { RemoteNodeAlerts } from "../../../../runtime/services/alerts/remote-nodes.ts";
 import { Witness } from "../../../../runtime/services/availability/witness.ts";
 import type { ResourceIdentity } from "../../../../runtime/services/calls.ts";
@@ -23,10 +23,10 @@ const OFF = 'in_ccm="false" expected="down" node_fenced="200"';
 /** Times are in seconds. */
 function witnessed(...states: string[]) {
   const marks = new MarkSet();
-  const replayed = () => replay(marks.retained);
+  const replayer = new Replayer(marks);
   const times = { detectionTimeoutMs: 1_000, startedEpochMs: 0, lastRunEpochMs: 0 };
   const cibOf = (now: string[]) => remoteCib({ resources: RESOURCES, states: now });
-  const witness = new Witness({ self: 1, name: "n1", nameOf: (id) => `n${id}`, ...times, replayed }, cibOf([]));
+  const witness = new Witness({ self: 1, name: "n1", nameOf: (id) => `n${id}`, ...times, record: replayer }, cibOf([]));
 
   const show = (seconds: number, now: string[], standing = FULL): void => {
     marks.add(witness.changed({ cib: cibOf(now), standing, fencingHistory: [] }, seconds * 1_000));
@@ -60,7 +60,7 @@ function witnessed(...states: string[]) {
     marks.add(witness.result({ ...result, operation, node: 1, incarnation: 1 }));
   };
   const summary = () => {
-    const { incidents, services } = replayed().record;
+    const { incidents, services } = replayer.record;
     const outages = services.flatMap(({ id, outages }) =>
       outages.map(
         (one) =>

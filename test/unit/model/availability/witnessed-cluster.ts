@@ -7,7 +7,7 @@ import { type ClusterSetup, type TestCluster, testCluster } from "systole/testin
 import { MarkSet } from "../../../../runtime/model/availability/mark-set.ts";
 import type { Mark } from "../../../../runtime/model/availability/marks.ts";
 import type { AvailabilityRecord } from "../../../../runtime/model/availability/record.ts";
-import { replay } from "../../../../runtime/model/availability/replay.ts";
+import { Replayer } from "../../../../runtime/model/availability/replayer.ts";
 import { incidentsOf } from "../../../../runtime/model/incidents/incidents.ts";
 import type { Incident } from "../../../../runtime/model/incidents/types.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
@@ -110,7 +110,7 @@ export async function witnessedCluster(
   };
   exchange();
 
-  const record = (name: string): AvailabilityRecord => replay(nodeOf(name).marks.retained).record;
+  const record = (name: string): AvailabilityRecord => new Replayer(nodeOf(name).marks).record;
   return {
     cluster,
     record,
@@ -152,7 +152,7 @@ function startWitness(
     marks.add([{ kind: "started", node: name, boot: "", isReboot: true, earliestEpochMs: lastRunEpochMs, epochMs }]);
 
   const identity = { self: Number(name.slice(1)), name, nameOf: (id: number) => `n${id}`, detectionTimeoutMs: 1_000 };
-  const config = { ...identity, startedEpochMs: epochMs, lastRunEpochMs, replayed: () => replay(marks.retained) };
+  const config = { ...identity, startedEpochMs: epochMs, lastRunEpochMs, record: new Replayer(marks) };
   return { machine, marks, witness: new Witness(config, machine.cib), lastEpochMs: epochMs };
 }
 
