@@ -122,8 +122,10 @@ export class Preflights {
   #configuration: Configuration | undefined;
   /** Those of `#configuration`. Nothing is published before they are known. */
   #secretNames: ReadonlySet<string> | undefined;
-  /** The parts of the CIB from which the entries were read. */
-  #seen: readonly unknown[] = [];
+  /** The parts of the CIB from which the targets were read. */
+  #targetSources: readonly unknown[] = [];
+  /** The same for the presences. */
+  #histories: Element | undefined;
   #published: Publication = { text: null, atMs: Number.NEGATIVE_INFINITY, isOutdated: false };
   #yieldingSinceMs: number | undefined;
   #cancelStep: Cancel | undefined;
@@ -190,7 +192,7 @@ export class Preflights {
 
   /** Problems go first: somebody may be waiting to see a repair. */
   #startRound(isDue: (entry: Entry) => boolean = () => true): void {
-    this.#seen = [];
+    this.#targetSources = [];
     this.#readCib();
 
     const due = [...this.#entries].filter(([, entry]) => isDue(entry));
@@ -216,25 +218,39 @@ export class Preflights {
     );
   }
 
+  /** Each operation changes the histories, so that must not cause the targets to be read again. */
   #readCib(): void {
     const { host, self, moment } = this.#deps;
     const state = nodeState(host.cib, `${self.id}`);
     const configuration = configurationAt(host.cib, moment());
-    const seen = [configuration, state, this.#isActive];
-    if (seen.every((part, index) => part === this.#seen[index])) return;
-    this.#seen = seen;
+    this.#readPresences(state);
+
+    const sources = [configuration, childNamed(state, "transient_attributes"), this.#isActive];
+    if (sources.every((part, index) => part === this.#targetSources[index])) return;
+    this.#targetSources = sources;
 
     const targets = this.#isActive ? targetsOn(host.cib, self.name, moment()) : new Map<string, Target>();
     const entries = this.#entries;
-    const presences = this.#presences;
-    this.#presences = presencesIn(state);
     this.#entries = new Map([...targets].map(([id, target]) => [id, this.#updated(entries.get(id), target)]));
     if (entries.size !== targets.size) this.#published.isOutdated = true;
 
+    if (configuration === this.#configuration) return;
+    this.#addUnready();
+    this.#learnSecretNames(configuration);
+  }
+
+  #readPresences(state: Element | undefined): void {
+    const histories = childNamed(state, "lrm");
+    if (histories === this.#histories) return;
+    this.#histories = histories;
+
+    const previous = this.#presences;
+    this.#presences = presencesIn(state);
+    for (const [id, entry] of this.#entries)
+      if (entry.presence !== this.#presences.get(id)) this.#updatePresence(id, entry);
+
     // A dependency may have come or gone.
-    const isMoved = [...this.#presences].some(([id, presence]) => presence !== presences.get(id));
-    if (isMoved || configuration !== this.#configuration) this.#addUnready();
-    if (configuration !== this.#configuration) this.#learnSecretNames(configuration);
+    if ([...this.#presences].some(([id, presence]) => presence !== previous.get(id))) this.#addUnready();
   }
 
   #learnSecretNames(configuration: Configuration): void {
@@ -261,14 +277,20 @@ export class Preflights {
     const { id } = target.resource;
     const key = JSON.stringify([agentOf(target.resource), [...target.parameters]]);
     const entry = known?.key === key ? known : { key, target, presence: undefined, result: undefined };
-    const presence = this.#presences.get(id);
     if (entry !== known) this.#published.isOutdated = true;
+    this.#updatePresence(id, entry);
 
-    // Without a probe it may be running here, so it waits for that, or for the next round.
     const hasResumed = entry.target.isPaused && !target.isPaused;
-    if (presence === "stopped" && (entry.presence !== presence || hasResumed)) this.#due.add(id);
+    if (hasResumed && entry.presence === "stopped") this.#due.add(id);
+    return Object.assign(entry, { target });
+  }
+
+  #updatePresence(id: string, entry: Entry): void {
+    const presence = this.#presences.get(id);
+    // Without a probe it may be running here, so it waits for that, or for the next round.
+    if (presence === "stopped" && entry.presence !== presence) this.#due.add(id);
     if (presence === "running" || presence === "promoted") this.#record(entry, READY);
-    return Object.assign(entry, { target, presence });
+    entry.presence = presence;
   }
 
   #record(entry: Entry, result: Preflight): void {
@@ -322,9 +344,14 @@ export class Preflights {
 
     // An operation that has begun meanwhile may have been mistaken for a problem.
     this.#readCib();
-    if (this.#pending().has(id)) this.#due.add(id);
+    const pending = this.#pending();
+    if (pending.has(id)) this.#due.add(id);
     else if (this.#presences.get(id) === before.get(id)) this.#record(entry, this.#resultOf(entry, finding, before));
-    this.#step();
+
+    // Beside operations, one check after the other would take the CPU time that they need.
+    const isBusy = pending.size > 0 || this.#presences !== before;
+    if (isBusy && this.#waiters.size === 0) this.changed();
+    else this.#step();
   }
 
   #resultOf({ target }: Entry, finding: PreflightFinding, before: ReadonlyMap<string, Presence>): Preflight {

@@ -192,10 +192,10 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     return this.#busy.all.size >= MANY_BUSY;
   }
 
-  /** Queued, running, or ended without an acknowledgement of the commit. */
+  /** Queued, running, or ended without an acknowledgement of the commit. A monitor that is not due may be missing. */
   get uncommitted(): readonly Operation[] {
     const ended = [...this.#unacknowledged.values()].map(({ operation }) => operation);
-    return [...withoutResult(this.#resources.values()), ...ended];
+    return [...withoutResult(this.#busy.all), ...ended];
   }
 
   get inFlight(): readonly { readonly what: string; readonly sinceMs: number }[] {

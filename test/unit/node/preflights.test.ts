@@ -294,3 +294,13 @@ test("1,000 resources are checked two at a time, in a few small writes", async (
   assert.deepEqual([node.checked.length, node.mostAtOnce, node.state("r999")], [1_000, 2, "ready"]);
   assert.ok(node.writes.length <= 3 && node.writes.at(-1).length < 11_000, `${node.writes.length} writes`);
 });
+
+test("beside long operations, checks go on at a slow pace, unless somebody waits for them", async () => {
+  const node = start({ resources: Array.from({ length: 500 }, (_, at) => primitive(`r${at}`)).join("") });
+  node.pendingResources = ["other"];
+  await node.pass(15_000);
+  assert.ok(node.checked.length > 10 && node.checked.length < 50, `${node.checked.length} checks`);
+
+  await Promise.all([node.preflights.refresh(), node.pass(5_000)]);
+  assert.equal(node.state("r499"), "ready");
+});
