@@ -43,6 +43,8 @@ import type { NodeKey } from "../services/operation.ts";
  * Changes of the CIB are collected for this long, so that nothing is read in the middle of a failover's first steps.
  */
 const STEP_DELAY_MS = 250;
+/** A step reads all histories of the node, so with many resources there are fewer steps. */
+const STEP_DELAY_MS_PER_RESOURCE = 0.2;
 export const ROUND_MS = 60_000;
 /** With many resources, the rounds are further apart. */
 const ROUND_MS_PER_RESOURCE = 300;
@@ -142,7 +144,8 @@ export class Preflights {
   /** Call after each change of the CIB or the view. */
   changed(): void {
     if (this.#isClosed) return;
-    this.#cancelStep ??= this.#deps.timers.after(STEP_DELAY_MS, () => {
+    const delayMs = Math.max(STEP_DELAY_MS, this.#entries.size * STEP_DELAY_MS_PER_RESOURCE);
+    this.#cancelStep ??= this.#deps.timers.after(delayMs, () => {
       this.#cancelStep = undefined;
       this.#step();
     });

@@ -164,10 +164,15 @@ function uncleanUpdate(
   };
 }
 
+/** The state of a lost node is examined again after each result of its failover. */
+const statesWithoutLocks = new WeakSet<Element>();
+
 /** A shutdown that ends in a crash locks nothing, and without fencing nothing else would remove its locks. */
 function unlockEdits(state: Element, id: string): CibEdit[] {
-  return historiesOf(state)
-    .filter(isLocked)
+  const locked = statesWithoutLocks.has(state) ? [] : historiesOf(state).filter(isLocked);
+  if (locked.length === 0) statesWithoutLocks.add(state);
+
+  return locked
     .map((history) => withAttributes(history, { [SHUTDOWN_LOCK]: undefined }))
     .map((history) => ({ edit: "put", parent: historyPath(id), element: history }));
 }
