@@ -59,7 +59,11 @@ async function follow(phase: Phase, resources: number, limitMs: number): Promise
     const online = status.nodes.filter(({ state }) => state === "online");
     const running = online.reduce((sum, node) => sum + node.running, 0);
     if (online.length === phase.online && running === phase.running && status.transition === undefined) break;
-    if (performance.now() - beganMs > limitMs) throw new Error(`${phase.name}: ${running} run after the time limit.`);
+    if (performance.now() - beganMs <= limitMs) continue;
+
+    // Otherwise the probe would fail first, when the nodes are removed, and hide this error.
+    await endProbe();
+    throw new Error(`${phase.name}: ${running} run after the time limit.`);
   }
   const seconds = (performance.now() - beganMs) / 1_000;
   const away = (await endProbe()).map(({ waitMs, busyMs }) => `${waitMs.toFixed(0)} (${busyMs.toFixed(0)})`).join(", ");
