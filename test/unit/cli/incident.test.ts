@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { IncidentList } from "../../../runtime/client/diagnostics/incidents.ts";
 import { MarkSet } from "../../../runtime/model/availability/mark-set.ts";
-import { replay } from "../../../runtime/model/availability/replay.ts";
+import { Replayer } from "../../../runtime/model/availability/replayer.ts";
 import type { HistoryEvent } from "../../../runtime/model/incidents/types.ts";
 import { allPages } from "../../docs/pages.ts";
 import { at, LOSS, RECOVERY, START_EPOCH_MS } from "../model/incidents/histories.ts";
@@ -40,7 +40,7 @@ async function recordingNode(t: TestContext, resource: string): Promise<FakeNode
     { kind: "fence", node: "n2", cause: "lost", text: "", ...between(1_010, 1_600) },
     { kind: "up", resource, node: "n3", ...between(1_900) },
   ]);
-  node.record = replay(marks.retained).record;
+  node.record = new Replayer(marks).record;
   node.fences = [{ target: "n2", action: "off", state: "done", epochMs: START_EPOCH_MS + 1_010, durationMs: 590 }];
   return node;
 }

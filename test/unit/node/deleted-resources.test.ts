@@ -11,7 +11,7 @@ import { parseXml } from "../../../runtime/formats/xml.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
 import type { QuorumState } from "../../../runtime/kernel/messages.ts";
 import { MarkSet } from "../../../runtime/model/availability/mark-set.ts";
-import { replay } from "../../../runtime/model/availability/replay.ts";
+import { Replayer } from "../../../runtime/model/availability/replayer.ts";
 import { KnownSecrets } from "../../../runtime/node/diagnostics/known-secrets.ts";
 import { ReportPublisher } from "../../../runtime/plugin-host/calls/report-publisher.ts";
 import { openStartRecords } from "../../../runtime/plugin-host/calls/started.ts";
@@ -110,9 +110,9 @@ test("the names of parameters, which may be those of secrets", async () => {
 
 test("the witness of availability", async () => {
   const cib = parseXml("<cib><configuration><resources/></configuration><status/></cib>");
-  const record = replay(new MarkSet().retained);
+  const record = new Replayer(new MarkSet());
   const times = { detectionTimeoutMs: 1_000, startedEpochMs: 0, lastRunEpochMs: 0 };
-  const witness = new Witness({ self: 1, name: "n1", nameOf: () => "n1", ...times, replayed: () => record }, cib);
+  const witness = new Witness({ self: 1, name: "n1", nameOf: () => "n1", ...times, record }, cib);
   witness.changed({ cib, standing: STANDING, fencingHistory: [] }, 0);
 
   let callId = 0;
