@@ -19,6 +19,7 @@ import { startRemoteService } from "./api/remote/service.ts";
 import { type ApiServerOptions, openApiServer } from "./api/server.ts";
 import { ViewFormation } from "./api/view-formation.ts";
 import { emptyCib } from "./kernel/cib/version.ts";
+import { longestLeaveMs } from "./kernel/membership/leave-time.ts";
 import type { Incarnation } from "./kernel/membership/view.ts";
 import { given } from "./kernel/objects.ts";
 import { FEATURE_LEVEL } from "./kernel/release.ts";
@@ -458,6 +459,7 @@ async function assemble(
     planner,
     nodes,
     mainSilenceMs,
+    longestLeaveMs: longestLeaveMs(config),
     onEnd,
     self: self.id,
     version: buildVersion(),

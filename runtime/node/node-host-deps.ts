@@ -23,6 +23,8 @@ export interface NodeHostDeps extends NodeEventsDeps, Pick<RpcServiceDeps, "node
   readonly settings: Pick<NodeSettings, "start" | "perform" | "runStep">;
   readonly self: NodeId;
   readonly mainSilenceMs: number;
+  /** What the network thread needs to leave if no peer acknowledges. */
+  readonly longestLeaveMs: number;
   readonly preflightAgeMs: () => number;
   readonly performLinkEffect: (effect: LinkEffect) => void;
   /** Called once everything here has stopped. The process must exit with this code. */

@@ -465,7 +465,7 @@ export class NodeHost {
   #exit({ code, text, withServices = false, lingerMs = 0 }: Extract<NodeEffect, { type: "exit" }>): void {
     const end = { code: code === EXIT.ok ? EXIT.ok : (this.#diskExit ?? code), text, withServices };
     this.#last = end;
-    const waitMs = this.#leaving ? LEAVE_TIMEOUT_MS : lingerMs;
+    const waitMs = this.#leaving ? this.#deps.longestLeaveMs + LEAVE_MARGIN_MS : lingerMs;
     if (waitMs > 0) setTimeout(() => this.#end(end), waitMs);
     else this.#end(end);
   }
@@ -482,5 +482,5 @@ export class NodeHost {
   }
 }
 
-/** The network thread stops waiting for acknowledgements of its leave message long before. */
-const LEAVE_TIMEOUT_MS = 5_000;
+/** For a slow network thread. It disarms the watchdog when it has left, so an earlier exit would reset the machine. */
+const LEAVE_MARGIN_MS = 5_000;

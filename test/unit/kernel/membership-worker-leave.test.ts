@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { longestLeaveMs } from "../../../runtime/kernel/membership/leave-time.ts";
 import { MembershipNet } from "../../sim/membership-net.ts";
 
 function leavingAfterMessage(lostFragments: number): string[] {
@@ -28,4 +29,20 @@ test("a message that is lost once arrives before the view without its sender", (
 
 test("a node whose message never gets through still leaves cleanly", () => {
   assert.deepEqual(leavingAfterMessage(Number.POSITIVE_INFINITY), ["view"]);
+});
+
+test("a leave that nobody acknowledges takes as long as the main thread expects", () => {
+  const timing = { heartbeatIntervalMs: 1_000, detectionTimeoutMs: 10_000 };
+  const net = new MembershipNet({ nodes: 2, ...timing });
+  net.startAll();
+  net.run(10_000);
+  const startMs = net.nowMs;
+
+  net.filter = (_from, _to, _link, { type }) => type !== "fragment" && type !== "leave";
+  net.input(1, { type: "submit", to: 2, bytes: new Uint8Array([1]) });
+  net.input(1, { type: "leave" });
+  net.run(longestLeaveMs(timing) + 1);
+
+  const gone = net.events.find(({ effect }) => effect.type === "gone");
+  assert.ok(gone !== undefined && gone.atMs >= startMs + timing.detectionTimeoutMs);
 });

@@ -150,6 +150,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
     self: 1,
     nodes: [{ id: 1, name: "n1" }],
     mainSilenceMs: MAIN_SILENCE_MS,
+    longestLeaveMs: 0,
     onEnd: ({ code, text }) => ends.push({ code, text }),
   };
   const host = new NodeHost(parts);
