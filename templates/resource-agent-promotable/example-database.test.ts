@@ -56,6 +56,27 @@ test("a replica follows the instance that was promoted", async () => {
   assert.match(world.commands.at(-1) ?? "", /REPLICAOF 192\.0\.2\.2 6379$/);
 });
 
+for (const [title, offsets, warnings] of [
+  ["a demotion waits until the replica has the last write", [0, 30, 51], 0],
+  ["a demotion gives up on a hung replica, and warns", [0], 1],
+] as const) {
+  test(title, async () => {
+    const reports: number[] = [];
+    const replica = () => `slave0:state=online,offset=${reports.shift() ?? 0},lag=0`;
+    const redisCli: ScriptedRun = (args) => ({
+      stdout: args.includes("INFO") ? `role:slave\r\n${replica()}\r\nmaster_repl_offset:51\r\n` : "OK\n",
+    });
+    const { world } = machine({ commands: { "redis-cli": redisCli } });
+    await agent.spec.start(world.context(parameters));
+
+    reports.push(...offsets);
+    await agent.spec.promotion?.demote(world.context(parameters));
+
+    assert.deepEqual(reports, []);
+    assert.equal(world.logged.filter((line) => line.startsWith("warn")).length, warnings);
+  });
+}
+
 test("an instance that may lack data does not offer itself for promotion", async () => {
   const { world } = machine({ record: { value: "node2" } });
   await agent.spec.start(world.context(parameters));

@@ -92,6 +92,8 @@ test("the promotable agent keeps a write through a switchover and a crash", {
     create.replace(/:700([123])/g, (_, node) => `:${ports[Number(node) - 1]}`),
   );
   const primary = await replicated();
+  // The replicas lag, so the switchover has to wait for them.
+  for (const replica of ports.filter((port) => port !== primary)) await query(replica, "CLIENT PAUSE 3000 WRITE");
   assert.equal(await query(primary, "SET patient 42"), "OK\n");
   await shell(project, move);
   const next = await replicated();
