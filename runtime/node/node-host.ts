@@ -73,6 +73,7 @@ export class NodeHost {
   #stopping = false;
   #leaving = false;
   #last: NodeEnd | undefined;
+  #exitTimer: NodeJS.Timeout | undefined;
   #ended = false;
   /** The exit code to use after a disk failure. */
   #diskExit: number | undefined;
@@ -466,13 +467,14 @@ export class NodeHost {
     const end = { code: code === EXIT.ok ? EXIT.ok : (this.#diskExit ?? code), text, withServices };
     this.#last = end;
     const waitMs = this.#leaving ? this.#deps.longestLeaveMs + LEAVE_MARGIN_MS : lingerMs;
-    if (waitMs > 0) setTimeout(() => this.#end(end), waitMs);
+    if (waitMs > 0) this.#exitTimer ??= setTimeout(() => this.#end(end), waitMs);
     else this.#end(end);
   }
 
   #end(end: NodeEnd): void {
     if (this.#ended) return;
     this.#ended = true;
+    clearTimeout(this.#exitTimer);
     this.#driver.stop();
     this.#keepalive.stop();
     this.#powerMonitor.stop();

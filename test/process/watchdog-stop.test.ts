@@ -1,4 +1,4 @@
-// Nodes that stop together do not acknowledge each other's leave, so each waits for the detection timeout.
+// A node disarms its watchdog only when it has left, and nodes that stop together have nobody to acknowledge that.
 
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";

@@ -271,6 +271,8 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
 
     if (this.#state === "leaving") {
       if (datagram.type === "heartbeat") applyHeartbeat(peer, datagram, nowMs);
+      // A peer that leaves too installs no more views, so there is nothing to wait for.
+      if (datagram.type === "leave") this.#onLeave(peer, datagram);
       return;
     }
 

@@ -31,6 +31,25 @@ test("a node whose message never gets through still leaves cleanly", () => {
   assert.deepEqual(leavingAfterMessage(Number.POSITIVE_INFINITY), ["view"]);
 });
 
+for (const [title, leaving] of [
+  ["all nodes leave at once without waiting for each other", [1, 2, 3]],
+  ["two nodes leave at once, and wait only for the one that stays", [1, 2]],
+] as const) {
+  test(title, () => {
+    const net = new MembershipNet({ nodes: 3, heartbeatIntervalMs: 1_000, detectionTimeoutMs: 10_000 });
+    net.startAll();
+    net.run(10_000);
+
+    for (const node of leaving) net.input(node, { type: "leave" });
+    net.run(1_000);
+
+    const gone = net.events.filter(({ effect }) => effect.type === "gone").map(({ node }) => node);
+    assert.deepEqual(new Set(gone), new Set(leaving));
+    const departures = net.events.flatMap(({ effect }) => (effect.type === "view" ? effect.view.departures : []));
+    assert.ok(departures.every(({ cause }) => cause === "left"));
+  });
+}
+
 test("a leave that nobody acknowledges takes as long as the main thread expects", () => {
   const timing = { heartbeatIntervalMs: 1_000, detectionTimeoutMs: 10_000 };
   const net = new MembershipNet({ nodes: 2, ...timing });

@@ -17,6 +17,7 @@ import type { NodeEffect, NodeInput } from "../../../runtime/services/messages.t
 /** The main thread ticks at a sixth of this interval. */
 const MAIN_SILENCE_MS = 6_000;
 
+const LONGEST_LEAVE_MS = 30_000;
 const view = (number: number): View => ({ id: { number, proposer: 1 }, members: [], departures: [] });
 const call: AgentCall = {
   id: 7,
@@ -150,7 +151,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
     self: 1,
     nodes: [{ id: 1, name: "n1" }],
     mainSilenceMs: MAIN_SILENCE_MS,
-    longestLeaveMs: 0,
+    longestLeaveMs: LONGEST_LEAVE_MS,
     onEnd: ({ code, text }) => ends.push({ code, text }),
   };
   const host = new NodeHost(parts);
@@ -255,6 +256,19 @@ test("an exit after a leave waits until the leave has completed; one without doe
   const abrupt = makeHost(t, { shutdown: [{ type: "exit", code: 74, text: "the disk is broken" }] });
   abrupt.host.shutdown();
   assert.deepEqual(abrupt.ends, [{ code: 74, text: "the disk is broken" }]);
+});
+
+test("an exit waits for the longest leave, because the watchdog is disarmed after it", (t) => {
+  const { host, ends } = makeHost(t, { shutdown: [{ type: "leave" }, { type: "exit", code: 0, text: "stopped" }] });
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  host.shutdown();
+
+  t.mock.timers.tick(LONGEST_LEAVE_MS);
+  assert.deepEqual(ends, []);
+
+  t.mock.timers.tick(LONGEST_LEAVE_MS);
+  t.mock.timers.reset();
+  assert.deepEqual(ends, [{ code: 0, text: "stopped" }]);
 });
 
 test("the death of the network thread and a missing outcome are bugs that terminate the node, once", async (t) => {
