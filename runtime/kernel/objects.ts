@@ -51,3 +51,16 @@ export function flatMap<Item, Part>(items: readonly Item[], partsOf: (item: Item
 export function flat<Item>(lists: readonly (readonly Item[])[]): Item[] {
   return flatMap(lists, (list) => list);
 }
+
+/** For immutable keys, such as elements. A result lives as long as its key. */
+export function memoize<Key extends object, Value>(derive: (key: Key) => Value): (key: Key) => Value {
+  const results = new WeakMap<Key, Value>();
+  return (key) => {
+    const known = results.get(key);
+    if (known !== undefined) return known;
+
+    const result = derive(key);
+    results.set(key, result);
+    return result;
+  };
+}

@@ -45,6 +45,8 @@ import type { NodeKey } from "../services/operation.ts";
 const STEP_DELAY_MS = 250;
 /** A step reads all histories of the node, so with many resources there are fewer steps. */
 const STEP_DELAY_MS_PER_RESOURCE = 0.2;
+/** After a change of the configuration it reads all resources too. This applies while such changes keep coming. */
+const BURST_DELAY_MS_PER_RESOURCE = 2;
 export const ROUND_MS = 60_000;
 /** With many resources, the rounds are further apart. */
 const ROUND_MS_PER_RESOURCE = 300;
@@ -122,6 +124,7 @@ export class Preflights {
   /** The callers of `refresh`. */
   readonly #waiters = new Set<() => void>();
   #configuration: Configuration | undefined;
+  #configurationReadMs = Number.NEGATIVE_INFINITY;
   /** Those of `#configuration`. Nothing is published before they are known. */
   #secretNames: ReadonlySet<string> | undefined;
   /** The parts of the CIB from which the targets were read. */
@@ -147,7 +150,8 @@ export class Preflights {
     const delayMs = Math.max(STEP_DELAY_MS, this.#entries.size * STEP_DELAY_MS_PER_RESOURCE);
     this.#cancelStep ??= this.#deps.timers.after(delayMs, () => {
       this.#cancelStep = undefined;
-      this.#step();
+      if (this.#isInBurst && this.#waiters.size === 0) this.changed();
+      else this.#step();
     });
   }
 
@@ -214,6 +218,13 @@ export class Preflights {
     this.#publish();
   }
 
+  /** The configuration has changed again, soon after it was read. */
+  get #isInBurst(): boolean {
+    const { host, timers } = this.#deps;
+    const endMs = this.#configurationReadMs + this.#entries.size * BURST_DELAY_MS_PER_RESOURCE;
+    return timers.nowMs() < endMs && childNamed(host.cib, "configuration") !== this.#configuration?.written;
+  }
+
   get #isActive(): boolean {
     const { standing, stopping } = this.#deps.host;
     return (
@@ -238,6 +249,7 @@ export class Preflights {
     if (entries.size !== targets.size) this.#published.isOutdated = true;
 
     if (configuration === this.#configuration) return;
+    this.#configurationReadMs = this.#deps.timers.nowMs();
     this.#addUnready();
     this.#learnSecretNames(configuration);
   }
@@ -265,7 +277,7 @@ export class Preflights {
       if (this.#configuration !== configuration) return;
       this.#secretNames = names;
       this.#published.isOutdated = true;
-      this.#step();
+      if (!this.#isClosed) this.#publish();
     };
     const tryAgainLater = (): void => {
       if (this.#configuration === configuration) this.#configuration = undefined;

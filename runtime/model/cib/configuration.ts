@@ -7,7 +7,7 @@
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
-import { flatMap } from "../../kernel/objects.ts";
+import { flatMap, memoize } from "../../kernel/objects.ts";
 import { upgradeCib } from "../upgrade.ts";
 import type { RuleInput } from "../values/rule.ts";
 import { dateHolds } from "../values/rule-dates.ts";
@@ -51,7 +51,7 @@ function parse(cib: Element): Parsed {
 function datesOf(configuration: Element, resolve: Resolver): Element[] {
   // Constraint rules are left to the scheduler, unless an attribute set references one.
   const sections = configuration.children.filter(({ name }) => name !== "constraints");
-  const found = new Set(flatMap(sections, ({ children }) => flatMap(children, variableParts)));
+  const found = new Set(flatMap(sections, variablePartsOfSection));
   for (const part of found) {
     const target = part.name === "rule" ? resolve(part) : undefined;
     for (const inner of target?.children ?? []) found.add(inner);
@@ -59,24 +59,21 @@ function datesOf(configuration: Element, resolve: Resolver): Element[] {
   return [...found].filter(({ name }) => name === "date_expression");
 }
 
-const variable = new WeakMap<Element, readonly Element[]>();
+const variablePartsOfSection = memoize(({ children }: Element) => flatMap(children, variableParts));
 
 /**
  * The rules and references within an element: without any, its meaning depends neither on the time nor on other
  * elements.
  */
-export function variableParts(owner: Element): readonly Element[] {
-  const known = variable.get(owner);
-  if (known !== undefined) return known;
+export const variableParts = memoize((owner: Element): readonly Element[] => {
   const found: Element[] = [];
   const collect = (part: Element): void => {
     if (part.name === "rule" || part.attributes["id-ref"] !== undefined) found.push(part);
     else for (const child of part.children) collect(child);
   };
   collect(owner);
-  variable.set(owner, found);
   return found;
-}
+});
 
 export function configurationAt(cib: Element, { nowEpochSeconds, zoneMinutes }: Moment): Configuration {
   const known = parse(cib);
@@ -114,10 +111,7 @@ export function nextRuleChange(cib: Element, { nowEpochSeconds, zoneMinutes }: M
 }
 
 export function cachedPerConfiguration<T>(derive: (configuration: Configuration) => T): (of: Configuration) => T {
-  const known = new WeakMap<Configuration, { readonly value: T }>();
-  return (configuration) => {
-    const result = known.get(configuration) ?? { value: derive(configuration) };
-    known.set(configuration, result);
-    return result.value;
-  };
+  // Boxed, so that an undefined result is cached too.
+  const resultOf = memoize((configuration: Configuration) => ({ value: derive(configuration) }));
+  return (configuration) => resultOf(configuration).value;
 }

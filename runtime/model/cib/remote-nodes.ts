@@ -2,7 +2,7 @@
 // need no entry in <nodes>.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import { flatMap } from "../../kernel/objects.ts";
+import { flatMap, memoize } from "../../kernel/objects.ts";
 import { REMOTE_AGENT } from "../agent-names.ts";
 import { isTrue } from "../values/text.ts";
 import { valuesOf } from "./attribute-sets.ts";
@@ -29,9 +29,8 @@ export interface RemoteNode {
 
 /** The configured remote, guest and bundle nodes by name, in configuration order. */
 export const remoteNodesIn = cachedPerConfiguration((configuration): ReadonlyMap<string, RemoteNode> => {
-  const resources = childNamed(configuration.element, "resources")?.children ?? [];
-  const hasTemplate = resources.some((one) => one.name === "template" && mayDefineNode(one));
-  const candidates = resources.filter((one) => one.name !== "template" && (hasTemplate || mayDefineNode(one)));
+  const resources = childNamed(configuration.element, "resources");
+  const candidates = resources === undefined ? [] : candidatesIn(resources);
 
   const nodes = new Map<string, RemoteNode>();
   for (const node of flatMap(candidates, (one) => nodesOf(configuration, readResource(configuration, one)))) {
@@ -69,20 +68,22 @@ export function isMemberEntry({ attributes: { type } }: Element): boolean {
   return type !== "remote" && type !== "ping";
 }
 
-const suspects = new WeakMap<Element, boolean>();
-
 /** Spares the reading of thousands of resources after each change of the configuration. */
-function mayDefineNode(resource: Element): boolean {
-  const mentions = ({ name, attributes, children }: Element): boolean =>
+const candidatesIn = memoize(({ children }: Element): readonly Element[] => {
+  const hasTemplate = children.some((child) => child.name === "template" && mayDefineNode(child));
+  return children.filter((child) => child.name !== "template" && (hasTemplate || mayDefineNode(child)));
+});
+
+const mayDefineNode = memoize(mentionsNode);
+
+function mentionsNode({ name, attributes, children }: Element): boolean {
+  return (
     name === "bundle" ||
     attributes["type"] === "remote" ||
     attributes["name"] === "remote-node" ||
     attributes["id-ref"] !== undefined ||
-    children.some(mentions);
-
-  const result = suspects.get(resource) ?? mentions(resource);
-  suspects.set(resource, result);
-  return result;
+    children.some(mentionsNode)
+  );
 }
 
 function nodesOf(configuration: Configuration, resource: ConfiguredResource): RemoteNode[] {

@@ -7,6 +7,7 @@ import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { flatMap, memoize } from "../../kernel/objects.ts";
 import { configSection, configuredNodes } from "../cib/sections.ts";
 import { UNFENCED } from "../cib/unfenced-mode.ts";
 import { hasServices } from "../watchdog.ts";
@@ -121,7 +122,7 @@ export interface SafetyRecord {
 
 const CONFIGURATION = { name: "configuration" };
 
-function recordsIn(owner: Element | undefined, of: SafetyKind["of"], above: CibPath): SafetyRecord[] {
+function recordsIn(owner: Element, of: SafetyKind["of"], above: CibPath): SafetyRecord[] {
   const sets = childrenNamed(owner, of === "node" ? "instance_attributes" : "cluster_property_set");
   return sets.flatMap((set) =>
     set.children.flatMap((pair) => {
@@ -134,14 +135,17 @@ function recordsIn(owner: Element | undefined, of: SafetyKind["of"], above: CibP
   );
 }
 
+const clusterRecords = memoize((properties: Element) =>
+  recordsIn(properties, "cluster", [CONFIGURATION, { name: "crm_config" }]),
+);
+const nodeRecords = memoize((node: Element) =>
+  recordsIn(node, "node", [CONFIGURATION, { name: "nodes" }, stepOf(node)]),
+);
+
 export function safetyRecords(cib: Element): readonly SafetyRecord[] {
   const properties = configSection(cib, "crm_config");
-  return [
-    ...recordsIn(properties, "cluster", [CONFIGURATION, { name: "crm_config" }]),
-    ...configuredNodes(cib).flatMap((node) =>
-      recordsIn(node, "node", [CONFIGURATION, { name: "nodes" }, stepOf(node)]),
-    ),
-  ];
+  const ofCluster = properties === undefined ? [] : clusterRecords(properties);
+  return [...ofCluster, ...flatMap(configuredNodes(cib), nodeRecords)];
 }
 
 function contentOf(records: readonly SafetyRecord[], key: string): string {

@@ -2,6 +2,7 @@
 // obsolete agents, containers and options. Source: Pacemaker's schema 4.0, and its upgrade from 3.10.
 
 import { type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { memoize } from "../../kernel/objects.ts";
 import { withoutDropped } from "./dropped-resources.ts";
 import { renamedPair, rewriteWithin, someWithin } from "./rewrite.ts";
 
@@ -43,15 +44,17 @@ const current = new WeakSet<Element>();
 
 /** True if the configuration is valid in schema 3.10 but not in 4.0. */
 export function needsFourthGeneration(configuration: Element): boolean {
-  return configuration.children.some((section) =>
-    section.children.some((child) => {
-      if (current.has(child)) return false;
-      if (isObsolete(child, section) || someWithin(child, isObsolete)) return true;
-      if (section.name === "resources" || section.name === "constraints") current.add(child);
-      return false;
-    }),
-  );
+  return configuration.children.some(hasObsoleteParts);
 }
+
+const hasObsoleteParts = memoize((section: Element): boolean =>
+  section.children.some((child) => {
+    if (current.has(child)) return false;
+    if (isObsolete(child, section) || someWithin(child, isObsolete)) return true;
+    if (section.name === "resources" || section.name === "constraints") current.add(child);
+    return false;
+  }),
+);
 
 function isObsolete(child: Element, parent: Element): boolean {
   const { name, attributes } = child;

@@ -3,6 +3,7 @@
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
+import { memoize } from "../../kernel/objects.ts";
 import { isResource } from "../cib/resources.ts";
 
 /** What an element defines outside its inner resources. */
@@ -12,9 +13,6 @@ interface Definitions {
   /** The ids of templates, sets and pairs. */
   readonly references: readonly string[];
 }
-
-/** Elements are immutable, so a change costs only what it touches. */
-const cache = new WeakMap<Element, Definitions>();
 
 /** The error if a change takes a resource above the limit. A resource that is above it already may keep its size. */
 export function excessParameters(next: Element, previous: Element): string | undefined {
@@ -33,7 +31,8 @@ function oversizedResources(cib: Element): Map<string, number> {
   const countOf = counterFor(configuration);
   const found = new Map<string, number>();
   const visit = (parent: Element | undefined, inherited: number): void => {
-    for (const resource of parent?.children ?? []) {
+    if (parent === undefined || inherited + upperBoundWithin(parent) <= CIB_LIMITS.parameters) return;
+    for (const resource of parent.children) {
       if (!isResource(resource)) continue;
       const count = inherited + countOf(resource);
       if (count > CIB_LIMITS.parameters) found.set(resource.attributes["id"] ?? "", count);
@@ -46,6 +45,18 @@ function oversizedResources(cib: Element): Map<string, number> {
   visit(childNamed(configuration, "resources"), defaults);
   return found;
 }
+
+/** Of the count of any inner resource, without what it inherits from `parent`. A reference may add any number. */
+const upperBoundWithin = memoize((parent: Element): number => {
+  let bound = 0;
+  for (const child of parent.children) if (isResource(child)) bound = Math.max(bound, upperBoundOf(child));
+  return bound;
+});
+
+const upperBoundOf = memoize((resource: Element): number => {
+  const { names, references } = definitionsOf(resource);
+  return references.length > 0 ? Number.POSITIVE_INFINITY : names + upperBoundWithin(resource);
+});
 
 /** Returns a function that counts an element's names, and those that it refers to. */
 function counterFor(configuration: Element | undefined): (owner: Element | undefined) => number {
@@ -69,10 +80,7 @@ function counterFor(configuration: Element | undefined): (owner: Element | undef
   return countOf;
 }
 
-function definitionsOf(owner: Element): Definitions {
-  const cached = cache.get(owner);
-  if (cached !== undefined) return cached;
-
+const definitionsOf = memoize((owner: Element): Definitions => {
   const names = new Set<string>();
   const references = new Set<string>();
   const collect = ({ name, attributes, children }: Element): void => {
@@ -83,10 +91,8 @@ function definitionsOf(owner: Element): Definitions {
   };
   collect(owner);
 
-  const definitions = { names: names.size, references: [...references] };
-  cache.set(owner, definitions);
-  return definitions;
-}
+  return { names: names.size, references: [...references] };
+});
 
 /** Only what can define parameters. */
 function indexById(parent: Element | undefined, found = new Map<string, Element>()): Map<string, Element> {

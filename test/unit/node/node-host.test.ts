@@ -259,15 +259,14 @@ test("an exit after a leave waits until the leave has completed; one without doe
 });
 
 test("an exit waits for the longest leave, because the watchdog is disarmed after it", (t) => {
-  const { host, ends } = makeHost(t, { shutdown: [{ type: "leave" }, { type: "exit", code: 0, text: "stopped" }] });
   t.mock.timers.enable({ apis: ["setTimeout"] });
+  const { host, ends } = makeHost(t, { shutdown: [{ type: "leave" }, { type: "exit", code: 0, text: "stopped" }] });
   host.shutdown();
 
   t.mock.timers.tick(LONGEST_LEAVE_MS);
   assert.deepEqual(ends, []);
 
   t.mock.timers.tick(LONGEST_LEAVE_MS);
-  t.mock.timers.reset();
   assert.deepEqual(ends, [{ code: 0, text: "stopped" }]);
 });
 

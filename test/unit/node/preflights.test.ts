@@ -38,7 +38,7 @@ function cibOf({ resources, constraints = "", properties = "", running = [] }, v
 /** A node in virtual time. Each check takes 10 ms, and updates are committed at once. */
 function start(cluster, answer = (_id) => ({ result: "ready", paths: [] }), featureLevel = 6) {
   const timers = new Set<{ atMs: number; call: () => void }>();
-  const node = { checked: [], writes: [], pendingResources: [], idleAgents: [], mostAtOnce: 0 };
+  const node = { checked: [], writes: [], pendingResources: [], idleAgents: [], mostAtOnce: 0, configurationsRead: 0 };
   let [nowMs, atOnce, value] = [0, 0, null];
 
   const after = (delayMs, call) => {
@@ -65,7 +65,10 @@ function start(cluster, answer = (_id) => ({ result: "ready", paths: [] }), feat
     bug: assert.ifError,
   };
   const plugins = {
-    secretNames: async () => new Set(["key"]),
+    async secretNames() {
+      node.configurationsRead += 1;
+      return new Set(["key"]);
+    },
     isIdle: ({ type }) => node.idleAgents.includes(type),
     async preflight({ resource: { id } }) {
       node.checked.push(id);
@@ -303,4 +306,20 @@ test("beside long operations, checks go on at a slow pace, unless somebody waits
 
   await Promise.all([node.preflights.refresh(), node.pass(5_000)]);
   assert.equal(node.state("r499"), "ready");
+});
+
+test("a burst of changes of a large configuration is read a few times, and its last change counts", async () => {
+  const resources = Array.from({ length: 500 }, (_, at) => primitive(`r${at}`)).join("");
+  const node = start({ resources });
+  await node.pass(10_000);
+  node.configurationsRead = 0;
+
+  for (let change = 1; change <= 8; change += 1) {
+    node.change({ resources: `${resources}${primitive("app", "process", { change })}` });
+    await node.pass(300);
+  }
+  await node.pass();
+
+  assert.equal(node.state("app"), "ready");
+  assert.ok(node.configurationsRead <= 4, `read ${node.configurationsRead} times`);
 });
