@@ -103,7 +103,7 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
         ...obsolete.filter((each) => each.attributes["id"] !== created.attributes["id"]).map(deletion),
         putConstraint(created),
       ],
-      `"${resource}" will run on ${node.name}${untilText(options)}${when}.`,
+      `"${resource}" will ${options.promoted ? "be promoted" : "run"} on ${node.name}${untilText(options)}${when}.`,
       [...(wait === undefined ? cloneNotes(status, place, node.name) : [wait]), stayNote(resource, options)],
     );
   }

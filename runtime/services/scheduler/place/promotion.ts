@@ -24,10 +24,13 @@ interface Candidate {
   /** What decides whether it may be promoted. */
   readonly terms: readonly Term[];
   readonly fitness: number;
+  /** Its agent has given it a promotion score that is not negative. */
+  readonly isOffered: boolean;
 }
 
 export function promote(board: Board, service: Service, { promotedMax, promotedPerNode }: Pool): void {
-  const candidates = service.rows.flatMap((row) => candidateOf(board, leadOf(row)) ?? []);
+  const placed = service.rows.flatMap((row) => candidateOf(board, leadOf(row)) ?? []);
+  const candidates = placed.some(({ isOffered }) => isOffered) ? placed.map(withoutPrematureMove) : placed;
   const contest = contestOf(board, service, candidates);
   const scoreOf = ({ fitness, host }: Candidate) => (fitness < 0 ? fitness : totalOn(contest, host));
   const shared = contest.terms.slice(1);
@@ -92,8 +95,24 @@ function candidateOf(board: Board, lead: Instance | undefined): Candidate | unde
     ...bondTerms(board, lead),
     ...(members.some(isPromoted) ? [] : entryTerms(board, lead)),
   ];
-  const fitness = terms.reduce((total, { scores }) => addScores(total, scores[host.index] ?? 0), 0);
-  return { lead, members, host, terms, fitness };
+  return { lead, members, host, terms, fitness: fitnessOn(host, terms), isOffered: (score ?? -1) >= 0 };
+}
+
+function fitnessOn(host: Node, terms: readonly Term[]): number {
+  return terms.reduce((total, { scores }) => addScores(total, scores[host.index] ?? 0), 0);
+}
+
+/**
+ * A move stays in force while its node is away. On the node's return, it would promote a replica that has not caught
+ * up. So it counts only for an instance that qualifies without it.
+ */
+function withoutPrematureMove(candidate: Candidate): Candidate {
+  if (candidate.isOffered || candidate.fitness < 0 || candidate.members.some(isPromoted)) return candidate;
+
+  const isMove = ({ why }: Term) => why.kind === "location" && why.location.origin.constraint.startsWith("cli-prefer-");
+  const terms = candidate.terms.filter((term) => !isMove(term));
+  const fitness = fitnessOn(candidate.host, terms);
+  return fitness < 0 ? { ...candidate, terms, fitness } : candidate;
 }
 
 /**

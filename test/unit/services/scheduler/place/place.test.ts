@@ -73,6 +73,25 @@ test("the promoted role leaves a node of infinite preference for its dependent's
   assert.equal(assignmentOf("ip").node?.name, "n2");
 });
 
+test("a move of the promoted role waits until its instance qualifies, unless no instance has a score", () => {
+  const primaryWith = (...lines: readonly string[]) => {
+    const assignmentOf = placed([
+      ...["nodes n1 n2", "primitive db", "clone dbs of db promotable=true", "ran db start n1 0", "ran db start n2 0"],
+      "location dbs on n2 INFINITY role=Promoted id=cli-prefer-dbs",
+      ...lines,
+    ]);
+    return ["db:0", "db:1"].map(assignmentOf).find(({ role }) => role === "Promoted")?.node?.name;
+  };
+  const offered = "score master-db n1 1000";
+
+  assert.equal(primaryWith(offered), "n1");
+  assert.equal(primaryWith(offered, "score master-db n2 -1"), "n1");
+  assert.equal(primaryWith(offered, "score master-db n2 0"), "n2");
+  assert.equal(primaryWith(offered, "location dbs on n2 50 role=Promoted"), "n2");
+  assert.equal(primaryWith(offered, "ran db promote n2 0"), "n2");
+  assert.equal(primaryWith(), "n2");
+});
+
 test("in a cycle of mandatory colocations, nothing starts without its primary", () => {
   const assignmentOf = placed([
     "nodes n1 n2",
