@@ -12,6 +12,8 @@ import {
 } from "systole/sdk/testing";
 import agent from "./example-database.ts";
 
+const NEVER = -1_000_000;
+
 const parameters = {
   addresses: ["node1=192.0.2.1:6379", "node2=192.0.2.2:6379"],
   directory: "/var/lib/example-database",
@@ -56,20 +58,26 @@ test("a replica follows the instance that was promoted", async () => {
   assert.match(world.commands.at(-1) ?? "", /REPLICAOF 192\.0\.2\.2 6379$/);
 });
 
+/** A running server with 51 bytes of writes. Its replica on node2 acknowledges these offsets, one for each query. */
+async function withReplica(offsets: readonly number[]) {
+  const reports: number[] = [];
+  const replica = () => `slave0:ip=192.0.2.2,port=6379,state=online,offset=${reports.shift() ?? 0},lag=0`;
+  const redisCli: ScriptedRun = (args) => ({
+    stdout: args.includes("INFO") ? `role:slave\r\n${replica()}\r\nmaster_repl_offset:51\r\n` : "OK\n",
+  });
+  const { world } = machine({ commands: { "redis-cli": redisCli } });
+
+  await agent.spec.start(world.context(parameters));
+  reports.push(...offsets);
+  return { world, reports };
+}
+
 for (const [title, offsets, warnings] of [
   ["a demotion waits until the replica has the last write", [0, 30, 51], 0],
   ["a demotion gives up on a hung replica, and warns", [0], 1],
 ] as const) {
   test(title, async () => {
-    const reports: number[] = [];
-    const replica = () => `slave0:state=online,offset=${reports.shift() ?? 0},lag=0`;
-    const redisCli: ScriptedRun = (args) => ({
-      stdout: args.includes("INFO") ? `role:slave\r\n${replica()}\r\nmaster_repl_offset:51\r\n` : "OK\n",
-    });
-    const { world } = machine({ commands: { "redis-cli": redisCli } });
-    await agent.spec.start(world.context(parameters));
-
-    reports.push(...offsets);
+    const { world, reports } = await withReplica(offsets);
     await agent.spec.promotion?.demote(world.context(parameters));
 
     assert.deepEqual(reports, []);
@@ -77,9 +85,36 @@ for (const [title, offsets, warnings] of [
   });
 }
 
+test("a switchover is refused unless its target catches up", async () => {
+  const isRefused = async (target: string, offsets: readonly number[]) => {
+    const { world } = await withReplica(offsets);
+    return (await agent.spec.promotion?.veto?.(world.context(parameters), { target, isPreview: false })) !== undefined;
+  };
+
+  assert.equal(await isRefused("node2", [0, 30, 51]), false);
+  assert.equal(await isRefused("node2", [0, 30]), true);
+  assert.equal(await isRefused("node3", [51, 51]), true);
+});
+
+test("a disconnected replica withdraws only if the primary serves without it", async () => {
+  const withdraws = async (replicas: string) => {
+    const { world } = machine({
+      resource: "db",
+      others: { node2: { "replicas-db": replicas } },
+      instances: [{ instance: "db", node: "node2", role: "promoted" }],
+    });
+    await agent.spec.start(world.context(parameters));
+    await agent.spec.monitor(world.context(parameters));
+    return world.promotionScores.at(-1) === NEVER;
+  };
+
+  assert.equal(await withdraws("node3"), true);
+  assert.equal(await withdraws("node1 node3"), false);
+});
+
 test("an instance that may lack data does not offer itself for promotion", async () => {
   const { world } = machine({ record: { value: "node2" } });
   await agent.spec.start(world.context(parameters));
   await agent.spec.monitor(world.context(parameters));
-  assert.deepEqual(world.promotionScores, []);
+  assert.deepEqual(world.promotionScores, [NEVER]);
 });

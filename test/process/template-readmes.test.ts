@@ -70,7 +70,7 @@ for (const [template, skip] of [
   });
 }
 
-test("the promotable agent keeps a write through a switchover and a crash", {
+test("the promotable agent keeps a write through switchovers and a crash", {
   skip: requires({ "redis-server": "redis-server" }),
 }, async () => {
   const { project, blocks } = await readme("resource-agent", "replicated", "promotable");
@@ -80,13 +80,16 @@ test("the promotable agent keeps a write through a switchover and a crash", {
   const ports = [first, first + 1, first + 2];
   const query = (port: number | undefined, command: string) =>
     shell(project, `REDISCLI_AUTH=change-me redis-cli -p ${port} ${command} || true`);
-  const replicated = () =>
+  const replicated = (replicas = 2) =>
     eventually(async () => {
       const infos = await Promise.all(ports.map((port) => query(port, "INFO replication")));
-      assert.equal(infos.filter((info) => info.includes("master_link_status:up")).length, 2);
-      assert.doesNotMatch(await shell(project, "systole status | sed /^Recent/q"), /follows no primary/);
+      assert.equal(infos.filter((info) => info.includes("master_link_status:up")).length, replicas);
+      assert.doesNotMatch(
+        await shell(project, "systole status | sed /^Recent/q"),
+        /follows no primary|-INFINITY|-1000000/,
+      );
       return ports[infos.findIndex((info) => info.includes("role:master"))];
-    }, "two replicas follow a primary");
+    }, "the replicas follow a primary");
   await shell(
     project,
     create.replace(/:700([123])/g, (_, node) => `:${ports[Number(node) - 1]}`),
@@ -101,6 +104,17 @@ test("the promotable agent keeps a write through a switchover and a crash", {
   assert.equal(await query(next, "GET patient"), "42\n");
   await query(next, "SHUTDOWN NOSAVE");
   assert.equal(await query(await replicated(), "GET patient"), "42\n");
+
+  // The move stays in force while its node is away and misses a write.
+  await shell(project, "systole resource clear db-clone --yes");
+  const preferred = await replicated();
+  const node = `n${ports.indexOf(preferred ?? 0) + 1}`;
+  await shell(project, `systole resource move db-clone ${node} --promoted --yes; systole standby ${node} --yes`);
+  assert.equal(await query(await replicated(1), "SET patient 43"), "OK\n");
+  await shell(project, `systole online ${node}`);
+  await eventually(async () => (await replicated()) === preferred, "the primary is back on its node");
+  assert.equal(await query(preferred, "GET patient"), "43\n");
+
   await shell(project, remove);
 });
 
