@@ -47,6 +47,8 @@ export class Replay {
   readonly #affected = new Map<GrowingIncident, Set<string>>();
   /** When each resource last began to serve, and the incident whose outage that ended. */
   readonly #starts = new Map<string, { readonly epochMs: number; readonly incident: GrowingIncident | undefined }>();
+  /** The planned stops of enabled services that have not started again yet, as in a move. */
+  readonly #moves = new Map<string, MarkOf<"down">>();
   /** The latest incident that blocked writes have opened. */
   #blockage: GrowingIncident | undefined;
   #latest: GrowingIncident | undefined;
@@ -117,6 +119,7 @@ export class Replay {
   #up(mark: MarkOf<"up">): void {
     const incident = this.incidents.get(this.outages.up(mark)?.incident ?? "");
     this.#touch(incident, mark);
+    this.#moves.delete(mark.resource);
     if (!mark.isFound) this.#starts.set(mark.resource, { epochMs: mark.epochMs, incident });
   }
 
@@ -136,6 +139,7 @@ export class Replay {
     } else if (this.outages.serves(resource, node)) {
       const incident = (): string | undefined => {
         const found = this.#causeOfStop(mark);
+        if (found === undefined && cause === "requested") this.#moves.set(resource, mark);
         return found && this.#blame(found, resource);
       };
       this.outages.down(mark, { ...ending, incident });
@@ -193,7 +197,7 @@ export class Replay {
 
     const reacting = this.#reacting(earliestEpochMs);
     if (cause === "no-quorum")
-      return this.#add(quorumFault(node, mark), reacting?.faults.some(isAboutNodes) ? reacting : undefined);
+      return this.#loseQuorum(node, mark, reacting?.faults.some(isAboutNodes) ? reacting : undefined);
 
     // A fault after the last change explains the stop better than that change.
     const isConsequence = reacting?.faults.some((fault) => fault.epochMs >= triggerEpochMs) === true;
@@ -204,6 +208,24 @@ export class Replay {
   }
 
   // --- nodes ---
+
+  /** A service that is on its way to another node cannot start there now. */
+  #loseQuorum(side: string, mark: Mark, known: GrowingIncident | undefined): GrowingIncident {
+    const { epochMs } = mark;
+    const incident = this.#add(quorumFault(side, mark), known);
+
+    for (const [resource, stop] of this.#moves) {
+      if (epochMs - stop.epochMs >= REACTION_MS) continue;
+      const ending = {
+        lastGoodEpochMs: epochMs,
+        downEpochMs: epochMs,
+        incident: () => this.#blame(incident, resource),
+      };
+      this.outages.down({ ...stop, epochMs }, ending);
+    }
+    this.#moves.clear();
+    return incident;
+  }
 
   #endServices(node: string, epochMs: number, incident: GrowingIncident, ending: Omit<Ending, "incident">): void {
     for (const resource of this.outages.on(node))
@@ -228,7 +250,7 @@ export class Replay {
     // A primary may miss its replica before the cluster misses that node.
     const blockage = (this.#blockage?.faults[0]?.epochMs ?? 0) > earliestEpochMs ? this.#blockage : undefined;
     const incident = this.#add(fault, (isKnown ? known : together)?.incident ?? blockage);
-    if (!mark.isQuorate) this.#add(quorumFault(by, mark), incident);
+    if (!mark.isQuorate) this.#loseQuorum(by, mark, incident);
     if (isKnown) return;
 
     this.absences.set(node, { incident, noticedEpochMs: epochMs });

@@ -55,6 +55,19 @@ test("planned and unplanned downtime are summed apart, within the period", () =>
   );
 });
 
+test("a loss of quorum makes the rest of a move unplanned, but not the downtime of a service that is meant to be down", () => {
+  const unplannedMs = (stop: Mark) => {
+    const web = { resource: "web", node: "n3" };
+    const record = recordOf(up(0), up(0, web), stop, { ...down("no-quorum", 205, 204), ...web }, up(220, web), up(240));
+    const totals = availabilityOf(record, { sinceEpochMs: 0, untilEpochMs: 1_000_000 });
+    return totals.find(({ id }) => id === "db")?.unplanned.maxMs;
+  };
+
+  assert.equal(unplannedMs(down("requested", 201, 200)), 35_000);
+  assert.equal(unplannedMs(down("disabled", 201, 200)), 0);
+  assert.equal(unplannedMs(down("requested", 11, 10)), 0);
+});
+
 test("two faults of a service within one second are two incidents", () => {
   const byRule = { ...down("rule", 10.75, 10.5), triggerEpochMs: 10_400 };
   assert.deepEqual(causesOf(recordOf(up(0), down("failed", 10.125, 10), up(10.25), byRule)), [
