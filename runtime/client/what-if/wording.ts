@@ -49,7 +49,11 @@ export function lossSummary(
   const [first] = outages;
   if (first === undefined) return recoverySummary(effects);
   if (outages.length > 1) return `${names} do not recover.`;
-  return `${first.resource} ${first.text}, because ${someNames(first.reasons.map(({ text }) => text))}.`;
+
+  // A reason that quotes an agent can have sentences of its own.
+  const reasons = first.reasons.map(({ text }) => text);
+  const because = reasons.some((text) => text.includes(". ")) ? reasons.join("; ") : someNames(reasons);
+  return `${first.resource} ${first.text}, because ${because}.`;
 }
 
 const QUORUM_CAUSES = {
