@@ -1,5 +1,6 @@
 // Changes of the list of nodes, by command and by editing the files, and of the cluster key.
 
+import { FEATURES } from "../../../runtime/kernel/release.ts";
 import { entryOf, isSameLinks, mergeLists, transportAddress } from "../../../runtime/model/node-list.ts";
 import { isUnderWay, keyStateOf, linksIn, replacementOf } from "../../../runtime/model/records/roster.ts";
 import { committedVoters } from "../../../runtime/services/controller/voters.ts";
@@ -188,6 +189,8 @@ export function* replaceMember(world: World, random: Random): Script {
 /** The only way with a cluster engine: the files of all nodes are edited, and the nodes restart one after the other. */
 export function* editMembers(world: World, random: Random): Script {
   if (isTwoNode(world.dials.setup) || world.roster === undefined) return false;
+  // The world takes its members from the roster, which a coordinator of such a release would not update.
+  if (world.dials.featureLevels?.some((level) => level < FEATURES.roster)) return false;
   if (world.members.some(({ settings }) => settings.file === undefined || settings.isEdited)) return false;
   // With waitForAll, a restart of all nodes before its vote is gone would wait for it, as that option promises.
   const gone = random.chance(0.5) && world.dials.arbiter?.waitForAll !== true ? spareMember(world, random) : undefined;
