@@ -13,6 +13,7 @@ import { UNSTARTABLE } from "../../model/records/resource-report.ts";
 import { type AgentCall, type AgentOutcome, DELETED_PROBE } from "../calls.ts";
 import { isNative, isPermanentError } from "../executor/ocf.ts";
 import { parametersAsStarted } from "../executor/outdated.ts";
+import { cloneMetaOf, metaFor } from "./clone-meta.ts";
 import type { Attempt, Invocation, Steps } from "./invocation.ts";
 import { hasFound, readingOf, withOutcome, withoutBlindStop, withoutRefusal } from "./readings.ts";
 import { identityOf, recordedType, type StartRecord, type StartRecords } from "./records.ts";
@@ -124,7 +125,7 @@ export class Dispatcher {
 
     let terms: Terms | undefined;
     const attempt = yield {
-      call: { ...call, verb, resource: servedBy ?? call.resource, parameters: as.parameters },
+      call: { ...call, verb, resource: servedBy ?? call.resource, parameters: as.parameters, meta: metaFor(call, as) },
       permissions: as.permissions,
       isLenient,
       ...given({ configured, defaults: as.defaults }),
@@ -157,14 +158,21 @@ export class Dispatcher {
   }
 
   /**
-   * The record of an earlier release lacks the defaults, and any record lacks those of parameters that an update has
-   * added.
+   * The record of an earlier release lacks the defaults and the clone. An update can add parameters with defaults, and
+   * a running resource can be cloned or uncloned.
    */
-  #completeDefaults({ resource: { id } }: AgentCall, { terms }: Invoked): void {
-    const record = this.#records.of(id);
-    const isNew = (name: string): boolean => !Object.hasOwn(record?.defaults ?? {}, name);
-    if (record !== undefined && Object.keys(terms?.defaults ?? {}).some(isNew))
-      this.#records.update(id, { ...record, defaults: { ...terms?.defaults, ...record.defaults } });
+  #completeRecord(call: AgentCall, { terms }: Invoked): void {
+    const record = this.#records.of(call.resource.id);
+    if (record === undefined) return;
+
+    const { cloneMeta: recorded, ...rest } = record;
+    // Only a recurring monitor is sure to come from a configured resource.
+    const cloneMeta = cloneMetaOf(call) ?? (call.intervalMs === 0 ? recorded : undefined);
+    const hasDefaults = Object.keys(terms?.defaults ?? {}).every((name) => Object.hasOwn(record.defaults ?? {}, name));
+    if (hasDefaults && (cloneMeta === undefined) === (recorded === undefined)) return;
+
+    const defaults = hasDefaults ? record.defaults : { ...terms?.defaults, ...record.defaults };
+    this.#records.update(call.resource.id, { ...rest, ...given({ defaults, cloneMeta }) });
   }
 
   #forget({ resource: { id } }: AgentCall): void {
@@ -365,7 +373,7 @@ export class Dispatcher {
     const attempt = withoutBlindStop(answer);
     const reading = readingOf(attempt.outcome);
     const differs = mayDiffer && attempt.changed?.length !== 0;
-    if (reading === "active") this.#completeDefaults(call, answer);
+    if (reading === "active") this.#completeRecord(call, answer);
 
     // A service that is starting may not be visible yet. One that has died keeps its record for the stop that recovers
     // it.
@@ -400,8 +408,10 @@ export class Dispatcher {
   }
 }
 
-function configuredAs({ resource, parameters }: AgentCall): StartRecord {
-  return { type: recordedType(resource), parameters, permissions: {}, by: "start" };
+function configuredAs(call: AgentCall): StartRecord {
+  const { resource, parameters } = call;
+  const clone = given({ cloneMeta: cloneMetaOf(call) });
+  return { type: recordedType(resource), parameters, permissions: {}, ...clone, by: "start" };
 }
 
 function sameParameters(one: AgentCall["parameters"], other: AgentCall["parameters"]): boolean {

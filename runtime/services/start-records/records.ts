@@ -28,6 +28,8 @@ const recordSchema = Type.Object({
    * write it.
    */
   defaults: Type.Optional(Type.Record(Type.String(), Type.Unknown())),
+  /** The meta attributes of its clone, if it has one. Earlier releases do not write it. */
+  cloneMeta: Type.Optional(parametersSchema),
   /** `found`: it was already running at the first probe. */
   by: Type.Enum(["start", "found"]),
   /** The last reload, if it failed: its parameters and error. */

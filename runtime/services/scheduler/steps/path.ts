@@ -63,7 +63,7 @@ function stepsDown(goal: Goal, claims: Claims, fences: Fences): RoleStep[] {
     const isLocal = claim?.kind === "unreachable" && goal.copies.some(({ node }) => node === claim.node);
     const blocked = isLocal || claim?.kind === "unfenceable" ? undefined : claim;
 
-    for (const fact of instance.active) {
+    for (const fact of operation === "demote" ? copiesToDemote(instance) : instance.active) {
       const { node } = fact;
       const step = { kind: "role", operation, instance, node, why } as const;
       const obstacle = unreachable(node, fences);
@@ -74,6 +74,14 @@ function stepsDown(goal: Goal, claims: Claims, fences: Fences): RoleStep[] {
     }
   }
   return steps;
+}
+
+/**
+ * A deleted clone is one instance on many nodes, and all are demoted with its primary. A replica's failed demotion is
+ * not repeated: it could abort every plan before the primary's turn.
+ */
+function copiesToDemote({ active }: Instance): readonly Fact[] {
+  return active.filter(({ role, failed }) => role === "Promoted" || failed?.failure.operation !== "demote");
 }
 
 function stepsUp(goal: Goal, claims: Claims): RoleStep[] {

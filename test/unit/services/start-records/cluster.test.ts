@@ -25,7 +25,8 @@ function configuration(resources: string, home: string, options: Readonly<Record
   const nodes = [1, 2, 3].map((id) => `<node id="${id}" uname="n${id}"/>`);
   return `<crm_config><cluster_property_set id="o">${pairs.join("")}</cluster_property_set></crm_config><nodes>${nodes.join("")}</nodes>
     <resources><primitive id="power" class="stonith" type="systole:dummy"/>${resources}</resources>
-    <constraints><rsc_location id="home" rsc-pattern=".*" node="${home}" score="10"/></constraints>
+    <constraints><rsc_location id="home" rsc-pattern=".*" node="${home}" score="10"/>
+    <rsc_location id="primary" rsc-pattern="^dbs$" node="${home}" score="10" role="Promoted"/></constraints>
     <rsc_defaults><meta_attributes id="d"><nvpair id="s" name="resource-stickiness" value="100"/></meta_attributes></rsc_defaults>`;
 }
 
@@ -308,4 +309,48 @@ test("without probes, a service starts no second time when the coordinator is lo
   rig.view([2, 3]);
   rig.run(SETTLE_MS);
   assert.deepEqual([rig.done, rig.services], [[], ["script:1 n3"]]);
+});
+
+/** The clone `db`, promoted on n3, and after it `app`. */
+function withPrimary(): Rig {
+  const meta = `<meta_attributes id="m"><nvpair id="promotable" name="promotable" value="true"/></meta_attributes>`;
+  const clone = `<clone id="dbs">${meta}${primitive("db")}</clone>`;
+  const rig = new Rig(clone, "n3");
+  rig.configure(`${clone}${primitive("app", SCRIPT, "2")}`, "n3");
+
+  assert.deepEqual(rig.done, ["start app n3"]);
+  rig.changes.length = 0;
+  return rig;
+}
+
+test("a deleted clone is demoted and stopped with the meta attributes of its clone", () => {
+  const rig = withPrimary();
+  rig.machine("n3").restart();
+  rig.configure("", "n3");
+
+  const endings = rig.machine("n3").invoked.filter(({ verb }) => verb === "demote" || verb === "stop");
+  assert.deepEqual(
+    endings.map(({ verb, resource, meta }) => [verb, resource.id, meta["clone_max"], meta["master_max"]]),
+    [
+      ["stop", "app", undefined, undefined],
+      ["demote", "db", "3", "1"],
+      ["stop", "db", "3", "1"],
+    ],
+  );
+});
+
+test("a deleted clone stops although its demotions fail, and none is repeated", () => {
+  const rig = withPrimary();
+  const outcome = { outcome: "exit", code: 6, reason: "" } as const;
+  for (const machine of rig.machines.values())
+    machine.override = ({ verb }) => (verb === "demote" ? { outcome } : undefined);
+  rig.agentMs.set("stop app", 2000);
+  rig.configure(primitive("app", SCRIPT, "3"), "n3");
+
+  assert.deepEqual(rig.services, ["script:3 n3"]);
+  assert.deepEqual(rig.done.filter((what) => what.startsWith("demote")).sort(), [
+    "demote db n1",
+    "demote db n2",
+    "demote db n3",
+  ]);
 });
