@@ -7,10 +7,13 @@ import { connectApi } from "../../../runtime/client/connection.ts";
 import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
 import type { ClusterStatus, ResourceStatus } from "../../../runtime/model/status/schema.ts";
 import { PROGRAM } from "../../lab/cluster.ts";
-import { execute, Guest, type Lab, until } from "./lab.ts";
+import { execute, Guest, type Lab, note, until } from "./lab.ts";
 
 /** A node's main thread may be silent for this long (NODE_LIMITS). */
 const STATUS_TIMEOUT_MS = 60_000;
+/** An emulated node may take longer to greet a command, which has then sent nothing. */
+const NO_GREETING = "did not answer within 5000 ms";
+const CONNECT_ATTEMPTS = 5;
 
 /** Where the group `site` runs, and where it does not. */
 export interface Placement {
@@ -38,7 +41,16 @@ export class Cluster {
   }
 
   async systole(...words: readonly string[]): Promise<string> {
-    return execute(process.execPath, [PROGRAM, ...words, "--socket", await this.nodes[0].controlSocket()]);
+    const args = [PROGRAM, ...words, "--socket", await this.nodes[0].controlSocket()];
+
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await execute(process.execPath, args);
+      } catch (error) {
+        if (attempt === CONNECT_ATTEMPTS || !String(error).includes(NO_GREETING)) throw error;
+        note(`the node was slow to accept "systole ${words[0]}"`);
+      }
+    }
   }
 
   async apply(configuration: string, ...flags: readonly string[]): Promise<void> {
