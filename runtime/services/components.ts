@@ -125,7 +125,11 @@ export class Components {
     };
     this.controller = new Controller(controllerConfig, this.kernel.cib);
     const workingCib = () => this.controller.workingCib;
-    this.roster = new RosterService({ self, nodes, runId, quorum, workingCib, injectedBug }, this.kernel.cib);
+    const isFencing = (node: string) => this.fencer.isFencing(node);
+    this.roster = new RosterService(
+      { self, nodes, runId, quorum, workingCib, isFencing, injectedBug },
+      this.kernel.cib,
+    );
   }
 
   /** What this node's executor has in common with those of its remote nodes. */

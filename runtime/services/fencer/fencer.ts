@@ -75,6 +75,10 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     return [...this.#records.all, ...pending];
   }
 
+  isFencing(target: string): boolean {
+    return this.#fences.get(target)?.want === "off";
+  }
+
   underWay(nowMs: number): readonly { readonly what: string; readonly sinceMs: number }[] {
     return [
       ...[...this.#fences.values()].map((fence) => ({ what: formatProgress(fence, nowMs), sinceMs: fence.startedMs })),

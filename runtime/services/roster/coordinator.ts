@@ -33,6 +33,7 @@ export interface DecisionInput extends BugInjection {
   readonly takesPeers: boolean;
   readonly isKeyOverdue: boolean;
   readonly nameOf: (id: NodeId) => string;
+  readonly isFencing: (node: string) => boolean;
 }
 
 /** One change of the log; no edits if there is nothing to do. */
@@ -89,7 +90,7 @@ export function commandedChange(command: RosterCommand, situation: DecisionInput
       if ("refused" in next) return next;
       const stays = next.nodes.some(({ name }) => name === command.node);
       const why = `${command.node} ${stays ? "gives up its vote" : "is taken out of the cluster"}`;
-      return rosterDecision(next, why, situation);
+      return refuseDuringFence(command.node, situation) ?? rosterDecision(next, why, situation);
     }
     case "address":
       return address(command, roster, situation);
@@ -97,7 +98,8 @@ export function commandedChange(command: RosterCommand, situation: DecisionInput
       const refusal = isUnderWay(keys.change) ? keyChangeUnderWay(keys.change) : refuseListChange(situation);
       const next = refusal ?? replaceNode(roster, command, facts);
       const what = command.links === undefined ? "waits for a new machine" : "has a new machine";
-      return "refused" in next ? next : rosterDecision(next, `${command.node} ${what}`, situation);
+      if ("refused" in next) return next;
+      return refuseDuringFence(command.node, situation) ?? rosterDecision(next, `${command.node} ${what}`, situation);
     }
     case "invite":
       return {
@@ -183,6 +185,12 @@ function refuseListChange({ takesPeers }: DecisionInput): Refusal | undefined {
   if (takesPeers) return undefined;
   const how = `Add or remove the node there, then change "nodes" in the configuration files and restart the nodes one after the other`;
   return { refused: `The backend of this cluster has its own list of nodes. ${how}.` };
+}
+
+/** A fence that has begun goes on after its target has left cleanly. It would hit a machine that is no longer ours. */
+function refuseDuringFence(name: string, { isFencing }: DecisionInput): Refusal | undefined {
+  if (!isFencing(name)) return undefined;
+  return { refused: `${name} is being fenced. Try again when "systole status" shows that this has ended.` };
 }
 
 /** Each of a pair can go on alone, so neither may decide that only its own vote counts. */

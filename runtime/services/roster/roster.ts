@@ -39,6 +39,7 @@ export interface RosterConfig extends BugInjection {
   readonly quorum: (cib: Element) => QuorumConfig;
   /** On the coordinator: the CIB including uncommitted status. */
   readonly workingCib: () => Element | undefined;
+  readonly isFencing: (node: string) => boolean;
 }
 
 export type RosterInput =
@@ -337,7 +338,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   }
 
   #decisionInput(view: View, { takesPeers }: HostState): DecisionInput {
-    const { quorum, workingCib, injectedBug } = this.#config;
+    const { quorum, workingCib, isFencing, injectedBug } = this.#config;
     const { twoNode, expectedVotes } = quorum(this.#cib);
     const members = view.members.map(({ id }) => id);
     const files = new Map([...this.#files].filter(([id]) => members.includes(id)).sort(([a], [b]) => a - b));
@@ -352,6 +353,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       takesPeers,
       isKeyOverdue: this.#nowMs >= (this.#learnUntilMs ?? Number.POSITIVE_INFINITY),
       nameOf: (id) => this.#nameOf(id),
+      isFencing,
       injectedBug,
     };
   }

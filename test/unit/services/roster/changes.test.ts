@@ -190,6 +190,7 @@ test("the key does not change while a member's file lists a node that is yet to 
       takesPeers: true,
       isKeyOverdue: false,
       nameOf: String,
+      isFencing: () => false,
     });
   assert.ok("edits" in decide(ALL));
   assert.ok("refused" in decide([...ALL, 5]));
@@ -198,7 +199,14 @@ test("the key does not change while a member's file lists a node that is yet to 
 test("every member announces the list to a node outside of the view, which may not know the coordinator", () => {
   const nodes = list(...ALL).map((one) => ({ ...one, votes: 1 }));
   const modes = { twoNode: false, waitForAll: false, autoTieBreaker: false, fencing: true, acceptLoss: false };
-  const config = { self: 2, nodes, runId: "run", quorum: () => ({ nodes, ...modes }), workingCib: () => undefined };
+  const config = {
+    self: 2,
+    nodes,
+    runId: "run",
+    quorum: () => ({ nodes, ...modes }),
+    workingCib: () => undefined,
+    isFencing: () => false,
+  };
   const service = new RosterService(config, edited(cibOf(ALL), [rosterEdit(FOUR)]));
   const members = [1, 2, 3].map((id) => ({ id, incarnation: 1, featureLevel: 5, primaryNumber: 1, seniority: 1 }));
   const view = { id: { number: 1, proposer: 1 }, members, departures: [] };
@@ -223,6 +231,7 @@ test("neither a command nor the files leave the roster without votes", () => {
       takesPeers: true,
       isKeyOverdue: false,
       nameOf: String,
+      isFencing: () => false,
     });
   assert.ok("refused" in decide({ command: "add", node: voteless(1) }, [1, 2]));
   assert.ok("refused" in decide({ command: "remove", node: "n1" }, [1, 2]));

@@ -67,6 +67,18 @@ function factsWith(state: Record<string, string>) {
   return { cib, members: [1], files: new Map(), expectedVotes: undefined };
 }
 
+test("a node that has left is neither removed nor replaced while its fence goes on", () => {
+  for (const command of ["remove", "replace"] as const) {
+    const isRefused = (fenced: string) => {
+      const cluster = { roster: PAIR, keys: {}, facts: factsWith(DOWN), view: { members: [] }, takesPeers: true };
+      return (
+        "refused" in commandedChange({ command, node: "n2" }, { ...cluster, isFencing: (name) => name === fenced })
+      );
+    };
+    assert.deepEqual([isRefused("n2"), isRefused("n3")], [true, false], command);
+  }
+});
+
 test("only a node that is known to be down is replaced, and a token serves until the new machine has started", () => {
   const command = { command: "replace", node: "n2" } as const;
   assert.ok("refused" in replaceNode(PAIR, command, factsWith({ in_ccm: "false", expected: "member" })));
@@ -98,7 +110,7 @@ test("a member of an earlier release prevents a new address, a replacement and a
   for (const [featureLevel, command] of [5, 6].flatMap((level) => commands.map((one) => [level, one] as const))) {
     const members = [{ id: 1, incarnation: 1, featureLevel, primaryNumber: 1, seniority: 1 }];
     const view = { id: { number: 1, proposer: 1 }, members, departures: [] };
-    const modes = { twoNode: true, takesPeers: true, isKeyOverdue: false, nameOf: String };
+    const modes = { twoNode: true, takesPeers: true, isKeyOverdue: false, nameOf: String, isFencing: () => false };
     const situation = { roster: PAIR, keys: {}, facts: factsWith(DOWN), view, files: new Map(), ...modes };
     assert.equal("refused" in commandedChange(command, situation), featureLevel < 6, command.command);
   }

@@ -21,7 +21,10 @@ function withoutQuorum(self: number, file: number[], roster: Roster | undefined)
   assert.ok(edited.ok);
   const nodes = list(...file);
   const quorum = () => assert.fail("only a coordinator with quorum asks for that");
-  const service = new RosterService({ self, nodes, runId: "r", quorum, workingCib: () => undefined }, edited.cib);
+  const service = new RosterService(
+    { self, nodes, runId: "r", quorum, workingCib: () => undefined, isFencing: () => false },
+    edited.cib,
+  );
   const members = [{ id: self, incarnation: 1, featureLevel: 5, primaryNumber: 1, seniority: 1 }];
   const view = { id: { number: 1, proposer: self }, members, departures: [] };
   const report = (input: RosterReport) => service.step({ type: "roster", ...input }, 0);
