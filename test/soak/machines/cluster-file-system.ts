@@ -26,7 +26,7 @@ cluster cib fs_cfg
 -f fs_cfg constraint colocation add site with WebFS
 -f fs_cfg constraint order WebFS then site
 cluster cib-push fs_cfg --config
-resource enable site`;
+resource enable address ledger`;
 
 const DLM_SECTION = `cluster cib dlm_cfg
 -f dlm_cfg resource create dlm ocf:pacemaker:controld op monitor interval=60s --no-default-ops
