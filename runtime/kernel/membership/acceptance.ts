@@ -5,7 +5,7 @@ import type { HeldProposal, OwnProposal } from "./agreement.ts";
 import { compareCliques } from "./clique.ts";
 import type { MemberRef } from "./datagram.ts";
 import type { PeerTable } from "./peer-table.ts";
-import { type ShrinkPlan, seniorityRank } from "./targets.ts";
+import { planGrowth, type ShrinkPlan, seniorityRank } from "./targets.ts";
 import type { NodeId } from "./view.ts";
 
 export function isAcceptable(
@@ -26,10 +26,17 @@ export function isAcceptable(
   if (table.view.members.every(({ id }) => proposed.has(id))) return true;
   // The proposal drops members, either to join a larger view or because they failed.
   if (!ids.every((id) => table.memberOf.has(id))) {
-    return shrink.kind === "none" && ids.length > table.view.members.length;
+    return shrink.kind === "none" && ids.length > sizeWithAllMembers(table);
   }
   if (shrink.kind !== "target") return false;
   return compareCliques(ids, idsOf(shrink.members), seniorityRank(table.view)) >= 0;
+}
+
+/** How large the view can become without dropping a member, who would be fenced. */
+function sizeWithAllMembers(table: PeerTable): number {
+  const { members } = table.view;
+  const grown = new Set(idsOf(planGrowth(table) ?? []));
+  return members.every(({ id }) => grown.has(id)) ? grown.size : members.length;
 }
 
 function idsOf(members: readonly MemberRef[]): NodeId[] {
