@@ -7,6 +7,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { PREFLIGHT_ATTRIBUTE } from "../../runtime/model/records/preflight.ts";
+import { eventually } from "../eventually.ts";
 import { allowed, Cluster, type ClusterNode, configuration, dummy } from "../lab/cluster.ts";
 
 const body = (inner: string, options = ""): string =>
@@ -66,7 +68,11 @@ test("hostile configurations are refused atomically with element, id and reason,
   await cluster.together(node);
   await cluster.give(node, configuration(cluster));
   await cluster.runs(node, "app");
-  const before = (await cluster.systole(node, "cib", "query")).out;
+  const before = await eventually(async () => {
+    const { out } = await cluster.systole(node, "cib", "query");
+    return out.includes(PREFLIGHT_ATTRIBUTE) && out;
+  }, "the node has published its preflight results");
+
   for (const [index, [what, content, args]] of HOSTILE.entries()) {
     const file = join(cluster.directory, `bad-${index}.xml`);
     writeFileSync(file, content);
