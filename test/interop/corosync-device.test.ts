@@ -31,14 +31,14 @@ function startWitness(lab: CorosyncRing): void {
   lab.run("exec", WITNESS, "sh", "-c", command);
 }
 
-/** Configures a node's daemon for two nodes and the quorum device. */
+/** Starts a node's daemon with two nodes and the quorum device. */
 function useDevice(lab: CorosyncRing, node: string): void {
   const file = lab.path(node, "etc-corosync/corosync.conf");
   const before = readFileSync(file, "utf8");
   const after = before.replace("two_node: 0\n", DEVICE).replace(/node \{\nname: n3\n[^}]*\}\n/, "");
   assert.ok(after.includes(DEVICE) && !after.includes(WITNESS));
   writeFileSync(file, after);
-  lab.signalDaemon(node, "KILL");
+
   lab.startDaemon(node);
   const command = "mkdir -p /run/corosync-qdevice; setsid corosync-qdevice -f >/dev/null 2>&1 </dev/null &";
   lab.run("exec", node, "sh", "-c", command);
@@ -52,7 +52,9 @@ test("a real quorum device lets one of two nodes continue, and losing the device
   const machines = machinesOf(lab);
   const cluster = await Cluster.create(t, { nodes: 2, machines, config });
   t.after(() => lab.remove());
-  lab.signalDaemon(WITNESS, "KILL");
+
+  // All stop first, so that daemons with different node lists never meet.
+  for (const machine of ["n1", "n2", WITNESS]) lab.killDaemon(machine);
   startWitness(lab);
   const [n1, n2] = cluster.nodes;
   assert.ok(n1 && n2);

@@ -34,7 +34,7 @@ const LOSSES: readonly Loss[] = [
   },
   {
     what: "the corosync daemon dies alone",
-    lose: (_, lab, { name }) => lab.signalDaemon(name, "KILL"),
+    lose: (_, lab, { name }) => lab.killDaemon(name),
     mend: (lab, { name }) => lab.startDaemon(name),
     refusal: /Corosync does not answer on this machine .*Restart it: systemctl restart corosync/,
   },

@@ -148,7 +148,12 @@ export class CorosyncRing extends Testbed {
     return besideDaemon(this.path(node, "pid"));
   }
 
-  signalDaemon(node: string, signal: "KILL" | "STOP" | "CONT"): void {
+  /** Returns once the daemon is gone. Until then it holds its lock, and a new one would exit. */
+  killDaemon(node: string): void {
+    this.run("exec", node, "sh", "-c", "while pkill -KILL --exact corosync; do sleep 0.05; done");
+  }
+
+  signalDaemon(node: string, signal: "STOP" | "CONT"): void {
     this.run("exec", node, "sh", "-c", `kill -${signal} $(pidof corosync)`);
   }
 
