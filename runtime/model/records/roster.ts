@@ -139,7 +139,7 @@ function outdatedText({ nodes, removed }: Roster, { node, entries }: Roster["out
   const changes = entries.map(
     (id) => `${nameOf(id)} ${nodes.some((one) => one.id === id) ? "added or changed" : "removed"}`,
   );
-  return `The configuration file of ${nameOf(node)} has an old list of nodes (${changes.join(", ")}). ${nameOf(node)} updates it when it is online; if it is, "systole events" says why it cannot.`;
+  return `The configuration file of ${nameOf(node)} has an old list of nodes (${changes.join(", ")}). ${nameOf(node)} updates it when it is online and upgraded; if it is, "systole events" says why it cannot.`;
 }
 
 function keyChangeText({ fingerprint, phase }: KeyChange): string {
