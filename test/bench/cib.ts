@@ -15,6 +15,7 @@ import type { Element } from "../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../runtime/kernel/messages.ts";
 import { changeParams } from "../../runtime/protocol/control/change-check.ts";
 import { PROGRAM } from "../lab/cluster.ts";
+import { type Scope, withScope } from "../scope.ts";
 import { median, percentile } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { benchPacemaker } from "./pacemaker.ts";
@@ -136,9 +137,11 @@ async function measureRound(cluster: DemoCluster, clients: readonly Connection[]
   return { p50: percentile(took, 50), p95: percentile(took, 95), rate, singleMs, parallelMs };
 }
 
-async function measure(resources: number, options: Options): Promise<void> {
+async function measure(scope: Scope, resources: number, options: Options): Promise<void> {
   // A node that is starved of CPU for a second should not count as failed here.
   const cluster = await DemoCluster.create({ program: PROGRAM, detectionTimeoutMs: DETECTION_MS });
+  scope.after(() => cluster.dispose());
+
   const configuration = parseXml(configurationText(resources));
   let clients: Connection[] = [];
   try {
@@ -162,7 +165,6 @@ async function measure(resources: number, options: Options): Promise<void> {
     process.stdout.write(`  medians: ${line(medians)}; ${busyWith()} at the end\n`);
   } finally {
     for (const client of clients) client.close();
-    await cluster.dispose();
   }
 }
 
@@ -199,7 +201,7 @@ export async function benchCib(given: readonly string[]): Promise<void> {
     rounds: number("rounds", DEFAULT_ROUNDS),
   };
   raisePriority();
-  await measure(0, options);
-  await measure(number("resources", LARGE_RESOURCES), options);
+  for (const resources of [0, number("resources", LARGE_RESOURCES)])
+    await withScope((scope) => measure(scope, resources, options));
   if (!given.includes("--alone")) benchPacemaker({ exists: existsSync, run: spawnSync });
 }

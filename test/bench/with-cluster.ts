@@ -3,6 +3,7 @@
 import { type Connection, connectApi } from "../../runtime/client/connection.ts";
 import { setScheduling } from "../../runtime/os/native.ts";
 import { Cluster, type ClusterNode, type ClusterOptions, WAIT_MS } from "../lab/cluster.ts";
+import { withScope } from "../scope.ts";
 
 /** A node, and a connection to it. */
 export interface Member {
@@ -22,13 +23,12 @@ export function raisePriority(): void {
 }
 
 /** Measures once all nodes are in one view. The coordinator is the first of the members. */
-export async function withCluster<Result>(
+export function withCluster<Result>(
   options: ClusterOptions,
   measure: (cluster: Cluster, members: readonly [Member, ...Member[]]) => Promise<Result>,
 ): Promise<Result> {
-  const ends: (() => unknown)[] = [];
-  try {
-    const cluster = await Cluster.create({ after: (end) => ends.push(end) }, options);
+  return withScope(async (scope) => {
+    const cluster = await Cluster.create(scope, options);
     await cluster.startAll();
     const coordinator = cluster.watch.reports()[0]?.report.standing?.coordinator;
     // It would request the full state of each node after every change.
@@ -39,7 +39,5 @@ export async function withCluster<Result>(
     );
     if (first === undefined) throw new Error("A cluster needs a node.");
     return await measure(cluster, [first, ...others]);
-  } finally {
-    for (const end of ends) await end();
-  }
+  });
 }
