@@ -7,7 +7,7 @@ import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
-import { flatMap, memoize } from "../../kernel/objects.ts";
+import { flatMap, groupBy, memoize } from "../../kernel/objects.ts";
 import { configSection, configuredNodes } from "../cib/sections.ts";
 import { UNFENCED } from "../cib/unfenced-mode.ts";
 import { hasServices } from "../watchdog.ts";
@@ -124,13 +124,15 @@ const CONFIGURATION = { name: "configuration" };
 
 function recordsIn(owner: Element, of: SafetyKind["of"], above: CibPath): SafetyRecord[] {
   const sets = childrenNamed(owner, of === "node" ? "instance_attributes" : "cluster_property_set");
-  return sets.flatMap((set) =>
-    set.children.flatMap((pair) => {
+  return flatMap(sets, (set) =>
+    flatMap(set.children, (pair) => {
       const { name = "" } = pair.attributes;
       const kind = safetyKindOf(of, name);
+      if (kind === undefined) return [];
+
       const node = of === "node" ? owner : undefined;
       const key = `${node?.attributes["id"] ?? ""} ${name}`;
-      return kind === undefined ? [] : [{ kind, name, key, node, pair, path: [...above, stepOf(set), stepOf(pair)] }];
+      return [{ kind, name, key, node, pair, path: [...above, stepOf(set), stepOf(pair)] }];
     }),
   );
 }
@@ -148,15 +150,21 @@ export function safetyRecords(cib: Element): readonly SafetyRecord[] {
   return [...ofCluster, ...flatMap(configuredNodes(cib), nodeRecords)];
 }
 
-function contentOf(records: readonly SafetyRecord[], key: string): string {
-  return JSON.stringify(records.filter((record) => record.key === key).map(({ pair }) => pair.attributes["value"]));
+function hasSameValues(left: readonly SafetyRecord[] = [], right: readonly SafetyRecord[] = []): boolean {
+  return (
+    left.length === right.length &&
+    left.every(({ pair }, index) => pair.attributes["value"] === right[index]?.pair.attributes["value"])
+  );
 }
 
 /** The differing records of two CIBs, from each side. */
 export function safetyChanges(running: Element, wanted: Element): { from: SafetyRecord[]; to: SafetyRecord[] } {
   const before = safetyRecords(running);
   const after = safetyRecords(wanted);
-  const differs = (record: SafetyRecord) => contentOf(before, record.key) !== contentOf(after, record.key);
+
+  const beforeByKey = groupBy(before, ({ key }) => key);
+  const afterByKey = groupBy(after, ({ key }) => key);
+  const differs = ({ key }: SafetyRecord) => !hasSameValues(beforeByKey.get(key), afterByKey.get(key));
   return { from: before.filter(differs), to: after.filter(differs) };
 }
 
