@@ -2,6 +2,7 @@
 // affect scheduling only if a rule or colocation names them.
 
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
+import { memoize } from "../kernel/objects.ts";
 import { PREFLIGHT_ATTRIBUTE } from "./records/preflight.ts";
 import { REPORT_PREFIX } from "./records/resource-report.ts";
 
@@ -10,7 +11,7 @@ const PREFIXES = [REPORT_PREFIX, PREFLIGHT_ATTRIBUTE, "replication-"];
 /** The XML attributes by which a configuration names a node attribute. */
 const REFERENCES = ["attribute", "score-attribute", "node-attribute"];
 
-const references = new WeakMap<Element, readonly string[]>();
+const distinctReferences = memoize((configuration: Element) => [...new Set(referencesIn(configuration))]);
 
 /** In lower case. */
 function referencesIn(part: Element): readonly string[] {
@@ -20,8 +21,7 @@ function referencesIn(part: Element): readonly string[] {
 
 function isReferredTo(name: string, cib: Element): boolean {
   const configuration = childNamed(cib, "configuration") ?? cib;
-  const known = references.get(configuration) ?? [...new Set(referencesIn(configuration))];
-  references.set(configuration, known);
+  const known = distinctReferences(configuration);
   // With rsc-pattern, "%1" stands for a part of a resource's id.
   return known.some((reference) => {
     const at = reference.indexOf("%");

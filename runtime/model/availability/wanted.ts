@@ -1,15 +1,15 @@
 // Whether the configuration asks for a resource to run.
 
+import { memoize } from "../../kernel/objects.ts";
 import { baseId } from "../cib/resources.ts";
 import type { Configured } from "../status/configured.ts";
 import type { ResourceStatus } from "../status/schema.ts";
 
-const enabled = new WeakMap<Configured, ReadonlySet<string>>();
+const enabledIn = memoize(({ tree }: Configured) => new Set(tree.flatMap(enabledIds)));
 
 /** False if it is disabled or deleted. */
 export function isWanted(configured: Configured, resource: string): boolean {
-  const ids = enabled.get(configured) ?? new Set(configured.tree.flatMap(enabledIds));
-  enabled.set(configured, ids);
+  const ids = enabledIn(configured);
   const id = baseId(resource);
   // A bundle has implicit resources, whose ids begin with its own.
   const isOfBundle = ({ kind, id: bundle }: ResourceStatus) =>

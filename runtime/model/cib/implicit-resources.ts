@@ -2,6 +2,7 @@
 // them, but the configuration does not.
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { memoize } from "../../kernel/objects.ts";
 import type { Configuration } from "./configuration.ts";
 import { engineOf, replicaAddress, replicaHosts } from "./replicas.ts";
 import { type ConfiguredResource, isResource, primitiveIds, readResource } from "./resources.ts";
@@ -19,19 +20,12 @@ const SUFFIXES: readonly (readonly [ImplicitResource["kind"], RegExp])[] = [
   ["connection", /^-\d+$/],
 ];
 
-const KNOWN = new WeakMap<Element, { readonly bundles: readonly Element[]; readonly written: ReadonlySet<string> }>();
-
-function indexOf(resources: Element) {
-  const known = KNOWN.get(resources);
-  if (known !== undefined) return known;
-
+const indexOf = memoize((resources: Element) => {
   const bundles = childrenNamed(resources, "bundle");
   const ids = (parent: Element): string[] =>
     parent.children.filter(isResource).flatMap((child) => [child.attributes["id"] ?? "", ...ids(child)]);
-  const index = { bundles, written: new Set(bundles.length === 0 ? [] : ids(resources)) };
-  KNOWN.set(resources, index);
-  return index;
-}
+  return { bundles, written: new Set(bundles.length === 0 ? [] : ids(resources)) };
+});
 
 /** It judges by the id, so that it also knows the parts of a replica that the bundle no longer has. */
 export function implicitResource(cib: Element, id: string): ImplicitResource | undefined {

@@ -7,6 +7,7 @@
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { memoize } from "../../kernel/objects.ts";
 import { literalValue } from "../cib/attribute-sets.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import { momentAt } from "../cib/moment.ts";
@@ -100,12 +101,7 @@ interface Reading {
   readonly dormant: readonly LateSetting[];
 }
 
-const readings = new WeakMap<Element, Reading>();
-
-function read(configuration: Element): Reading {
-  const known = readings.get(configuration);
-  if (known !== undefined) return known;
-
+const read = memoize((configuration: Element): Reading => {
   const pairs = pairsOf(configuration);
   const settings = pairs.flatMap(({ name, value }) => {
     const option = LATE_OPTIONS.find(({ names }) => names.includes(name));
@@ -116,9 +112,8 @@ function read(configuration: Element): Reading {
   const isCluster = pairs.some(({ name }) => name === CLUSTER_MARK);
   const dormant = isCluster ? settings.filter(({ name }) => !hasRecord(records, name)) : [];
 
-  readings.set(configuration, { settings, records, dormant });
   return { settings, records, dormant };
-}
+});
 
 function hasRecord(records: readonly Pair[], name: string): boolean {
   return records.some((record) => record.name === `${ACTIVATION_PREFIX}${name}`);

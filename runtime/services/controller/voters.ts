@@ -12,6 +12,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit, CibPath, PathStep, QuorumState } from "../../kernel/messages.ts";
+import { memoize } from "../../kernel/objects.ts";
 import { FEATURES } from "../../kernel/release.ts";
 import { isUnfenced } from "../../model/cib/unfenced-mode.ts";
 import { foundingActivations } from "../../model/records/activation.ts";
@@ -53,18 +54,14 @@ interface Texts {
 }
 
 /** Cached per <crm_config>, because it is read in every step. */
-const texts = new WeakMap<Element, Texts>();
+const textsIn = memoize((config: Element): Texts => {
+  const [voters, arbiter, pair] = [VOTERS, ARBITER, PAIR].map((name) => readPair(config, name)?.value);
+  return { voters, arbiter, pair };
+});
 
 function textsOf(cib: Element): Texts | undefined {
   const config = childNamed(childNamed(cib, "configuration"), "crm_config");
-  if (config === undefined) return undefined;
-  let known = texts.get(config);
-  if (known === undefined) {
-    const [voters, arbiter, pair] = [VOTERS, ARBITER, PAIR].map((name) => readPair(config, name)?.value);
-    known = { voters, arbiter, pair };
-    texts.set(config, known);
-  }
-  return known;
+  return config && textsIn(config);
 }
 
 function readPair(config: Element, name: string): { readonly path: CibPath; readonly value: string } | undefined {

@@ -8,6 +8,7 @@
 
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
 import { isBugInjected } from "../../../kernel/injected-bug.ts";
+import { memoize } from "../../../kernel/objects.ts";
 import { type Configuration, cachedPerConfiguration, configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten } from "../../../model/cib/moment.ts";
 import { propertiesIn } from "../../../model/cib/properties.ts";
@@ -125,15 +126,13 @@ export const skipsProbes = cachedPerConfiguration((configuration) => {
 });
 
 /** By resources section. */
-const lineages = new WeakMap<Element, ReadonlyMap<string, readonly string[]>>();
+const lineagesById = memoize((resources: Element) => new Map(lineagesIn(resources, [])));
 
 /** The ids of a primitive and of the groups and clones around it; none if it is not configured. */
 function lineage(cib: Element, instance: string): readonly string[] {
   const resources = childNamed(childNamed(cib, "configuration"), "resources");
   if (resources === undefined) return [];
-  const known = lineages.get(resources) ?? new Map(lineagesIn(resources, []));
-  lineages.set(resources, known);
-  return known.get(baseId(instance)) ?? [];
+  return lineagesById(resources).get(baseId(instance)) ?? [];
 }
 
 function lineagesIn(parent: Element, around: readonly string[]): [string, readonly string[]][] {

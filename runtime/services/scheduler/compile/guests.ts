@@ -3,6 +3,7 @@
 // A copy in the guest could not be stopped: its stop waits for that of the machine, which waits for everything in the
 // guest. A failed probe counts as a copy.
 
+import { memoize } from "../../../kernel/objects.ts";
 import { isOwnStatus } from "../../../model/status/nodes.ts";
 import { copiesOf } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
@@ -12,13 +13,7 @@ import type { Cluster, Event } from "./cluster.ts";
 /** By guest: the instances that are neither probed nor started there, each with the machine that is the reason. */
 type Outsiders = ReadonlyMap<Node, ReadonlyMap<Instance, Instance>>;
 
-const found = new WeakMap<Cluster, Outsiders>();
-
-export function outsidersOf(cluster: Cluster): Outsiders {
-  const known = found.get(cluster) ?? findOutsiders(cluster);
-  found.set(cluster, known);
-  return known;
-}
+export const outsidersOf = memoize(findOutsiders);
 
 function findOutsiders(cluster: Cluster): Outsiders {
   const guests = [...cluster.links].flatMap(([node, { host }]) =>
