@@ -1,6 +1,7 @@
 // The parameters of a simulation: cluster size, speeds and fault rates. Each is drawn from the seed, many from zero to
 // far worse than reality, because bugs show where two faults coincide.
 
+import { FEATURES } from "../../runtime/kernel/release.ts";
 import type { DiskOptions, NetworkOptions, ProcessOptions } from "../../runtime/sim/options.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import { type ArbiterDials, drawArbiter } from "./arbiter.ts";
@@ -380,6 +381,11 @@ export function withFailingOwners(dials: Dials): Dials {
     devices: { ...workingDevice(dials.devices), bannedNodes: 0 },
     remotes: { ...remotes, isOwnersOnly: true, hasGuest: false, allowsMigration: true, faultWeights },
   };
+}
+
+/** Such a node neither updates its file from the roster nor, as the coordinator, the roster from the files. */
+export function lacksRoster({ featureLevels }: Dials, id: number): boolean {
+  return (featureLevels?.[id - 1] ?? FEATURES.roster) < FEATURES.roster;
 }
 
 /** Such a node reports no start records. */

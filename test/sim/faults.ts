@@ -331,13 +331,13 @@ export class Faults {
       if (standing?.primary && standing.established) this.#damaged.delete(each);
     }
     const damagedCount = this.#damaged.size + (this.#damaged.has(node) ? 0 : 1);
-    const { members, dials } = this.#world;
+    const { members, dials, fewestVoters } = this.#world;
     // The store of a retired or removed member is as good as lost while its vote counts, and so is that of a new node
     // which an engine expects.
     if (this.#world.hasRemovedVoter) return false;
     if (members.some(({ isRetired }) => isRetired) || this.#inUse().some(({ isNew }) => isNew)) return false;
     // A member may be removed before it has caught up.
-    const size = Math.min(members.length, dials.nodes > 3 && this.#world.hasServices ? dials.nodes - 1 : dials.nodes);
+    const size = Math.min(fewestVoters, dials.nodes > 3 && this.#world.hasServices ? dials.nodes - 1 : dials.nodes);
     if (damagedCount * 2 >= size || (damagedCount > 1 && dials.votesIntervalMs !== undefined)) return false;
     this.#damaged.add(node);
     return true;

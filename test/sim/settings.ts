@@ -5,7 +5,6 @@
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
 import { given } from "../../runtime/kernel/objects.ts";
 import type { QuorumNode } from "../../runtime/kernel/quorum/types.ts";
-import { FEATURES } from "../../runtime/kernel/release.ts";
 import {
   entryOf,
   isSameList,
@@ -20,6 +19,7 @@ import type { VoteSettings } from "../../runtime/services/validation.ts";
 import { Addresses } from "./addresses.ts";
 import type { Computer } from "./computer.ts";
 import type { NodeName } from "./configuration.ts";
+import { lacksRoster } from "./dials.ts";
 import type { World } from "./world.ts";
 
 /** Keys are known by their fingerprints alone. */
@@ -148,10 +148,8 @@ export class Settings {
     this.#report({ report: "files", files, takesPeers: this.#takesPeers, ...given({ problem }) });
   }
 
-  /** A node of an earlier release has no roster. */
   #report(report: RosterReport): void {
-    const level = this.#world.dials.featureLevels?.[this.#computer.id - 1] ?? FEATURES.roster;
-    if (level >= FEATURES.roster) this.#computer.life?.input({ type: "roster", ...report });
+    if (!lacksRoster(this.#world.dials, this.#computer.id)) this.#computer.life?.input({ type: "roster", ...report });
   }
 
   perform(order: RosterOrder): void {

@@ -1,19 +1,19 @@
 // Changes of the list of nodes, by command and by editing the files, and of the cluster key.
 
-import { FEATURES } from "../../../runtime/kernel/release.ts";
 import { entryOf, isSameLinks, mergeLists, transportAddress } from "../../../runtime/model/node-list.ts";
 import { isUnderWay, keyStateOf, linksIn, replacementOf } from "../../../runtime/model/records/roster.ts";
 import { committedVoters } from "../../../runtime/services/controller/voters.ts";
 import type { RosterCommand } from "../../../runtime/services/roster/contract.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
 import type { Computer } from "../computer.ts";
+import { lacksRoster } from "../dials.ts";
 import { entryFor } from "../settings.ts";
 import { isTwoNode } from "../setups.ts";
 import type { World } from "../world.ts";
 import { isPrimary, newestCib, request, type Script, startNodes, stopNode, until } from "./script.ts";
 
 function membersWithoutRoster({ members, dials }: World): Computer[] {
-  return members.filter(({ id }) => (dials.featureLevels?.[id - 1] ?? FEATURES.roster) < FEATURES.roster);
+  return members.filter(({ id }) => lacksRoster(dials, id));
 }
 
 function* command(world: World, random: Random, asked: RosterCommand, via?: Computer): Script {
@@ -48,12 +48,16 @@ export function installNewMembers(world: World): void {
   const { roster, members } = world;
   const key = members.find(isPrimary)?.settings.key;
   if (roster === undefined || key === undefined) return;
-  for (const node of members.filter(({ isRetired }) => !isRetired)) {
+
+  // The operator who has taken a node out of the other files does so in the new ones too.
+  const staying = members.filter(({ isRetired }) => !isRetired);
+  const list = roster.nodes.filter(({ id }) => staying.some((node) => node.id === id));
+  for (const node of staying) {
     const generation = replacementOf(roster, node.id)?.generation ?? 0;
     if (node.settings.addresses.generation < generation) node.wipe();
     if (node.settings.file !== undefined) continue;
     node.settings.addresses.generation = generation;
-    node.settings.install(roster.nodes, key);
+    node.settings.install(list, key);
     node.switchPower("on", "by an operator, as a new node");
     node.resume();
   }
