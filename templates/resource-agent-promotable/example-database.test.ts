@@ -100,10 +100,12 @@ test("a disconnected replica withdraws only if the primary serves without it", a
   const withdraws = async (replicas: string) => {
     const { world } = machine({
       resource: "db",
+      record: { value: "node2" },
       others: { node2: { "replicas-db": replicas } },
       instances: [{ instance: "db", node: "node2", role: "promoted" }],
     });
     await agent.spec.start(world.context(parameters));
+    await world.context(parameters).promotionScore(100);
     await agent.spec.monitor(world.context(parameters));
     return world.promotionScores.at(-1) === NEVER;
   };
@@ -117,4 +119,19 @@ test("an instance that may lack data does not offer itself for promotion", async
   await agent.spec.start(world.context(parameters));
   await agent.spec.monitor(world.context(parameters));
   assert.deepEqual(world.promotionScores, [NEVER]);
+});
+
+test("without a recorded primary, an instance offers itself only if all are empty", async () => {
+  const offers = async (keyspace: string, node2: Record<string, string>) => {
+    const commands = { "redis-cli": () => ({ stdout: `role:slave\r\n${keyspace}\r\n` }) };
+    const { world } = machine({ resource: "db", others: { node2 }, commands });
+    await agent.spec.start(world.context(parameters));
+    await agent.spec.monitor(world.context(parameters));
+    return world.promotionScores.at(-1) !== NEVER;
+  };
+
+  assert.equal(await offers("", { "empty-db": "true" }), true);
+  assert.equal(await offers("db0:keys=1", { "empty-db": "true" }), false);
+  assert.equal(await offers("", { "empty-db": "false" }), false);
+  assert.equal(await offers("", {}), false);
 });

@@ -115,6 +115,28 @@ test("the promotable agent keeps a write through switchovers and a crash", {
   await eventually(async () => (await replicated()) === preferred, "the primary is back on its node");
   assert.equal(await query(preferred, "GET patient"), "43\n");
 
+  // A replica that has missed a switchover finds the primary again, without a restart.
+  const replica = ports.find((port) => port !== preferred);
+  const runId = await query(replica, "INFO server | grep run_id");
+  assert.equal(await query(replica, "REPLICAOF 127.0.0.1 0"), "OK\n");
+  await replicated();
+  assert.equal(await query(replica, "INFO server | grep run_id"), runId);
+
+  // The record is gone, as after a restore, and the preferred node is stale.
+  await shell(project, `systole standby ${node} --yes`);
+  const newest = await replicated(1);
+  assert.equal(await query(newest, "SET patient 44"), "OK\n");
+  await shell(project, "systole resource disable db-clone --yes --wait; systole property delete systole-record-db");
+  await shell(project, `systole online ${node}; systole resource enable db-clone`);
+  const advice = await eventually(
+    async () =>
+      /systole property set systole-record-db NODE/.exec(await shell(project, "systole status | sed /^Recent/q"))?.[0],
+    "the status asks for the newest copy",
+  );
+  await shell(project, advice.replace("NODE", `n${ports.indexOf(newest ?? 0) + 1}`));
+  await eventually(async () => (await replicated()) === preferred, "the primary is back on its node");
+  assert.equal(await query(preferred, "GET patient"), "44\n");
+
   await shell(project, remove);
 });
 
