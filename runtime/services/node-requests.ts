@@ -9,7 +9,7 @@ import { SECRET_REQUEST } from "../model/records/cluster-secrets.ts";
 import { type AttributeRequest, AttributeRequests } from "./attributes/requests.ts";
 import { validateAttributeRequest } from "./attributes/validate.ts";
 import type { RouterDeps } from "./component-inputs.ts";
-import { refuseKeepServices } from "./controller/maintenance/kept-services.ts";
+import { refuseMaintenanceChange } from "./controller/maintenance/attribute-guard.ts";
 import type { CoordinatorRequest, RequestOutcome } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import type { Router } from "./router.ts";
@@ -99,10 +99,10 @@ export class NodeRequests {
     const { node, name, value, dampeningMs } = request;
     const target = this.#config.nodes.find((one) => one.name === node);
     const { cib, standing } = this.#router.kernel;
-    const setsMaintenance = target !== undefined && name === "maintenance" && value !== null;
-    const reason = setsMaintenance ? refuseKeepServices(cib, target, standing?.primary === true) : undefined;
-    if (reason !== undefined) {
-      this.respond(from, request.id, { outcome: "refused", code: "no-quorum", reason });
+    const isMaintenance = target !== undefined && name === "maintenance";
+    const refusal = isMaintenance ? refuseMaintenanceChange(cib, target, value, standing?.primary === true) : undefined;
+    if (refusal !== undefined) {
+      this.respond(from, request.id, refusal);
       return;
     }
 

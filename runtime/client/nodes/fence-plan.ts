@@ -1,6 +1,7 @@
 // Predicts what follows if an operator fences a node.
 
 import { findAnyNode } from "../../model/edits/plan.ts";
+import { leftRunningText } from "../../model/status/format.ts";
 import { orThrow } from "../../os/errors.ts";
 import type { Harm } from "../change/approval.ts";
 import type { Connection } from "../connection.ts";
@@ -24,16 +25,18 @@ export async function planFence(connection: Connection, name: string): Promise<F
   const node = orThrow(findAnyNode((await queryCib(connection)).cib, name)).name;
   const {
     state,
+    leftRunning,
     unfenceable,
     connection: link,
   } = (await readStatus(connection)).nodes.find((one) => one.name === node) ?? {};
   if (state === "offline" || state === "unclean" || (link !== undefined && state === "pending")) {
     const risks =
       unfenceable === undefined ? [] : [{ code: "unfenceable", text: `${node} cannot be fenced. ${unfenceable}` }];
+    const condition = leftRunning === undefined ? `${state} already` : leftRunningText(leftRunning);
     return {
       node,
       risks,
-      warnings: [state === "pending" ? `${node} is not connected.` : `${node} is ${state} already.`],
+      warnings: [`${node} is ${state === "pending" ? "not connected" : condition}.`],
       effects: [],
       harms: [],
     };

@@ -144,7 +144,7 @@ function unavailabilityNote(cib: Element, { nodes }: ClusterStatus, name: string
   if (node.kind !== "member" && (node.state === "offline" || node.state === "unclean")) {
     return `${name} is ${node.state}, ${effect}: "systole status" says why it is not connected.${standby}`;
   }
-  if (node.state === "offline") {
+  if (node.state === "offline" || node.leftRunning !== undefined) {
     return `${name} is offline, ${effect}: start its node there with "systole node CONFIG", or its service.${standby}`;
   }
   if (node.state === "unclean") {

@@ -3,7 +3,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeId } from "../../../runtime/kernel/membership/view.ts";
+import { moveEdits } from "../../../runtime/model/edits/move.ts";
 import { KEPT_SERVICES, nodeRecord } from "../../../runtime/model/records/node-records.ts";
+import { md5Hex } from "../../../runtime/os/md5.ts";
+import { smallestChange } from "../../../runtime/services/scheduler/explain/remedies/smallest-change.ts";
+import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { Cluster } from "./cluster.ts";
 
 const ALL: readonly NodeId[] = [1, 2, 3];
@@ -110,4 +114,39 @@ test("without quorum nothing can be listed, so the maintenance of a node is refu
   cluster.run(1000);
   const answer = cluster.answers.get("r");
   assert.equal(answer?.outcome === "refused" && answer.code, "no-quorum");
+});
+
+for (const value of [null, "false"]) {
+  test(`the maintenance of a node that has left services running cannot become ${value}`, () => {
+    const { cluster } = started("");
+    stopKeepingServices(cluster, 3);
+
+    const about = { id: "r", who: "test", node: "n3", name: "maintenance", value, dampeningMs: 0 };
+    cluster.input(2, { type: "request", request: { request: "attribute", ...about } });
+    cluster.run(10_000);
+
+    const answer = cluster.answers.get("r");
+    assert.equal(answer?.outcome === "refused" && answer.code, "protected");
+    assert.deepEqual(cluster.where("web"), ["n3"]);
+    returns(cluster, 3);
+  });
+}
+
+test("the advice for a node that has left services running is to start it", () => {
+  const { cluster } = started("");
+  stopKeepingServices(cluster, 3);
+  const { cib } = cluster.node(1).machine;
+
+  const { change } = smallestChange({
+    cib,
+    resource: "other",
+    node: "n3",
+    goal: "runs",
+    schedule: (input, options) => schedule(input, { nowEpochSeconds: 0, md5Hex, ...options }),
+  });
+  const advice = JSON.stringify(change?.parts.map(({ text }) => text));
+  assert.match(advice, /start Systole on n3/);
+  assert.doesNotMatch(advice, /maintenance/);
+
+  assert.match(JSON.stringify(moveEdits(cib, "other", { to: "n3" })), /n3 is offline/);
 });

@@ -115,13 +115,21 @@ export function standby({ cib, node: { name } }: Subject): Proposal[] {
   return propose(standbyEdits(cib, name), `put ${name} in standby`, ["standby", name]);
 }
 
+/** It ends when the node returns. Without it, the node would be fenced for the services that it has left running. */
+function isUpgradeMaintenance(state: Element | undefined, { attributes }: Element): boolean {
+  return attributes["name"] === "maintenance" && state?.attributes["in_ccm"] === "false";
+}
+
 /** Ends standby and maintenance, and deletes health attributes. */
 export function makeAvailable(subject: Subject): Proposal[] {
   const { cib } = subject;
   const node = subject.node.name;
-  const transient = below(ofNode(subject), TRANSIENT_PAIRS).flatMap((pair) => {
+  const state = ofNode(subject);
+  const transient = below(state, TRANSIENT_PAIRS).flatMap((pair) => {
     const { name = "", value = "" } = pair.attributes;
     if (name !== "standby" && name !== "maintenance" && !name.startsWith("#health")) return [];
+    if (isUpgradeMaintenance(state, pair)) return [];
+
     const text = `delete the attribute ${name}=${value} of ${node}`;
     return propose([deletion(pair)], text, ["attribute", "delete", node, name, "--transient"]);
   });
@@ -148,7 +156,9 @@ export function join(subject: Subject): Proposal[] {
 
   const state = ofNode(subject);
   const edits = below(state, TRANSIENT_PAIRS)
-    .filter(({ attributes }) => attributes["name"] === "shutdown" || attributes["name"] === "terminate")
+    .filter(
+      (pair) => ["shutdown", "terminate"].includes(pair.attributes["name"] ?? "") || isUpgradeMaintenance(state, pair),
+    )
     .map(deletion);
   const member = { uname: name, in_ccm: "true", crmd: "online", join: "member", expected: "member" };
   if (state === undefined)
