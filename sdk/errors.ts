@@ -89,7 +89,7 @@ export const PLUGIN_ERRORS = {
   "plugin-api": "Use a release of the plugin for this release of Systole, or update Systole.",
   "plugin-duplicate": "Remove one of the two from `plugins` in the node's configuration, or rename it.",
   "plugin-missing":
-    "Install them on this node with `systole plugin add PACKAGE`, from the same package and with the same release of Systole.",
+    "Install it on this node with `systole plugin add PACKAGE`, from the same package and with the same release of Systole.",
   "plugin-fetching": "The node keeps retrying. If this lasts, check the links and the load of the other nodes.",
   "plugin-approval": "Review its permissions, and grant them with `systole plugin approve NAME`.",
   "plugin-trust": "Full trust lets a plugin do all that the node can do: grant it only to code that you have reviewed.",

@@ -1,11 +1,13 @@
 // Backs up the configuration with its history, and restores it to a stopped node.
 
+import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import type { CibVersion } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { secretRecords, secretUsers } from "../model/records/cluster-secrets.ts";
+import { readPluginLock } from "../model/records/plugin-lock.ts";
 import { loadConfig } from "../node/config/config.ts";
 import { listOf } from "../node/config/node-file.ts";
 import { SecretFiles } from "../node/secrets/files.ts";
@@ -26,22 +28,30 @@ export interface BackupSummary {
   readonly changes: number;
 }
 
-/**
- * If `primary` is false, the node had no quorum and newer changes may exist elsewhere. `omittedSecrets`: a backup has
- * the names of the cluster's secrets, but never their values.
- */
+export interface BackupResult extends BackupSummary {
+  /** If false, the node had no quorum, and newer changes may exist elsewhere. */
+  readonly primary: boolean;
+  /** A backup has the names of the cluster's secrets, but never their values. */
+  readonly omittedSecrets: readonly string[];
+  /** It has the digests of added plugins, but not their code. */
+  readonly omittedPlugins: readonly string[];
+}
+
 export async function backup(
   connection: Connection,
   file: string,
   { overwrite = false }: { readonly overwrite?: boolean } = {},
-): Promise<BackupSummary & { readonly primary: boolean; readonly omittedSecrets: readonly string[] }> {
+): Promise<BackupResult> {
   const { cluster, primary, snapshot } = await connection.call("backup", {}, { timeoutMs: BACKUP_TIMEOUT_MS });
   const { node, version: release } = connection.hello;
   if (!snapshot.position.intact)
     throw refused("nothing-stored", `${node} has stored no configuration yet, so there is nothing to back up.`);
   const taken = { cluster, node, release, takenEpochMs: Date.now(), snapshot };
   await writeBackup(resolve(file), taken, overwrite);
-  return { primary, ...summarize(taken), omittedSecrets: [...secretRecords(snapshot.cib).keys()].sort() };
+
+  const omittedSecrets = [...secretRecords(snapshot.cib).keys()].sort();
+  const omittedPlugins = readPluginLock(snapshot.cib).plugins.map(({ name }) => name);
+  return { primary, ...summarize(taken), omittedSecrets, omittedPlugins };
 }
 
 export interface RestoreOptions {
@@ -57,6 +67,8 @@ export interface RestoreSummary extends BackupSummary {
   readonly aside?: string;
   /** The cluster's secrets whose values this node lacks. */
   readonly missingSecrets: readonly string[];
+  /** The added plugins whose code this node lacks. */
+  readonly missingPlugins: readonly string[];
 }
 
 /** Creates the store of the node that `configFile` describes. */
@@ -73,7 +85,15 @@ export async function restore(
   }
   const { aside, cib } = await restoreBackup(config.stateDirectory, taken, overwrite, listOf(config.nodes));
   const missingSecrets = await findMissingSecrets(config.stateDirectory, cib);
-  return { restoredNode: config.self.name, ...summarize(taken), ...given({ aside }), missingSecrets };
+  const missingPlugins = await findMissingPlugins(config.stateDirectory, cib);
+  return { restoredNode: config.self.name, ...summarize(taken), ...given({ aside }), missingSecrets, missingPlugins };
+}
+
+async function findMissingPlugins(stateDirectory: string, cib: Element): Promise<string[]> {
+  const { bundleDirectory, openBundleStore } = await import("../plugin-host/bundling.ts");
+  const store = openBundleStore(bundleDirectory(stateDirectory));
+  const missing = readPluginLock(cib).plugins.filter(({ current }) => !existsSync(store.pathOf(current.sha512)));
+  return missing.map(({ name }) => name);
 }
 
 async function findMissingSecrets(stateDirectory: string, cib: Element): Promise<string[]> {

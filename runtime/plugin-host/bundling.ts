@@ -1,4 +1,4 @@
-// Opening, bundling and checking of plugin packages.
+// Opening, bundling, checking and storing of plugin packages.
 
 export { type Bundle, bundlePackage, digestOf } from "./package/bundler.ts";
 export { moduleProblem, refuseOpenBundle } from "./package/closed.ts";
@@ -15,3 +15,4 @@ export { readTar } from "./package/tarball.ts";
 export { trustedSource } from "./package/trusted.ts";
 export { withWorkspace } from "./package/workspace.ts";
 export { isSandboxGlobal } from "./sandbox/guest/lockdown.ts";
+export { bundleDirectory, openBundleStore } from "./trust/store.ts";

@@ -38,6 +38,10 @@ function isDenial({ code }: PluginError): boolean {
   return code === "permission-denied" || code === "permission-withheld";
 }
 
+function isMissing(error: unknown): error is PluginError {
+  return error instanceof PluginError && (error.code === "plugin-missing" || error.code === "plugin-fetching");
+}
+
 /** Maps an error to an outcome. If the plugin's process has exited, its progress is unknown. */
 export function failureOutcome(error: unknown): AgentOutcome {
   if (error instanceof GuestGone) return { outcome: "unknown", reason: oneLine(error.message) };
@@ -146,7 +150,7 @@ export class PluginAgents {
         }),
       };
     } catch (error) {
-      attempt = { outcome: failureOutcome(error) };
+      attempt = { outcome: failureOutcome(error), ...(isMissing(error) && { missingPlugin: error.message }) };
     }
 
     return {

@@ -25,6 +25,10 @@ function fileName(sha512: string): string {
   return `${Buffer.from(sha512.slice("sha512-".length), "base64").toString("hex")}.mjs`;
 }
 
+export function bundleDirectory(stateDirectory: string): string {
+  return join(stateDirectory, "plugins", "agreed");
+}
+
 export function openBundleStore(directory: string): BundleStore {
   const pathOf = (sha512: string): string => join(directory, fileName(sha512));
 

@@ -9,14 +9,14 @@ import type { PluginHostOptions } from "../types.ts";
 import { AgreedPlugins } from "./agreed.ts";
 import { OwnPlugins } from "./own-plugins.ts";
 import type { Probes } from "./probes.ts";
-import { openBundleStore } from "./store.ts";
+import { bundleDirectory, openBundleStore } from "./store.ts";
 
 export function openAgreed(options: PluginHostOptions, pool: PluginPool, probes: Probes): AgreedPlugins {
   const { nodeName, stateDirectory, signatures, fetchBundle, log, onEvent } = options;
   return new AgreedPlugins({
     nodeName,
     lockFile: join(stateDirectory, "plugins.lock.json"),
-    store: openBundleStore(join(stateDirectory, "plugins", "agreed")),
+    store: openBundleStore(bundleDirectory(stateDirectory)),
     apis: options.apis ?? API_VERSIONS,
     rules: signatures ?? { policy: "off", keys: [] },
     start: pool.start,

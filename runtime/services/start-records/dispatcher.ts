@@ -271,8 +271,8 @@ export class Dispatcher {
 
     // An agent that lacks a parameter can fail in any way. That must not get the node fenced for a service that never
     // started.
-    const obstacle =
-      missingSecret ?? attempt.invalidParameters ?? (isPermanentError(outcome) ? outcome.reason : undefined);
+    const refusal = isPermanentError(outcome) ? outcome.reason : attempt.missingPlugin;
+    const obstacle = missingSecret ?? attempt.invalidParameters ?? refusal;
     if (obstacle !== undefined && !this.#records.mayRun(id))
       return withOutcome(attempt, this.#nothingToStop(call, obstacle));
 

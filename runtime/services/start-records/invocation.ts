@@ -35,6 +35,8 @@ export interface Attempt {
   readonly isHarmless?: boolean;
   /** Why invalid parameters were left out. */
   readonly invalidParameters?: string;
+  /** Why the agent did not run: its code is not on this node. It may still arrive. */
+  readonly missingPlugin?: string;
   /** Why a secret was left out, or replaced by its last value. */
   readonly missingSecret?: string;
   /** That secret had no last value. */

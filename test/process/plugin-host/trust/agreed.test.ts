@@ -316,7 +316,7 @@ test("a node reports a missing bundle, and fetches it from another node", async 
   const missing = node.events.find(({ code }) => code === "plugin-missing");
   assert.match(
     missing?.text ?? "",
-    /^Plugin ocf:systole:lamp does not run on n1: the cluster has agreed on the bundle sha512-\S+, and this node does not have it\. Install them on this node with `systole plugin add PACKAGE`/,
+    /^Plugin ocf:systole:lamp does not run on n1: the cluster has agreed on the bundle sha512-\S+, and this node does not have it\. Install it on this node with `systole plugin add PACKAGE`/,
   );
   there.set(version.sha512, await bundle(SECOND));
   await node.change(approvePluginEdits(node.cib, "lamp", {}));
