@@ -11,6 +11,7 @@ export const RELEASES = [
   { name: "ebed24a", version: "0.1.0", featureLevel: 1, commit: "ebed24a876fb792b3e944f77e46c6c8ec6e9501e" },
   { name: "5ee2072", version: "0.1.0", featureLevel: 4, commit: "5ee2072116c2df9ec8c1fb1c1a6a0d118f163619" },
   { name: "7e4af94", version: "0.1.0", featureLevel: 5, commit: "7e4af942eaaf6ef0a2a1f12592e8b39ff9f01597" },
+  { name: "83d274e", version: "0.2.0", featureLevel: 6, commit: "83d274ec954a3dd5c892b75606d7969670da22af" },
 ] as const;
 
 export type ReleaseName = (typeof RELEASES)[number]["name"];
@@ -43,19 +44,20 @@ export function releaseMissing(...names: readonly ReleaseName[]): string | false
   return absent.length > 0 && `missing: the git history with ${absent.join(", ")} (git fetch --unshallow)`;
 }
 
-/** These are the steps of release 0.1. Later ones need their development dependencies, and `npm run build`. */
 function build(commit: string, tree: string): void {
   const run = (program: string, ...args: string[]) => execFileSync(program, args, { cwd: tree, stdio: "pipe" });
 
   run("git", "-C", PROJECT, "archive", "--output", join(tree, "source.tar"), commit);
   run("tar", "--extract", "--no-same-owner", "--file", "source.tar");
 
-  // Without the compiler, a build omits the type declarations, which take most of its time.
-  const selection = ["--omit=dev", "--include=optional", "--ignore-scripts"];
+  // Without the compiler, a build of 0.1 omits the type declarations, which take most of its time. Later releases
+  // bundle their development dependencies.
+  const isVersion01 = existsSync(join(tree, "runtime/build.mjs"));
+  const selection = [isVersion01 ? "--omit=dev" : "--include=dev", "--include=optional", "--ignore-scripts"];
   run("npm", "ci", "--prefix", tree, ...selection, "--prefer-offline", "--no-audit", "--no-fund");
   // Its install script makes the binary executable.
   run("npm", "rebuild", "--prefix", tree, "deno");
-  run(process.execPath, "runtime/build.mjs");
+  run(process.execPath, isVersion01 ? "runtime/build.mjs" : "runtime/packaging/build/main.mjs");
 
   for (const entry of readdirSync(tree))
     if (!RUNTIME_FILES.includes(entry)) rmSync(join(tree, entry), { recursive: true });

@@ -4,7 +4,7 @@
  * A view operates at the lowest feature level of its members. Nodes drop messages with unknown members, so new ones
  * need a new level.
  */
-export const FEATURE_LEVEL = 6;
+export const FEATURE_LEVEL = 7;
 
 /** The first feature level that has each. */
 export const FEATURES = {

@@ -1,7 +1,7 @@
 // Collects the licences of third-party software: of the libraries in the bundles, and of all that the Debian package
 // and the RPM contain.
 
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
 /** The file in dist/ with the licences of the bundled libraries. */
@@ -11,7 +11,6 @@ interface Manifest {
   readonly name: string;
   readonly version: string;
   readonly license?: string;
-  readonly author?: string | { readonly name: string };
 }
 
 /** Platform packages have no licence file; their parent package has it. */
@@ -34,17 +33,21 @@ function legalTexts(directory: string): string[] {
     .map((file) => readFileSync(join(directory, file), "utf8").trim());
 }
 
+/** The text for a package that is published without one. The Apache License names no author, so our copy serves. */
+function suppliedText(root: string, name: string, license: string): string {
+  const path = license === "Apache-2.0" ? "LICENSE" : `runtime/packaging/licences/${name}.txt`;
+  if (!existsSync(join(root, path)))
+    throw new Error(`${name} has no licence text. Copy it from its project to ${path}.`);
+  return readFileSync(join(root, path), "utf8").trim();
+}
+
 function packageSection(root: string, directory: string): string {
-  const { name, version, license, author }: Manifest = JSON.parse(
-    readFileSync(join(directory, "package.json"), "utf8"),
-  );
+  const { name, version, license }: Manifest = JSON.parse(readFileSync(join(directory, "package.json"), "utf8"));
   if (license === undefined) throw new Error(`${name} ${version} declares no licence, so it cannot be distributed.`);
 
   const owner = BELONGS_TO[name.split("/")[0] ?? ""];
   const texts = legalTexts(owner === undefined ? directory : join(root, "node_modules", owner));
-  const credit = author === undefined ? "" : ` Its author is ${typeof author === "string" ? author : author.name}.`;
-  const declaration = `The package declares the licence ${license}, and has no licence text.${credit}`;
-  return section(`${name} ${version}: ${license}`, texts.join("\n\n") || declaration);
+  return section(`${name} ${version}: ${license}`, texts.join("\n\n") || suppliedText(root, name, license));
 }
 
 /** `files`: the absolute paths of the bundler's inputs. */

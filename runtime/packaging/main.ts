@@ -34,7 +34,8 @@ function mainPackage(programTree: string, version: string, architecture: Archite
     async fill(tree) {
       await $`cp -al ${programTree}/. ${tree}`;
       put(tree, "usr/share/lintian/overrides/systole", join(DEBIAN, "lintian-overrides"));
-      for (const script of ["postinst", "prerm", "postrm"]) put(tree, `DEBIAN/${script}`, join(DEBIAN, script), 0o755);
+      for (const script of ["preinst", "postinst", "prerm", "postrm"])
+        put(tree, `DEBIAN/${script}`, join(DEBIAN, script), 0o755);
     },
   };
 }

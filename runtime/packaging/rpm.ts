@@ -8,10 +8,10 @@ import type { Architecture } from "./architectures.ts";
 import type { BuildOptions } from "./build-package.ts";
 import { COMPLETIONS, CONFFILES, DESCRIPTION, PRIVATE } from "./program-tree.ts";
 import { RECOMMENDS, RPM_REQUIRES } from "./relations.ts";
-import { filesBelow } from "./tree.ts";
+import { filesBelow, put } from "./tree.ts";
 
 /** With all that is in them. */
-const OWNED_DIRECTORIES = ["usr/lib/systole", "usr/share/doc/systole"];
+const OWNED_DIRECTORIES = ["usr/lib/systole", "usr/share/doc/systole", "usr/share/licenses/systole"];
 const ZSH_COMPLETION = "usr/share/zsh/site-functions/_systole";
 const PAYLOADS = { none: "w0.gzdio", xz: "w6T.xzdio" } as const;
 
@@ -40,13 +40,15 @@ Name: systole
 Version: ${version}
 Release: 1
 Summary: ${summary}
-License: Apache-2.0
+License: Apache-2.0 AND LGPL-2.1-or-later
 AutoReqProv: no
 ${RPM_REQUIRES.map((name) => `Requires: ${name}\n`).join("")}Recommends: ${RECOMMENDS.join(", ")}
 
 %description
 ${description.join("\n")}
 
+%pre
+${scriptlet("preinst", "upgrade")}
 %posttrans
 ${scriptlet("postinst", "configure")}
 %preun
@@ -76,6 +78,8 @@ export async function buildRpm(
     await $`cp -al ${program.tree} ${tree}`;
     mkdirSync(join(tree, dirname(ZSH_COMPLETION)));
     renameSync(join(tree, COMPLETIONS.zsh), join(tree, ZSH_COMPLETION));
+    // Only Debian has a shared copy of the text.
+    put(tree, "usr/share/licenses/systole/LICENSE", join(import.meta.dirname, "../../LICENSE"));
     await $`chmod -R u=rwX,go=rX ${tree}`;
 
     const spec = join(work, "systole.spec");

@@ -97,6 +97,11 @@ async function webShowsNode(run: Run, url: string, token: string): Promise<void>
   await eventually(() => status() === "200", `the console at ${url} answers a query`, { state: status });
 }
 
+/** `directory`: "release" for the installed files, "current" for those of the running node. */
+function labelAsOldRelease(run: Run, directory: "release" | "current"): void {
+  run("sed", "-i", `s/"${releaseVersion()}"/"0.1.0"/`, `/usr/lib/systole/${directory}/package.json`);
+}
+
 /** Follows docs/web-access.md. */
 function enableWebTls(run: Run): void {
   const subject = "-subj /CN=console -addext subjectAltName=IP:127.0.0.1";
@@ -120,6 +125,7 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
   // Indexing the manual pages is slow.
   run("rm", "-f", "/var/lib/man-db/auto-update");
   install(main);
+  assert.match(run("zgrep", "-A8", "^saxes ", "/usr/share/doc/systole/third-party-licences.gz"), /Permission to use/);
   assert.equal(run("systole", "--version"), readFileSync(join(ROOT, "dist/version"), "utf8").trim());
   assert.equal(show("ActiveState"), "inactive", "there is no configuration yet");
   assert.equal(run("find", "/etc/systemd", "-name", "systole*"), "", "it is not enabled");
@@ -153,7 +159,8 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
 
   const before = { node: show("MainPID"), program: program() };
   // dpkg takes the same steps for a reinstallation as for a newer version.
-  assert.match(install(main), /systole stop --keep-services && systemctl start systole/);
+  labelAsOldRelease(run, "current");
+  assert.match(install(main), /install 0\.2\.0.*systole stop --keep-services && systemctl start systole/s);
   assert.deepEqual({ node: show("MainPID"), program: program() }, before, "the node runs on with its files");
   await webShowsNode(run, "https://127.0.0.1:7900", token);
   run("rm", "/etc/systole/console.crt", "/etc/systole/console.key");
@@ -207,7 +214,8 @@ test("the RPM has the files of the Debian package, and is upgraded while a servi
   // Debian's own packages are not in this database, so no dependency could be met.
   const manage = (...args: string[]) => run("rpm", "--dbpath", "/var/lib/test-rpm", "--nodeps", ...args);
   const pid = () => run("systemctl", "show", "--value", "--property=MainPID", "systole");
-  manage("--install", rpm);
+  assert.doesNotMatch(manage("--install", rpm), /0\.2\.0/);
+  run("cmp", join(ROOT, "LICENSE"), "/usr/share/licenses/systole/LICENSE");
   assert.equal(manage("--verify", "systole"), "");
   assert.equal(run("stat", "--format=%a %U", "/etc/systole"), "700 root");
   run("cp", one.configPath, "/etc/systole/node.json");
@@ -218,7 +226,8 @@ test("the RPM has the files of the Debian package, and is upgraded while a servi
   const before = { node: pid(), service: await processesOf(cluster, one, "sleep") };
 
   // A reinstallation runs the scripts of an upgrade, also those of the package that goes.
-  assert.match(manage("--reinstall", rpm), /systole stop --keep-services && systemctl start systole/);
+  labelAsOldRelease(run, "release");
+  assert.match(manage("--reinstall", rpm), /install 0\.2\.0.*systole stop --keep-services && systemctl start systole/s);
   assert.deepEqual({ node: pid(), service: await processesOf(cluster, one, "sleep") }, before);
   run("test", "-x", run("readlink", `/proc/${pid()}/exe`));
 

@@ -41,11 +41,10 @@ test("the build lists the licence of every bundled library", () => {
   assert.deepEqual(unlisted([...mapped, ...imported], text), []);
   assert.match(text, /\npreact \S+: MIT\n=+\n\n[^=]+Permission is hereby granted/);
   assert.match(text, /\nundici [^=]+=+[^=]+Ethan Arrowood/, "also a licence in a subdirectory");
-  const bare = text.match(/declares the licence .+, and has no licence text/g) ?? [];
-  assert.ok(bare.length <= 2, "few authors leave the text out");
+  assert.match(text, /\nsaxes \S+: ISC\n=+\n\n[^=]+Permission to use/, "also a text that its package lacks");
 });
 
-test("a bundled library that declares no licence fails the build", (t) => {
+test("a bundled library without a licence, or without its text, fails the build", (t) => {
   const root = mkdtempSync(join(tmpdir(), "systole-licences-"));
   t.after(() => rmSync(root, { recursive: true, force: true }));
   const library = join(root, "node_modules/outer/node_modules/@scope/inner");
@@ -53,6 +52,9 @@ test("a bundled library that declares no licence fails the build", (t) => {
   writeFileSync(join(library, "package.json"), '{ "name": "@scope/inner", "version": "1.0.0" }');
 
   assert.throws(() => bundledLicences(root, [join(library, "lib/index.js")]), /@scope\/inner 1\.0\.0/);
+
+  writeFileSync(join(library, "package.json"), '{ "name": "@scope/inner", "version": "1.0.0", "license": "MIT" }');
+  assert.throws(() => bundledLicences(root, [join(library, "lib/index.js")]), /licences\/@scope\/inner\.txt/);
 });
 
 test("a package lists the licences of Node.js, the dependencies and the bundled libraries", async () => {
