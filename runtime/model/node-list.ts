@@ -4,31 +4,24 @@
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import type { NodeId } from "../kernel/membership/view.ts";
+import { closed } from "./values/schema.ts";
 import { sameText } from "./values/text.ts";
 
 export const MAX_NODES = 64;
 const MAX_LINKS = 8;
 
-const closed = { additionalProperties: false } as const;
-
 /** The pattern for names of clusters, nodes and plugins. */
 export const NAME = "^[A-Za-z0-9]([A-Za-z0-9._-]{0,62}[A-Za-z0-9])?$";
 
-export const nodeEntrySchema = Type.Object(
-  {
-    id: Type.Integer({ minimum: 1, maximum: 2 ** 31 - 1 }),
-    name: Type.String({ pattern: NAME }),
-    votes: Type.Optional(Type.Integer({ minimum: 0, maximum: 100 })),
-    links: Type.Array(
-      Type.Object(
-        { address: Type.String({ minLength: 1 }), port: Type.Integer({ minimum: 1, maximum: 65_535 }) },
-        closed,
-      ),
-      { minItems: 1, maxItems: MAX_LINKS },
-    ),
-  },
-  closed,
-);
+export const nodeEntrySchema = closed({
+  id: Type.Integer({ minimum: 1, maximum: 2 ** 31 - 1 }),
+  name: Type.String({ pattern: NAME }),
+  votes: Type.Optional(Type.Integer({ minimum: 0, maximum: 100 })),
+  links: Type.Array(
+    closed({ address: Type.String({ minLength: 1 }), port: Type.Integer({ minimum: 1, maximum: 65_535 }) }),
+    { minItems: 1, maxItems: MAX_LINKS },
+  ),
+});
 
 export const nodeListSchema = Type.Array(nodeEntrySchema, { minItems: 1, maxItems: MAX_NODES });
 

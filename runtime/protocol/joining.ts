@@ -7,6 +7,7 @@ import type { ConnectionOptions } from "node:tls";
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import { nodeListSchema } from "../model/node-list.ts";
+import { closed } from "../model/values/schema.ts";
 
 /** For both ends. The key exchange is ephemeral. */
 export const JOIN_TLS = {
@@ -27,21 +28,16 @@ export function remoteJoinIdentity(secret: Uint8Array): string {
 export const MAX_JOIN_CHARACTERS = 4 * 1024 * 1024;
 
 const SECRET_BYTES = 24;
-const closed = { additionalProperties: false } as const;
 const key = Type.String({ pattern: "^[0-9a-f]{64}$" });
 const { name, links } = nodeListSchema.items.properties;
 
 /** Without `links`, the connection's source address is used. */
-export const joinRequestSchema = Type.Object(
-  {
-    node: name,
-    links: Type.Array(
-      Type.Object({ address: Type.String(), port: Type.Optional(links.items.properties.port) }, closed),
-      { maxItems: 8 },
-    ),
-  },
-  closed,
-);
+export const joinRequestSchema = closed({
+  node: name,
+  links: Type.Array(closed({ address: Type.String(), port: Type.Optional(links.items.properties.port) }), {
+    maxItems: 8,
+  }),
+});
 
 /** The content of the new node's files, or a refusal. Open to additions. */
 export const joinResponseSchema = Type.Union([
@@ -60,8 +56,8 @@ export type JoinResponse = Static<typeof joinResponseSchema>;
 
 /** A remote node asks who it is, and then hands over the key that its daemon has. */
 export const remoteJoinRequestSchema = Type.Union([
-  Type.Object({ step: Type.Literal("describe") }, closed),
-  Type.Object({ step: Type.Literal("finish"), key }, closed),
+  closed({ step: Type.Literal("describe") }),
+  closed({ step: Type.Literal("finish"), key }),
 ]);
 
 /** `isUncertain`: the key may have been stored. */

@@ -2,12 +2,13 @@
 
 import { Hono } from "hono";
 import * as Type from "typebox";
+import { closed } from "../model/values/schema.ts";
 import type { ApiEnv } from "./context.ts";
 import type { DemoControls } from "./demo-controls.ts";
 import { checkedInput } from "./input.ts";
 
 const ActionSchema = Type.Enum(["kill", "freeze", "resume", "cut", "heal", "restart"]);
-const BodySchema = Type.Object({ node: Type.String() }, { additionalProperties: false });
+const BodySchema = closed({ node: Type.String() });
 
 export function demoRoutes(controls: DemoControls): Hono<ApiEnv> {
   return new Hono<ApiEnv>().post("/:action", async (c) => {

@@ -4,16 +4,14 @@ import { Hono } from "hono";
 import * as Type from "typebox";
 import { readLogs } from "../client/resources/logs.ts";
 import { plainText } from "../model/one-line.ts";
+import { closed } from "../model/values/schema.ts";
 import type { ApiEnv } from "./context.ts";
 import { checkedInput } from "./input.ts";
 
 /** Of each instance on each node. */
 const LINES = 200;
 
-const requestSchema = Type.Object(
-  { resource: Type.String({ minLength: 1, maxLength: 256 }) },
-  { additionalProperties: false },
-);
+const requestSchema = closed({ resource: Type.String({ minLength: 1, maxLength: 256 }) });
 
 export type ServiceLogs = Awaited<ReturnType<typeof readLogs>>;
 

@@ -7,6 +7,7 @@ import { given } from "../kernel/objects.ts";
 import { plainText } from "../model/one-line.ts";
 import { SANDBOXED_KINDS } from "../model/plugin-kinds.ts";
 import { withoutMarked } from "../model/secrets.ts";
+import { closed } from "../model/values/schema.ts";
 import { SystoleError } from "../os/errors.ts";
 import type { ApiResult } from "../protocol/control/schema.ts";
 import type { ApiEnv } from "./context.ts";
@@ -18,15 +19,12 @@ const MAX_POLLS = 4;
 /** The node responds within 5 s, even without calls. */
 const POLL_TIMEOUT_MS = 15_000;
 
-const pollSchema = Type.Object(
-  {
-    kind: Type.Enum(SANDBOXED_KINDS),
-    name: Type.String({ minLength: 1, maxLength: 256 }),
-    /** From the previous response. */
-    cursor: Type.Optional(Type.Object({ node: Type.String(), last: Type.Integer({ minimum: 0 }) })),
-  },
-  { additionalProperties: false },
-);
+const pollSchema = closed({
+  kind: Type.Enum(SANDBOXED_KINDS),
+  name: Type.String({ minLength: 1, maxLength: 256 }),
+  /** From the previous response. */
+  cursor: Type.Optional(Type.Object({ node: Type.String(), last: Type.Integer({ minimum: 0 }) })),
+});
 
 export type TracedCall = ApiResult<"plugin-calls">["calls"][number];
 

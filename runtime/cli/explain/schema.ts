@@ -2,13 +2,13 @@
 // the codes in codes.ts.
 
 import Type, { type Static } from "typebox";
+import { closed } from "../../model/values/schema.ts";
 import { editSchema, patchsetSchema } from "../../protocol/peer/kernel.ts";
 import type { Proven, Same } from "../../protocol/peer/type-equality.ts";
 import { EFFECTS } from "../../services/scheduler/explain.ts";
 import type { Reason } from "../../services/scheduler/mod.ts";
 import type { ExplainData } from "./explain.ts";
 
-const closed = { additionalProperties: false } as const;
 const strings = Type.Array(Type.String());
 
 const reasonFields = {
@@ -28,132 +28,102 @@ const reasonFields = {
 };
 const reasonSchema = Type.Unsafe<Reason>(
   Type.Cyclic(
-    { Reason: Type.Object({ ...reasonFields, because: Type.Optional(Type.Array(Type.Ref("Reason"))) }, closed) },
+    { Reason: closed({ ...reasonFields, because: Type.Optional(Type.Array(Type.Ref("Reason"))) }) },
     "Reason",
   ),
 );
 const flatReasonSchema = Type.Object(reasonFields);
 
-const waitSchema = Type.Object(
-  {
-    operation: Type.String(),
-    operationKey: Type.String(),
-    resource: Type.Optional(Type.String()),
-    node: Type.Optional(Type.String()),
-    code: Type.String({ description: "One of the codes of waiting in codes.ts." }),
-    constraint: Type.Optional(Type.String()),
-  },
-  closed,
-);
+const waitSchema = closed({
+  operation: Type.String(),
+  operationKey: Type.String(),
+  resource: Type.Optional(Type.String()),
+  node: Type.Optional(Type.String()),
+  code: Type.String({ description: "One of the codes of waiting in codes.ts." }),
+  constraint: Type.Optional(Type.String()),
+});
 
-const actionSchema = Type.Object(
-  {
-    operation: Type.String(),
-    operationKey: Type.String(),
-    node: Type.Optional(Type.String()),
-    state: Type.Union([Type.Literal("planned"), Type.Literal("blocked"), Type.Literal("implied")]),
-    because: Type.Array(reasonSchema),
-    waitsFor: Type.Array(waitSchema),
-  },
-  closed,
-);
+const actionSchema = closed({
+  operation: Type.String(),
+  operationKey: Type.String(),
+  node: Type.Optional(Type.String()),
+  state: Type.Union([Type.Literal("planned"), Type.Literal("blocked"), Type.Literal("implied")]),
+  because: Type.Array(reasonSchema),
+  waitsFor: Type.Array(waitSchema),
+});
 
-const effectSchema = Type.Object(
-  {
-    effect: Type.Enum([...EFFECTS]),
-    resource: Type.Optional(Type.String({ description: "Absent when a node is fenced." })),
-    node: Type.String(),
-    to: Type.Optional(Type.String({ description: "Where it moves to." })),
-  },
-  closed,
-);
+const effectSchema = closed({
+  effect: Type.Enum([...EFFECTS]),
+  resource: Type.Optional(Type.String({ description: "Absent when a node is fenced." })),
+  node: Type.String(),
+  to: Type.Optional(Type.String({ description: "Where it moves to." })),
+});
 
-const partSchema = Type.Object(
-  {
-    text: Type.String(),
-    command: Type.Optional(Type.String()),
-    deletes: Type.Optional(Type.String({ description: "Id of the constraint that it deletes." })),
-    edits: Type.Array(editSchema),
-  },
-  closed,
-);
+const partSchema = closed({
+  text: Type.String(),
+  command: Type.Optional(Type.String()),
+  deletes: Type.Optional(Type.String({ description: "Id of the constraint that it deletes." })),
+  edits: Type.Array(editSchema),
+});
 
-const changeSchema = Type.Object(
-  {
-    edits: Type.Array(editSchema),
-    parts: Type.Array(partSchema),
-    effects: Type.Array(effectSchema, { description: "What else happens then, the worst first." }),
-    moreMayMove: Type.Optional(
-      Type.Literal(true, { description: "Other resources may move too, which was not checked." }),
+const changeSchema = closed({
+  edits: Type.Array(editSchema),
+  parts: Type.Array(partSchema),
+  effects: Type.Array(effectSchema, { description: "What else happens then, the worst first." }),
+  moreMayMove: Type.Optional(
+    Type.Literal(true, { description: "Other resources may move too, which was not checked." }),
+  ),
+  patchset: Type.Optional(patchsetSchema),
+});
+
+const goalSchema = closed({
+  goal: Type.Union([Type.Literal("runs"), Type.Literal("promoted"), Type.Literal("absent")]),
+  change: Type.Optional(changeSchema),
+  none: Type.Optional(reasonSchema),
+});
+
+const nodeSchema = closed({
+  node: Type.String(),
+  score: Type.Optional(Type.Integer({ description: "Absent when the node was not in question at all." })),
+  steps: Type.Array(closed({ change: Type.Integer(), score: Type.Integer(), reason: reasonSchema })),
+  excluded: Type.Optional(reasonSchema),
+  changes: Type.Array(goalSchema),
+});
+
+const resourceSchema = closed({
+  resource: Type.String({ description: "Instance id, with :N for instances of clones." }),
+  node: Type.Optional(Type.String({ description: "Where it shall be; absent when it is to be stopped." })),
+  role: Type.String(),
+  activeOn: strings,
+  leftFailed: Type.Optional(
+    Type.Literal(true, { description: "It has failed, and is not recovered: it is blocked or not managed." }),
+  ),
+  room: Type.Optional(
+    closed(
+      { of: Type.String(), most: Type.Integer() },
+      { description: "Of a clone or bundle: what there may be only so many of on a node." },
     ),
-    patchset: Type.Optional(patchsetSchema),
-  },
-  closed,
-);
+  ),
+  because: Type.Array(reasonSchema),
+  nodes: Type.Array(nodeSchema),
+  actions: Type.Array(actionSchema),
+});
 
-const goalSchema = Type.Object(
-  {
-    goal: Type.Union([Type.Literal("runs"), Type.Literal("promoted"), Type.Literal("absent")]),
-    change: Type.Optional(changeSchema),
-    none: Type.Optional(reasonSchema),
-  },
-  closed,
-);
+const nodeViewSchema = closed({
+  node: Type.String(),
+  runs: strings,
+  comes: strings,
+  leaves: strings,
+  could: Type.Array(closed({ resource: Type.String(), score: Type.Integer() })),
+  cannot: strings,
+});
 
-const nodeSchema = Type.Object(
-  {
-    node: Type.String(),
-    score: Type.Optional(Type.Integer({ description: "Absent when the node was not in question at all." })),
-    steps: Type.Array(Type.Object({ change: Type.Integer(), score: Type.Integer(), reason: reasonSchema }, closed)),
-    excluded: Type.Optional(reasonSchema),
-    changes: Type.Array(goalSchema),
-  },
-  closed,
-);
-
-const resourceSchema = Type.Object(
-  {
-    resource: Type.String({ description: "Instance id, with :N for instances of clones." }),
-    node: Type.Optional(Type.String({ description: "Where it shall be; absent when it is to be stopped." })),
-    role: Type.String(),
-    activeOn: strings,
-    leftFailed: Type.Optional(
-      Type.Literal(true, { description: "It has failed, and is not recovered: it is blocked or not managed." }),
-    ),
-    room: Type.Optional(
-      Type.Object(
-        { of: Type.String(), most: Type.Integer() },
-        { ...closed, description: "Of a clone or bundle: what there may be only so many of on a node." },
-      ),
-    ),
-    because: Type.Array(reasonSchema),
-    nodes: Type.Array(nodeSchema),
-    actions: Type.Array(actionSchema),
-  },
-  closed,
-);
-
-const nodeViewSchema = Type.Object(
-  {
-    node: Type.String(),
-    runs: strings,
-    comes: strings,
-    leaves: strings,
-    could: Type.Array(Type.Object({ resource: Type.String(), score: Type.Integer() }, closed)),
-    cannot: strings,
-  },
-  closed,
-);
-
-export const ExplainSchema = Type.Object(
-  {
-    node: Type.Optional(nodeViewSchema),
-    nodeActions: Type.Array(actionSchema),
-    resources: Type.Array(resourceSchema),
-    afterMaintenance: Type.Array(effectSchema, { description: "What waits for the end of a maintenance." }),
-  },
-  closed,
-);
+export const ExplainSchema = closed({
+  node: Type.Optional(nodeViewSchema),
+  nodeActions: Type.Array(actionSchema),
+  resources: Type.Array(resourceSchema),
+  afterMaintenance: Type.Array(effectSchema, { description: "What waits for the end of a maintenance." }),
+});
 
 /** Compile-time proof that the schema matches the output. */
 export type ExplainProofs = [

@@ -7,6 +7,7 @@ import { given } from "../../kernel/objects.ts";
 import { constraintsOf } from "../../model/cib/sections.ts";
 import { constraintText } from "../../model/constraint-text.ts";
 import { constraintOf } from "../../model/edits/constraint-add.ts";
+import { closed } from "../../model/values/schema.ts";
 import { refused } from "../../os/errors.ts";
 import type { Base } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
@@ -14,20 +15,17 @@ import { queryCib } from "../session.ts";
 
 const word = Type.String({ pattern: "^[^\\s-]\\S*$", maxLength: 256 });
 
-export const ConstraintSchema = Type.Object(
-  {
-    subject: word,
-    isSubjectPromoted: Type.Boolean(),
-    verb: Type.Enum(["prefers", "avoids", "never-on", "with", "apart-from", "before"]),
-    /** A node, or the other resource. */
-    target: word,
-    isTargetPromoted: Type.Boolean(),
-    score: Type.Optional(word),
-    /** Of an order. Default: true. */
-    isSymmetrical: Type.Optional(Type.Boolean()),
-  },
-  { additionalProperties: false },
-);
+export const ConstraintSchema = closed({
+  subject: word,
+  isSubjectPromoted: Type.Boolean(),
+  verb: Type.Enum(["prefers", "avoids", "never-on", "with", "apart-from", "before"]),
+  /** A node, or the other resource. */
+  target: word,
+  isTargetPromoted: Type.Boolean(),
+  score: Type.Optional(word),
+  /** Of an order. Default: true. */
+  isSymmetrical: Type.Optional(Type.Boolean()),
+});
 export type Constraint = Type.Static<typeof ConstraintSchema>;
 
 export interface ConstraintForm {

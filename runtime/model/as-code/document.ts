@@ -7,6 +7,7 @@ import { isRecord } from "../../kernel/objects.ts";
 import type { ContainerOptions } from "../cib/container-options.ts";
 import { ALERT_KINDS } from "../edits/alert-kinds.ts";
 import { didYouMean } from "../nearest.ts";
+import { closed } from "../values/schema.ts";
 
 /** `at` is the line and column in the evaluated module; the caller maps it to a source file. */
 export class ConfigFileError extends Error {
@@ -19,7 +20,6 @@ export class ConfigFileError extends Error {
   }
 }
 
-const closed = { additionalProperties: false } as const;
 const values = Type.Record(Type.String(), Type.Union([Type.String(), Type.Number(), Type.Boolean()]));
 /** Nested parts are validated one by one. */
 const parts = Type.Array(Type.Unknown());
@@ -32,116 +32,98 @@ const common = {
   at: Type.Optional(Type.String({ pattern: "^\\d+:\\d+$" })),
 };
 
-const pinSchema = Type.Object(
-  {
-    name: Type.String(),
-    /** Not checked here: the error for a missing or wrong digest names the right one. */
-    sha512: Type.Optional(Type.String()),
-    from: Type.Optional(Type.String({ minLength: 1, maxLength: 512 })),
-    without: Type.Optional(Type.Array(Type.String())),
-    signatures: Type.Optional(Type.Array(Type.String({ pattern: "^[A-Za-z0-9+/]{86}==$" }), { maxItems: 15 })),
-    at: common.at,
-  },
-  closed,
-);
+const pinSchema = closed({
+  name: Type.String(),
+  /** Not checked here: the error for a missing or wrong digest names the right one. */
+  sha512: Type.Optional(Type.String()),
+  from: Type.Optional(Type.String({ minLength: 1, maxLength: 512 })),
+  without: Type.Optional(Type.Array(Type.String())),
+  signatures: Type.Optional(Type.Array(Type.String({ pattern: "^[A-Za-z0-9+/]{86}==$" }), { maxItems: 15 })),
+  at: common.at,
+});
 
-const serviceSchema = Type.Object(
-  {
-    kind: Type.Union([Type.Literal("resource"), Type.Literal("fence-device")]),
-    ...common,
-    agent: Type.String(),
-    plugin: Type.Optional(Type.Unknown()),
-    parameters: values,
-    monitor: Type.Optional(Type.Union([Type.String(), Type.Literal(false)])),
-    timeouts: Type.Optional(Type.Record(Type.String(), Type.String())),
-    operations: Type.Optional(Type.Array(values)),
-    utilization: Type.Optional(values),
-  },
-  closed,
-);
+const serviceSchema = closed({
+  kind: Type.Union([Type.Literal("resource"), Type.Literal("fence-device")]),
+  ...common,
+  agent: Type.String(),
+  plugin: Type.Optional(Type.Unknown()),
+  parameters: values,
+  monitor: Type.Optional(Type.Union([Type.String(), Type.Literal(false)])),
+  timeouts: Type.Optional(Type.Record(Type.String(), Type.String())),
+  operations: Type.Optional(Type.Array(values)),
+  utilization: Type.Optional(values),
+});
 
-const collectionSchema = Type.Object(
-  {
-    kind: Type.Union([Type.Literal("group"), Type.Literal("clone"), Type.Literal("promotable")]),
-    ...common,
-    members: parts,
-  },
-  closed,
-);
+const collectionSchema = closed({
+  kind: Type.Union([Type.Literal("group"), Type.Literal("clone"), Type.Literal("promotable")]),
+  ...common,
+  members: parts,
+});
 
 const count = Type.Integer({ minimum: 0 });
 const portSchema = Type.Union([
   count,
-  Type.Object({ port: count, inside: Type.Optional(count) }, closed),
-  Type.Object({ range: Type.String() }, closed),
+  closed({ port: count, inside: Type.Optional(count) }),
+  closed({ range: Type.String() }),
 ]);
-const storageSchema = Type.Object(
-  {
-    source: Type.String(),
-    target: Type.String(),
-    perReplica: Type.Optional(Type.Boolean()),
-    options: Type.Optional(Type.String()),
-  },
-  closed,
-);
+const storageSchema = closed({
+  source: Type.String(),
+  target: Type.String(),
+  perReplica: Type.Optional(Type.Boolean()),
+  options: Type.Optional(Type.String()),
+});
 
-const bundleSchema = Type.Object(
-  {
-    kind: Type.Literal("bundle"),
-    ...common,
-    image: Type.String(),
-    replicas: Type.Optional(count),
-    replicasPerHost: Type.Optional(count),
-    promoted: Type.Optional(count),
-    command: Type.Optional(Type.String()),
-    network: Type.Optional(Type.String()),
-    options: Type.Optional(Type.String()),
-    firstAddress: Type.Optional(Type.String()),
-    netmask: Type.Optional(count),
-    interface: Type.Optional(Type.String()),
-    controlPort: Type.Optional(count),
-    ports: Type.Optional(Type.Array(portSchema)),
-    storage: Type.Optional(Type.Array(storageSchema)),
-    resource: Type.Optional(Type.Unknown()),
-  },
-  closed,
-);
+const bundleSchema = closed({
+  kind: Type.Literal("bundle"),
+  ...common,
+  image: Type.String(),
+  replicas: Type.Optional(count),
+  replicasPerHost: Type.Optional(count),
+  promoted: Type.Optional(count),
+  command: Type.Optional(Type.String()),
+  network: Type.Optional(Type.String()),
+  options: Type.Optional(Type.String()),
+  firstAddress: Type.Optional(Type.String()),
+  netmask: Type.Optional(count),
+  interface: Type.Optional(Type.String()),
+  controlPort: Type.Optional(count),
+  ports: Type.Optional(Type.Array(portSchema)),
+  storage: Type.Optional(Type.Array(storageSchema)),
+  resource: Type.Optional(Type.Unknown()),
+});
 
-const elementSchema = Type.Object(
-  { kind: Type.Literal("element"), name: Type.String(), attributes: values, children: parts, at: common.at },
-  closed,
-);
+const elementSchema = closed({
+  kind: Type.Literal("element"),
+  name: Type.String(),
+  attributes: values,
+  children: parts,
+  at: common.at,
+});
 
-const alertSchema = Type.Object(
-  {
-    kind: Type.Literal("alert"),
-    ...common,
-    path: Type.String(),
-    plugin: Type.Optional(Type.Unknown()),
-    to: Type.Optional(Type.Array(Type.String())),
-    about: Type.Optional(Type.Array(Type.Enum(ALERT_KINDS))),
-    failuresOnly: Type.Optional(Type.Boolean()),
-    parameters: Type.Optional(values),
-  },
-  closed,
-);
+const alertSchema = closed({
+  kind: Type.Literal("alert"),
+  ...common,
+  path: Type.String(),
+  plugin: Type.Optional(Type.Unknown()),
+  to: Type.Optional(Type.Array(Type.String())),
+  about: Type.Optional(Type.Array(Type.Enum(ALERT_KINDS))),
+  failuresOnly: Type.Optional(Type.Boolean()),
+  parameters: Type.Optional(values),
+});
 
-const nodeSchema = Type.Object({ attributes: Type.Optional(values), utilization: Type.Optional(values) }, closed);
+const nodeSchema = closed({ attributes: Type.Optional(values), utilization: Type.Optional(values) });
 
-const clusterSchema = Type.Object(
-  {
-    kind: Type.Literal("cluster"),
-    plugins: Type.Optional(parts),
-    resources: Type.Optional(parts),
-    constraints: Type.Optional(parts),
-    alerts: Type.Optional(parts),
-    properties: Type.Optional(values),
-    defaults: Type.Optional(values),
-    nodes: Type.Optional(Type.Record(Type.String(), nodeSchema)),
-    more: Type.Optional(parts),
-  },
-  closed,
-);
+const clusterSchema = closed({
+  kind: Type.Literal("cluster"),
+  plugins: Type.Optional(parts),
+  resources: Type.Optional(parts),
+  constraints: Type.Optional(parts),
+  alerts: Type.Optional(parts),
+  properties: Type.Optional(values),
+  defaults: Type.Optional(values),
+  nodes: Type.Optional(Type.Record(Type.String(), nodeSchema)),
+  more: Type.Optional(parts),
+});
 
 export type Values = Static<typeof values>;
 export type Pin = Static<typeof pinSchema>;

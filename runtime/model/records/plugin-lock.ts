@@ -10,6 +10,7 @@ import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { configSection } from "../cib/sections.ts";
 import { SANDBOXED_KINDS } from "../plugin-kinds.ts";
+import { closed } from "../values/schema.ts";
 import { tryParseJson } from "../values/text.ts";
 
 export const LOCK_PREFIX = "systole-plugin-";
@@ -19,33 +20,29 @@ export const MAX_ENTRY_CHARACTERS = 65_536;
 
 export const MAX_LOCKED_PLUGINS = 256;
 
-const closed = { additionalProperties: false } as const;
 const text = (maxLength: number) => Type.String({ minLength: 1, maxLength });
 
 /** Patterns by kind of permission, as in the plugin's manifest. */
 const permissionsSchema = Type.Record(Type.String({ maxLength: 64 }), Type.Array(text(1024), { maxItems: 256 }));
 
-const versionSchema = Type.Object(
-  {
-    /** `sha512-` and the digest of the bundle in base64. */
-    sha512: Type.String({ pattern: "^sha512-[A-Za-z0-9+/]{86}==$" }),
-    api: Type.Integer({ minimum: 1, maximum: 1_000 }),
-    /** The package version, if declared. */
-    version: Type.Optional(text(64)),
-    /** Its origin, for display. */
-    source: text(512),
-    permissions: permissionsSchema,
-    /** Granted permissions. Absent until approved; the plugin does not run before that. */
-    grants: Type.Optional(permissionsSchema),
-    /** Take over even if its monitor results differ from the previous version's, at the operator's request. */
-    unproven: Type.Optional(Type.Literal(true)),
-    /** Detached Ed25519 signatures of the bundle's SHA-512, in base64. */
-    signatures: Type.Optional(Type.Array(Type.String({ pattern: "^[A-Za-z0-9+/]{86}==$" }), { maxItems: 16 })),
-  },
-  closed,
-);
+const versionSchema = closed({
+  /** `sha512-` and the digest of the bundle in base64. */
+  sha512: Type.String({ pattern: "^sha512-[A-Za-z0-9+/]{86}==$" }),
+  api: Type.Integer({ minimum: 1, maximum: 1_000 }),
+  /** The package version, if declared. */
+  version: Type.Optional(text(64)),
+  /** Its origin, for display. */
+  source: text(512),
+  permissions: permissionsSchema,
+  /** Granted permissions. Absent until approved; the plugin does not run before that. */
+  grants: Type.Optional(permissionsSchema),
+  /** Take over even if its monitor results differ from the previous version's, at the operator's request. */
+  unproven: Type.Optional(Type.Literal(true)),
+  /** Detached Ed25519 signatures of the bundle's SHA-512, in base64. */
+  signatures: Type.Optional(Type.Array(Type.String({ pattern: "^[A-Za-z0-9+/]{86}==$" }), { maxItems: 16 })),
+});
 
-const entrySchema = Type.Object({ ...versionSchema.properties, previous: Type.Optional(versionSchema) }, closed);
+const entrySchema = closed({ ...versionSchema.properties, previous: Type.Optional(versionSchema) });
 
 type Immutable<T> = T extends readonly (infer Item)[]
   ? readonly Immutable<Item>[]

@@ -1,29 +1,26 @@
 // Schema of the readiness assessment, as the nodes exchange it and the status shows it. See docs/readiness.md.
 
 import Type, { type Static } from "typebox";
+import { closed } from "../values/schema.ts";
 
 export const MAX_READINESS_CHARACTERS = 2_000;
 export const MAX_FAULTS = 50;
 export const MAX_LOSSES = 1_024;
 
-const closed = { additionalProperties: false } as const;
 const text = Type.String({ maxLength: MAX_READINESS_CHARACTERS });
 
 const VerdictSchema = Type.Enum(["survives", "fails", "unknown"]);
 export type Verdict = Static<typeof VerdictSchema>;
 
-const FaultSchema = Type.Object(
-  {
-    code: Type.String({ maxLength: 64 }),
-    text,
-    command: Type.String({ maxLength: MAX_READINESS_CHARACTERS, description: "Helps to diagnose it." }),
-    node: Type.Optional(text),
-  },
-  closed,
-);
+const FaultSchema = closed({
+  code: Type.String({ maxLength: 64 }),
+  text,
+  command: Type.String({ maxLength: MAX_READINESS_CHARACTERS, description: "Helps to diagnose it." }),
+  node: Type.Optional(text),
+});
 export type Fault = Static<typeof FaultSchema>;
 
-export const ReadinessSchema = Type.Object(
+export const ReadinessSchema = closed(
   {
     verdict: VerdictSchema,
     text,
@@ -35,7 +32,7 @@ export const ReadinessSchema = Type.Object(
       }),
     ),
     losses: Type.Immutable(
-      Type.Array(Type.Object({ node: text, verdict: VerdictSchema, text }, closed), {
+      Type.Array(closed({ node: text, verdict: VerdictSchema, text }), {
         maxItems: MAX_LOSSES,
         description: "The outcome of the loss of each online node.",
       }),
@@ -47,6 +44,6 @@ export const ReadinessSchema = Type.Object(
       }),
     ),
   },
-  { ...closed, description: "Whether the cluster survives the loss of any one node." },
+  { description: "Whether the cluster survives the loss of any one node." },
 );
 export type Readiness = Static<typeof ReadinessSchema>;

@@ -8,6 +8,7 @@ import * as Type from "typebox";
 import type { Datagram } from "../../kernel/membership/datagram.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { FEATURES } from "../../kernel/release.ts";
+import { closed } from "../../model/values/schema.ts";
 import { createCodec, type Decoded } from "../../protocol/codec.ts";
 import { createDatagramCodec } from "../../protocol/codec-datagram.ts";
 import { count } from "../../protocol/peer/kernel.ts";
@@ -24,20 +25,17 @@ const MAX_PARTS = 256;
 /** Incomplete datagrams kept for each sender: two for each of the maximum number of links. */
 const MAX_INCOMPLETE = 16;
 
-const partSchema = Type.Object(
-  {
-    type: Type.Literal("part"),
-    /** Counts the sender's split datagrams. */
-    id: count,
-    index: Type.Integer({ minimum: 0, maximum: MAX_PARTS - 1 }),
-    of: Type.Integer({ minimum: 2, maximum: MAX_PARTS }),
-    bytes: Type.Refine(
-      Type.Unsafe<Uint8Array>({}),
-      (value) => value instanceof Uint8Array && value.length <= DATAGRAM_BYTES,
-    ),
-  },
-  { additionalProperties: false },
-);
+const partSchema = closed({
+  type: Type.Literal("part"),
+  /** Counts the sender's split datagrams. */
+  id: count,
+  index: Type.Integer({ minimum: 0, maximum: MAX_PARTS - 1 }),
+  of: Type.Integer({ minimum: 2, maximum: MAX_PARTS }),
+  bytes: Type.Refine(
+    Type.Unsafe<Uint8Array>({}),
+    (value) => value instanceof Uint8Array && value.length <= DATAGRAM_BYTES,
+  ),
+});
 
 type Part = Type.Static<typeof partSchema>;
 

@@ -15,6 +15,7 @@ import { snapshotOf } from "../../kernel/cib/log.ts";
 import type { LogSnapshot } from "../../kernel/messages.ts";
 import type { NodeList } from "../../model/node-list.ts";
 import { restoredSnapshot } from "../../model/restore.ts";
+import { closed } from "../../model/values/schema.ts";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { readFileBounded } from "../../os/bounded-read.ts";
 import { epochMs } from "../../os/clock.ts";
@@ -41,21 +42,14 @@ export interface Backup {
   readonly snapshot: LogSnapshot;
 }
 
-const closed = { additionalProperties: false } as const;
-const headSchema = Type.Object(
-  { format: Type.Literal(FORMAT), version: Type.Integer(), sha256: Type.String() },
-  closed,
-);
-const bodySchema = Type.Object(
-  {
-    cluster: Type.String(),
-    node: Type.String(),
-    release: Type.String(),
-    takenEpochMs: Type.Integer({ minimum: 0 }),
-    snapshot: logSnapshotSchema,
-  },
-  closed,
-);
+const headSchema = closed({ format: Type.Literal(FORMAT), version: Type.Integer(), sha256: Type.String() });
+const bodySchema = closed({
+  cluster: Type.String(),
+  node: Type.String(),
+  release: Type.String(),
+  takenEpochMs: Type.Integer({ minimum: 0 }),
+  snapshot: logSnapshotSchema,
+});
 
 function checksum(text: string): string {
   return createHash("sha256").update(text).digest("hex");

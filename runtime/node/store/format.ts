@@ -8,6 +8,7 @@ import { Compile } from "typebox/schema";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { LogSnapshot, StoreRecord } from "../../kernel/messages.ts";
 import { requiredLevel } from "../../model/records/required-level.ts";
+import { closed } from "../../model/values/schema.ts";
 import { logEntrySchema, logSnapshotSchema } from "../../protocol/peer/kernel.ts";
 
 /** The latest version. A store of a later one is left untouched. */
@@ -24,18 +25,14 @@ export interface FileHeader {
   readonly base: LogBase;
 }
 
-const closed = { additionalProperties: false } as const;
 const whole = Type.Integer({ minimum: 0 });
-const nodeIncarnation = Type.Object({ id: whole, incarnation: whole }, closed);
+const nodeIncarnation = closed({ id: whole, incarnation: whole });
 const recordsSchema = Type.Array(
   Type.Union([
-    Type.Object({ record: Type.Literal("entry"), entry: logEntrySchema }, closed),
-    Type.Object(
-      { record: Type.Literal("promise"), primaryNumber: whole, members: Type.Array(nodeIncarnation) },
-      closed,
-    ),
-    Type.Object({ record: Type.Literal("adopt"), primaryNumber: whole }, closed),
-    Type.Object({ record: Type.Literal("whole"), snapshot: logSnapshotSchema }, closed),
+    closed({ record: Type.Literal("entry"), entry: logEntrySchema }),
+    closed({ record: Type.Literal("promise"), primaryNumber: whole, members: Type.Array(nodeIncarnation) }),
+    closed({ record: Type.Literal("adopt"), primaryNumber: whole }),
+    closed({ record: Type.Literal("whole"), snapshot: logSnapshotSchema }),
   ]),
 );
 const headerSchema = Type.Object({

@@ -6,21 +6,19 @@
 
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
+import { closed } from "../../model/values/schema.ts";
 import { inDirectory, type StoreFiles } from "./files.ts";
 import { FIRST_SUM, type Frame, makeFrame, readFrames } from "./frames.ts";
 
 /** File name in the store's directory. */
 export const MARK = "synced";
 
-const markSchema = Type.Object(
-  {
-    generation: Type.Integer({ minimum: 1 }),
-    /** End offset and hexadecimal checksum of the log's last synced frame. */
-    end: Type.Integer({ minimum: 1 }),
-    sum: Type.String(),
-  },
-  { additionalProperties: false },
-);
+const markSchema = closed({
+  generation: Type.Integer({ minimum: 1 }),
+  /** End offset and hexadecimal checksum of the log's last synced frame. */
+  end: Type.Integer({ minimum: 1 }),
+  sum: Type.String(),
+});
 const markCheck = Compile(markSchema);
 
 export type Mark = Type.Static<typeof markSchema>;

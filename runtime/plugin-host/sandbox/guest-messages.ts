@@ -4,100 +4,67 @@
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import { Compile } from "typebox/compile";
+import { closed } from "../../model/values/schema.ts";
 import { MAGIC, PROTOCOL_VERSION } from "./wire.ts";
 
-const strict = { additionalProperties: false };
 const id = Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER });
 const version = { jsonrpc: Type.Literal("2.0") };
 
-const readySchema = Type.Object(
-  {
-    ...version,
-    method: Type.Literal("ready"),
-    params: Type.Object(
-      {
-        magic: Type.Literal(MAGIC),
-        protocol: Type.Literal(PROTOCOL_VERSION),
-        runtime: Type.String({ maxLength: 100 }),
-      },
-      strict,
-    ),
-  },
-  strict,
-);
+const readySchema = closed({
+  ...version,
+  method: Type.Literal("ready"),
+  params: closed({
+    magic: Type.Literal(MAGIC),
+    protocol: Type.Literal(PROTOCOL_VERSION),
+    runtime: Type.String({ maxLength: 100 }),
+  }),
+});
 
 /** The method's arguments are checked in host-calls.ts. */
-const requestSchema = Type.Object(
-  {
-    ...version,
-    id,
-    method: Type.String({ maxLength: 40 }),
-    params: Type.Object({ call: id, arguments: Type.Array(Type.Unknown(), { maxItems: 8 }) }, strict),
-  },
-  strict,
-);
+const requestSchema = closed({
+  ...version,
+  id,
+  method: Type.String({ maxLength: 40 }),
+  params: closed({ call: id, arguments: Type.Array(Type.Unknown(), { maxItems: 8 }) }),
+});
 
-const resultSchema = Type.Object({ ...version, id, result: Type.Unknown() }, strict);
+const resultSchema = closed({ ...version, id, result: Type.Unknown() });
 
-const failureSchema = Type.Object(
-  {
-    ...version,
-    id,
-    error: Type.Object(
-      {
-        code: Type.Integer(),
-        message: Type.String({ maxLength: 8_192 }),
-        data: Type.Optional(Type.Object({ code: Type.String({ maxLength: 40 }) }, strict)),
-      },
-      strict,
-    ),
-  },
-  strict,
-);
+const failureSchema = closed({
+  ...version,
+  id,
+  error: closed({
+    code: Type.Integer(),
+    message: Type.String({ maxLength: 8_192 }),
+    data: Type.Optional(closed({ code: Type.String({ maxLength: 40 }) })),
+  }),
+});
 
-const logSchema = Type.Object(
-  {
-    ...version,
-    method: Type.Literal("log"),
-    params: Type.Object(
-      {
-        call: Type.Optional(id),
-        level: Type.Enum(["debug", "info", "warn", "error"]),
-        text: Type.String(),
-      },
-      strict,
-    ),
-  },
-  strict,
-);
+const logSchema = closed({
+  ...version,
+  method: Type.Literal("log"),
+  params: closed({
+    call: Type.Optional(id),
+    level: Type.Enum(["debug", "info", "warn", "error"]),
+    text: Type.String(),
+  }),
+});
 
-const pongSchema = Type.Object(
-  { ...version, method: Type.Literal("pong"), params: Type.Object({ serial: id }, strict) },
-  strict,
-);
+const pongSchema = closed({ ...version, method: Type.Literal("pong"), params: closed({ serial: id }) });
 
-const begunSchema = Type.Object(
-  { ...version, method: Type.Literal("begun"), params: Type.Object({ call: id }, strict) },
-  strict,
-);
+const begunSchema = closed({ ...version, method: Type.Literal("begun"), params: closed({ call: id }) });
 
-const datagramSchema = Type.Object(
-  {
-    ...version,
-    method: Type.Literal("udp.send"),
-    params: Type.Object(
-      {
-        call: id,
-        socket: id,
-        bytes: Type.String({ maxLength: 90_000 }),
-        address: Type.String({ maxLength: 100 }),
-        port: Type.Integer({ minimum: 1, maximum: 65_535 }),
-      },
-      strict,
-    ),
-  },
-  strict,
-);
+const datagramSchema = closed({
+  ...version,
+  method: Type.Literal("udp.send"),
+  params: closed({
+    call: id,
+    socket: id,
+    bytes: Type.String({ maxLength: 90_000 }),
+    address: Type.String({ maxLength: 100 }),
+    port: Type.Integer({ minimum: 1, maximum: 65_535 }),
+  }),
+});
 
 type Params<Schema extends Type.TSchema> = Static<Schema> extends { params: infer P } ? P : never;
 

@@ -4,17 +4,9 @@
 import * as Type from "typebox";
 import { AgentError, type Permissions } from "../../../sdk/mod.ts";
 import { LIMIT_NAMES } from "../../../sdk/process-limits.ts";
+import { closed } from "../../model/values/schema.ts";
 import type { HostContext } from "../capabilities/context.ts";
-import {
-  env,
-  fromBase64,
-  type GuestSockets,
-  type HostMethod,
-  method,
-  strict,
-  tlsOptions,
-  toBase64,
-} from "./host-method.ts";
+import { env, fromBase64, type GuestSockets, type HostMethod, method, tlsOptions, toBase64 } from "./host-method.ts";
 import { IO_METHODS } from "./stream-calls.ts";
 
 type Capability =
@@ -60,70 +52,55 @@ function granted<Name extends Capability>(
 
 const { Array: List, Boolean: Flag, Integer, Object: Form, Optional, Record: Dictionary, String: Text, Union } = Type;
 const stringList = List(Text());
-const identity = Form({ pid: Integer(), startTicks: Integer(), bootId: Text() }, strict);
+const identity = closed({ pid: Integer(), startTicks: Integer(), bootId: Text() });
 const identities = List(identity, { maxItems: 65_536 });
 
-const runOptions = Form(
-  {
-    env,
-    input: Optional(Text()),
-    directory: Optional(Text()),
-    allowFailure: Optional(Flag()),
-    user: Optional(Text()),
-    timeoutMs: Optional(Type.Number()),
-  },
-  strict,
-);
+const runOptions = closed({
+  env,
+  input: Optional(Text()),
+  directory: Optional(Text()),
+  allowFailure: Optional(Flag()),
+  user: Optional(Text()),
+  timeoutMs: Optional(Type.Number()),
+});
 const limit = Union([Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER }), Type.Literal("unlimited")]);
-const daemonOptions = Form(
-  {
-    env,
-    directory: Optional(Text()),
-    logFile: Optional(Text()),
-    user: Optional(Text()),
-    group: Optional(Text()),
-    limits: Optional(Type.Partial(Dictionary(Type.Enum(LIMIT_NAMES), limit), strict)),
-  },
-  strict,
-);
-const daemonStop = Form(
-  {
-    signal: Optional(Text()),
-    to: Optional(Type.Enum(["group", "leader"])),
-    graceMs: Optional(Integer({ minimum: 0 })),
-  },
-  strict,
-);
-const attributeOptions = Form({ dampeningMs: Optional(Integer({ minimum: 0, maximum: 2_147_483_647 })) }, strict);
+const daemonOptions = closed({
+  env,
+  directory: Optional(Text()),
+  logFile: Optional(Text()),
+  user: Optional(Text()),
+  group: Optional(Text()),
+  limits: Optional(Type.Partial(Dictionary(Type.Enum(LIMIT_NAMES), limit), { additionalProperties: false })),
+});
+const daemonStop = closed({
+  signal: Optional(Text()),
+  to: Optional(Type.Enum(["group", "leader"])),
+  graceMs: Optional(Integer({ minimum: 0 })),
+});
+const attributeOptions = closed({ dampeningMs: Optional(Integer({ minimum: 0, maximum: 2_147_483_647 })) });
 const tls = Optional(tlsOptions);
-const fetchOptions = Form(
-  {
-    method: Optional(Text()),
-    headers: Optional(Dictionary(Text(), Text())),
-    body: Optional(Text()),
-    timeoutMs: Optional(Integer({ minimum: 1, maximum: 2_147_483_647 })),
-    tls,
-  },
-  strict,
-);
+const fetchOptions = closed({
+  method: Optional(Text()),
+  headers: Optional(Dictionary(Text(), Text())),
+  body: Optional(Text()),
+  timeoutMs: Optional(Integer({ minimum: 1, maximum: 2_147_483_647 })),
+  tls,
+});
 const cipherArguments = Form({
   cipher: Type.Enum(["des-cbc", "aes-128-cfb", "aes-192-cfb", "aes-256-cfb"]),
   key: Text(),
   iv: Text(),
   bytes: Text(),
 });
-const processQuery = Union([Form({ marker: Text() }, strict), Form({ identities }, strict)]);
-const udpGroup = Form({ address: Text(), device: Text() }, strict);
-const bindAddress = Form(
-  {
-    address: Text(),
-    port: Integer({ minimum: 0, maximum: 65_535 }),
-    groups: Optional(List(udpGroup, { maxItems: 20 })),
-    device: Optional(Text()),
-    hops: Optional(Integer({ minimum: 0, maximum: 255 })),
-  },
-  strict,
-);
+const processQuery = Union([closed({ marker: Text() }), closed({ identities })]);
+const udpGroup = closed({ address: Text(), device: Text() });
+const bindAddress = closed({
+  address: Text(),
+  port: Integer({ minimum: 0, maximum: 65_535 }),
+  groups: Optional(List(udpGroup, { maxItems: 20 })),
+  device: Optional(Text()),
+  hops: Optional(Integer({ minimum: 0, maximum: 255 })),
+});
 
 const METHODS: readonly HostMethod[] = [
   ...IO_METHODS,

@@ -6,6 +6,7 @@ import { Compile, type Validator } from "typebox/compile";
 import { AgentError, type UdpSocket } from "../../../sdk/mod.ts";
 import { isRecord } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
+import { closed } from "../../model/values/schema.ts";
 import type { HostContext } from "../capabilities/context.ts";
 
 /** A call's UDP sockets, by the guest's numbers. */
@@ -82,32 +83,28 @@ export function method<Schema extends TObject>(
   return { name, answer: response, trace };
 }
 
-export const strict = { additionalProperties: false };
 export const env = Type.Optional(Type.Record(Type.String(), Type.String()));
 
 const text = Type.Optional(Type.String());
 const flag = Type.Optional(Type.Boolean());
 const tlsVersion = Type.Optional(Type.Enum(["TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"]));
 const algorithms = Type.Optional(Type.String({ minLength: 1, maxLength: 8_192 }));
-export const tlsOptions = Type.Object(
-  {
-    ca: text,
-    pinSha256: text,
-    serverName: text,
-    cert: text,
-    key: text,
-    passphrase: text,
-    verify: flag,
-    verifyName: flag,
-    minVersion: tlsVersion,
-    maxVersion: tlsVersion,
-    ciphers: algorithms,
-    ecdhCurve: algorithms,
-    sigalgs: algorithms,
-    minDHSize: Type.Optional(Type.Integer({ minimum: 1, maximum: 65_536 })),
-    unsafeRenegotiation: flag,
-    legacy: flag,
-    alpn: Type.Optional(Type.Array(Type.String({ minLength: 1, maxLength: 255 }), { maxItems: 16 })),
-  },
-  strict,
-);
+export const tlsOptions = closed({
+  ca: text,
+  pinSha256: text,
+  serverName: text,
+  cert: text,
+  key: text,
+  passphrase: text,
+  verify: flag,
+  verifyName: flag,
+  minVersion: tlsVersion,
+  maxVersion: tlsVersion,
+  ciphers: algorithms,
+  ecdhCurve: algorithms,
+  sigalgs: algorithms,
+  minDHSize: Type.Optional(Type.Integer({ minimum: 1, maximum: 65_536 })),
+  unsafeRenegotiation: flag,
+  legacy: flag,
+  alpn: Type.Optional(Type.Array(Type.String({ minLength: 1, maxLength: 255 }), { maxItems: 16 })),
+});

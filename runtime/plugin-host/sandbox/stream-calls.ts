@@ -4,9 +4,10 @@ import * as Type from "typebox";
 import { RECORD_TYPES } from "../../../sdk/grants/names.ts";
 import { AgentError, type Connection, type Listener, type Subprocess } from "../../../sdk/mod.ts";
 import { isRecord } from "../../kernel/objects.ts";
+import { closed } from "../../model/values/schema.ts";
 import { FILE_LIMIT_BYTES, tooLarge } from "../capabilities/files/files.ts";
 import { type Handle, Handles } from "./handles.ts";
-import { env, fromBase64, type HostMethod, method, strict, type Trace, tlsOptions, toBase64 } from "./host-method.ts";
+import { env, fromBase64, type HostMethod, method, type Trace, tlsOptions, toBase64 } from "./host-method.ts";
 import { RequestBody } from "./request-body.ts";
 
 const { Array: List, Boolean: Flag, Integer, Object: Form, Optional, String: Text } = Type;
@@ -20,30 +21,30 @@ const programOptions = {
   user: Optional(Text()),
   awaitedOutput: Optional(List(Type.Enum(["stdout", "stderr"]), { maxItems: 2 })),
 };
-const shellOptions = Form({ ...programOptions, posix: Optional(Flag()) }, strict);
-const spawnOptions = Form({ ...programOptions, pipeline: Optional(List(List(Text()), { maxItems: 64 })) }, strict);
+const shellOptions = closed({ ...programOptions, posix: Optional(Flag()) });
+const spawnOptions = closed({ ...programOptions, pipeline: Optional(List(List(Text()), { maxItems: 64 })) });
 const timeoutMs = Optional(Integer({ minimum: 1, maximum: 2_147_483_647 }));
 const route = { localAddress: Optional(Text({ maxLength: 255 })), family: Optional(Type.Enum([4, 6])) };
-const peer = Form(
-  { host: Text({ maxLength: 255 }), port: Integer({ minimum: 1, maximum: 65_535 }), tls, timeoutMs, ...route },
-  strict,
-);
-const local = Form({ address: Text({ maxLength: 255 }), port: Integer({ minimum: 0, maximum: 65_535 }) }, strict);
+const peer = closed({
+  host: Text({ maxLength: 255 }),
+  port: Integer({ minimum: 1, maximum: 65_535 }),
+  tls,
+  timeoutMs,
+  ...route,
+});
+const local = closed({ address: Text({ maxLength: 255 }), port: Integer({ minimum: 0, maximum: 65_535 }) });
 const writeOptions = Optional(
-  Form(
-    {
-      mode: Optional(Integer()),
-      append: Optional(Flag()),
-      exclusive: Optional(Flag()),
-      preserve: Optional(Flag()),
-      flush: Optional(Flag()),
-      series: Optional(Text({ maxLength: 64 })),
-    },
-    strict,
-  ),
+  closed({
+    mode: Optional(Integer()),
+    append: Optional(Flag()),
+    exclusive: Optional(Flag()),
+    preserve: Optional(Flag()),
+    flush: Optional(Flag()),
+    series: Optional(Text({ maxLength: 64 })),
+  }),
 );
 const headers = Optional(List(Type.Tuple([Text(), Text()])));
-const httpOptions = Form({ method: Optional(Text()), headers, tls, socketPath: Optional(Text()), ...route }, strict);
+const httpOptions = closed({ method: Optional(Text()), headers, tls, socketPath: Optional(Text()), ...route });
 /** A name, or a number other than the one with which chown(2) changes nothing. */
 const account = Optional(Type.Union([Text({ maxLength: 255 }), Integer({ minimum: 0, maximum: 2 ** 32 - 2 })]));
 
@@ -95,7 +96,7 @@ const FILE_METHODS: readonly HostMethod[] = [
   method("fs.list", Form({ path }), ({ io }, { path }) => io().fs.list(path)),
   method(
     "fs.stat",
-    Form({ path, options: Optional(Form({ followLinks: Optional(Flag()) }, strict)) }),
+    Form({ path, options: Optional(closed({ followLinks: Optional(Flag()) })) }),
     ({ io }, { path, options }) => io().fs.stat(path, options),
     WITHOUT_DETAILS,
   ),
@@ -132,16 +133,14 @@ const FILE_METHODS: readonly HostMethod[] = [
   method("fs.remove", Form({ path }), ({ io }, { path }) => io().fs.remove(path)),
   method(
     "fs.makeDirectory",
-    Form({ path, options: Optional(Form({ mode: Optional(Integer()), recursive: Optional(Flag()) }, strict)) }),
+    Form({ path, options: Optional(closed({ mode: Optional(Integer()), recursive: Optional(Flag()) })) }),
     ({ io }, { path, options }) => io().fs.makeDirectory(path, options),
   ),
   method("fs.removeDirectory", Form({ path }), ({ io }, { path }) => io().fs.removeDirectory(path)),
   method("fs.rename", Form({ from: path, to: path }), ({ io }, { from, to }) => io().fs.rename(from, to)),
   method("fs.chmod", Form({ path, mode: Integer() }), ({ io }, { path, mode }) => io().fs.chmod(path, mode)),
-  method(
-    "fs.chown",
-    Form({ path, owner: Form({ user: account, group: account }, strict) }),
-    ({ io }, { path, owner }) => io().fs.chown(path, owner),
+  method("fs.chown", Form({ path, owner: closed({ user: account, group: account }) }), ({ io }, { path, owner }) =>
+    io().fs.chown(path, owner),
   ),
   method("fs.removeExisting", Form({ path, type: Type.Enum(["file", "directory"]) }), ({ io }, { path, type }) =>
     io().fs.removeExisting(path, type),
@@ -252,16 +251,13 @@ const NETWORK_METHODS: readonly HostMethod[] = [
 ];
 
 const name = Text({ maxLength: 255 });
-const lookupOptions = Form({ family: Type.Enum([0, 4, 6]), hints: Integer({ minimum: 0, maximum: 255 }) }, strict);
-const server = Form({ address: name, port: Integer({ minimum: 1, maximum: 65_535 }) }, strict);
-const queryOptions = Form(
-  {
-    servers: Optional(List(server, { maxItems: 16 })),
-    timeoutMs,
-    tries: Optional(Integer({ minimum: 1, maximum: 16 })),
-  },
-  strict,
-);
+const lookupOptions = closed({ family: Type.Enum([0, 4, 6]), hints: Integer({ minimum: 0, maximum: 255 }) });
+const server = closed({ address: name, port: Integer({ minimum: 1, maximum: 65_535 }) });
+const queryOptions = closed({
+  servers: Optional(List(server, { maxItems: 16 })),
+  timeoutMs,
+  tries: Optional(Integer({ minimum: 1, maximum: 16 })),
+});
 
 const DNS_METHODS: readonly HostMethod[] = [
   method("dns.lookup", Form({ name, options: lookupOptions }), ({ io }, { name, options }) =>

@@ -2,45 +2,32 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
+import { closed } from "../../model/values/schema.ts";
 import { powerReadingSchema } from "../peer/power-status.ts";
 
-const closed = { additionalProperties: false } as const;
-
-export const fencingBoardSchema = Type.Object(
-  {
-    nodes: Type.Array(
-      Type.Object(
-        {
-          name: Type.String(),
-          devices: Type.Array(
-            Type.Object(
-              {
-                id: Type.String(),
-                type: Type.String(),
-                /** Whether the device would power off this node's machine or another. Absent if that is unknown. */
-                machine: Type.Optional(Type.Union([Type.Literal("same"), Type.Literal("other")])),
-                readings: Type.Array(
-                  Type.Object(
-                    {
-                      from: Type.String(),
-                      ...Type.Omit(powerReadingSchema, ["node", "device", "type"]).properties,
-                    },
-                    closed,
-                  ),
-                ),
-              },
-              closed,
-            ),
+export const fencingBoardSchema = closed({
+  nodes: Type.Array(
+    closed({
+      name: Type.String(),
+      devices: Type.Array(
+        closed({
+          id: Type.String(),
+          type: Type.String(),
+          /** Whether the device would power off this node's machine or another. Absent if that is unknown. */
+          machine: Type.Optional(Type.Union([Type.Literal("same"), Type.Literal("other")])),
+          readings: Type.Array(
+            closed({
+              from: Type.String(),
+              ...Type.Omit(powerReadingSchema, ["node", "device", "type"]).properties,
+            }),
           ),
-        },
-        closed,
+        }),
       ),
-    ),
-    /** The members that responded, and those that did not. */
-    readers: Type.Array(Type.String()),
-    silent: Type.Array(Type.String()),
-  },
-  closed,
-);
+    }),
+  ),
+  /** The members that responded, and those that did not. */
+  readers: Type.Array(Type.String()),
+  silent: Type.Array(Type.String()),
+});
 
 export type FencingBoard = Static<typeof fencingBoardSchema>;

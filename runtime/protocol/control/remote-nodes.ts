@@ -1,11 +1,10 @@
 // Control API methods for the keys of remote and guest nodes. No method returns a key.
 
 import * as Type from "typebox";
+import { closed } from "../../model/values/schema.ts";
 import { text } from "../peer/kernel.ts";
 import { secretNameSchema } from "../peer/secrets.ts";
 import { invitationMsSchema, invitationSchema } from "./members.ts";
-
-const closed = { additionalProperties: false } as const;
 
 export const REMOTE_METHODS = {
   /**
@@ -14,7 +13,7 @@ export const REMOTE_METHODS = {
    * joined.
    */
   "remote-invite": {
-    params: Type.Object({ who: text, node: secretNameSchema, forMs: invitationMsSchema }, closed),
+    params: closed({ who: text, node: secretNameSchema, forMs: invitationMsSchema }),
     result: invitationSchema,
   },
   /**
@@ -22,7 +21,7 @@ export const REMOTE_METHODS = {
    * nothing.
    */
   "remote-revoke": {
-    params: Type.Object({ who: text, node: secretNameSchema }, closed),
-    result: Type.Object({ changed: Type.Boolean() }, closed),
+    params: closed({ who: text, node: secretNameSchema }),
+    result: closed({ changed: Type.Boolean() }),
   },
 } as const;

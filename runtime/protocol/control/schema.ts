@@ -14,6 +14,7 @@ import { recordSchema } from "../../model/availability/record.ts";
 import { SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
 import { Revocation, TokenRecord } from "../../model/records/web-tokens.ts";
 import { type ClusterStatus, ClusterStatusSchema, DropInSchema } from "../../model/status/schema.ts";
+import { closed } from "../../model/values/schema.ts";
 import { MAX_SHADOW_MS } from "../../plugin-host/contracts.ts";
 import { activitySchema } from "../peer/activity.ts";
 import { agentRequestSchema } from "../peer/agent-requests.ts";
@@ -85,50 +86,40 @@ export const API_LIMITS = {
   changedIntervalMs: 50,
 } as const;
 
-const closed = { additionalProperties: false } as const;
 const texts = Type.Array(Type.String());
 
-const problemSchema = Type.Object(
-  {
-    severity: Type.Union([Type.Literal("error"), Type.Literal("warning")]),
-    code: Type.String(),
-    element: Type.String(),
-    id: Type.Optional(Type.String()),
-    path: Type.String(),
-    text: Type.String(),
-  },
-  closed,
-);
+const problemSchema = closed({
+  severity: Type.Union([Type.Literal("error"), Type.Literal("warning")]),
+  code: Type.String(),
+  element: Type.String(),
+  id: Type.Optional(Type.String()),
+  path: Type.String(),
+  text: Type.String(),
+});
 
 /** The planned placement of a resource instance, with its causes. */
-const placementSchema = Type.Object(
-  {
-    resource: Type.String(),
-    node: Type.Optional(Type.String()),
-    role: Type.String(),
-    activeOn: texts,
-    causes: Type.Array(Type.Object({ code: Type.String(), text: Type.String() }, closed)),
-  },
-  closed,
-);
+const placementSchema = closed({
+  resource: Type.String(),
+  node: Type.Optional(Type.String()),
+  role: Type.String(),
+  activeOn: texts,
+  causes: Type.Array(closed({ code: Type.String(), text: Type.String() })),
+});
 
-const empty = Type.Object({}, closed);
+const empty = closed({});
 const hexadecimal = Type.String({ pattern: "^([0-9a-f]{2})*$", maxLength: 262_144 });
 
-const recordedEventSchema = Type.Object(
-  {
-    ...eventSchema.properties,
-    recordedBy: Type.Optional(Type.Array(Type.String(), { description: "The nodes in whose history it is." })),
-  },
-  closed,
-);
+const recordedEventSchema = closed({
+  ...eventSchema.properties,
+  recordedBy: Type.Optional(Type.Array(Type.String(), { description: "The nodes in whose history it is." })),
+});
 
 export const API = {
   /**
    * Returns this node's raw status, including the CIB. With `pending`, it first asks all members for their pending
    * operations. In the first 2 s of a change of members, it waits until quorum is known.
    */
-  status: { params: Type.Object({ pending: Type.Optional(Type.Boolean()) }, closed), result: statusSchema },
+  status: { params: closed({ pending: Type.Optional(Type.Boolean()) }), result: statusSchema },
   /** Returns the cluster status that is derived from `status`, without the CIB. */
   overview: { params: empty, result: ClusterStatusSchema },
   /**
@@ -137,40 +128,34 @@ export const API = {
    */
   membership: {
     params: empty,
-    result: Type.Object(
-      {
-        name: Type.String(),
-        nodes: Type.Array(Type.Object({ id: count, name: Type.String(), member: Type.Boolean() }, closed)),
-        quorate: Type.Boolean(),
-      },
-      closed,
-    ),
+    result: closed({
+      name: Type.String(),
+      nodes: Type.Array(closed({ id: count, name: Type.String(), member: Type.Boolean() })),
+      quorate: Type.Boolean(),
+    }),
   },
   /** Returns the committed CIB, or one section of it. */
   "cib-query": {
-    params: Type.Object(
-      { section: Type.Optional(Type.Union([Type.Literal("configuration"), Type.Literal("status")])) },
-      closed,
-    ),
-    result: Type.Object({ version: versionSchema, element: elementSchema }, closed),
+    params: closed({ section: Type.Optional(Type.Union([Type.Literal("configuration"), Type.Literal("status")])) }),
+    result: closed({ version: versionSchema, element: elementSchema }),
   },
   /** Lists the latest configuration changes, oldest first, without their patches. */
   "cib-history": {
-    params: Type.Object({ limit: Type.Integer({ minimum: 1, maximum: MESSAGE_LIMITS.pastChanges }) }, closed),
-    result: Type.Object({ changes: Type.Array(pastChangeSchema) }, closed),
+    params: closed({ limit: Type.Integer({ minimum: 1, maximum: MESSAGE_LIMITS.pastChanges }) }),
+    result: closed({ changes: Type.Array(pastChangeSchema) }),
   },
   /**
    * Returns the CIB, without its status section, as it was after that change. Fails with `not-found` beyond the
    * history.
    */
   "cib-document": {
-    params: Type.Object({ number: count }, closed),
-    result: Type.Object({ version: versionSchema, element: elementSchema }, closed),
+    params: closed({ number: count }),
+    result: closed({ version: versionSchema, element: elementSchema }),
   },
   /** Returns the cluster's durable state, for a backup. */
   backup: {
     params: empty,
-    result: Type.Object({ cluster: Type.String(), primary: Type.Boolean(), snapshot: logSnapshotSchema }, closed),
+    result: closed({ cluster: Type.String(), primary: Type.Boolean(), snapshot: logSnapshotSchema }),
   },
   /**
    * Changes the CIB, and responds when the cluster has decided. A repeated request id is never applied twice. A change
@@ -180,25 +165,22 @@ export const API = {
    * touch other elements: the changes of agents, or those of all writers.
    */
   "cib-change": {
-    params: Type.Object({ change: changeRequestSchema, force: Type.Optional(Type.Boolean()) }, closed),
+    params: closed({ change: changeRequestSchema, force: Type.Optional(Type.Boolean()) }),
     result: changeOutcomeSchema,
   },
   /** Says why ACLs would refuse these edits of the caller, if they would. Changes nothing. Since feature level 6. */
   "acl-check": {
-    params: Type.Object({ edits: changeRequestSchema.properties.edits }, closed),
-    result: Type.Object({ refusal: Type.Optional(Type.String()) }, closed),
+    params: closed({ edits: changeRequestSchema.properties.edits }),
+    result: closed({ refusal: Type.Optional(Type.String()) }),
   },
   /** Lists the agents, devices, parameters and operations of a <configuration> that could not run on this node. */
   "cib-check": {
-    params: Type.Object(
-      {
-        configuration: elementSchema,
-        /** Feature level 6, for administrators: offered bundles that stand in for the plugins of their names. */
-        plugins: Type.Optional(Type.Array(sha512, { maxItems: 256 })),
-      },
-      closed,
-    ),
-    result: Type.Object({ problems: Type.Array(problemSchema) }, closed),
+    params: closed({
+      configuration: elementSchema,
+      /** Feature level 6, for administrators: offered bundles that stand in for the plugins of their names. */
+      plugins: Type.Optional(Type.Array(sha512, { maxItems: 256 })),
+    }),
+    result: closed({ problems: Type.Array(problemSchema) }),
   },
   /**
    * Runs one of Pacemaker's tools. All texts are hexadecimal bytes, so that the client needs no JSON library and starts
@@ -206,23 +188,20 @@ export const API = {
    * has any effect.
    */
   "cluster-tool": {
-    params: Type.Object(
-      {
-        name: id,
-        words: Type.Array(hexadecimal, { maxItems: 256 }),
-        resource: Type.Optional(hexadecimal),
-        quick: Type.Optional(Type.Boolean()),
-      },
-      closed,
-    ),
-    result: Type.Object({ code: count, out: Type.String(), err: Type.String() }, closed),
+    params: closed({
+      name: id,
+      words: Type.Array(hexadecimal, { maxItems: 256 }),
+      resource: Type.Optional(hexadecimal),
+      quick: Type.Optional(Type.Boolean()),
+    }),
+    result: closed({ code: count, out: Type.String(), err: Type.String() }),
   },
   /**
    * Asks the coordinator to fence a node, clean up a resource or set a node attribute. An attribute without dampening
    * is committed before the response. `increment` (feature level 6) adds to its value atomically.
    */
   request: {
-    params: Type.Object({ request: serviceRequestSchema }, closed),
+    params: closed({ request: serviceRequestSchema }),
     result: requestOutcomeSchema,
   },
   /**
@@ -230,7 +209,7 @@ export const API = {
    * switchover.
    */
   "agent-request": {
-    params: Type.Object({ ...agentRequestSchema.properties, node: id, who: text }, closed),
+    params: closed({ ...agentRequestSchema.properties, node: id, who: text }),
     result: requestOutcomeSchema,
   },
   /**
@@ -239,11 +218,8 @@ export const API = {
    * cannot do this, and `silent` if it did not respond.
    */
   "resource-output": {
-    params: Type.Object({ ...outputQuerySchema.properties, node: id }, closed),
-    result: Type.Object(
-      { state: Type.Enum(["answered", "silent", "older", "absent"]), outputs: outputsSchema },
-      closed,
-    ),
+    params: closed({ ...outputQuerySchema.properties, node: id }),
+    result: closed({ state: Type.Enum(["answered", "silent", "older", "absent"]), outputs: outputsSchema }),
   },
   /** Lists this node's plugins, usable or not. */
   "plugin-list": { params: empty, result: plugins },
@@ -251,139 +227,132 @@ export const API = {
    * Describes the plugins of one name: `ocf:systole:NAME`, `systole:NAME` (fence devices) or NAME; or an installed
    * agent, `ocf:PROVIDER:TYPE`. Fails with `not-found` if there is none.
    */
-  "plugin-describe": { params: Type.Object({ name: id }, closed), result: plugins },
+  "plugin-describe": { params: closed({ name: id }), result: plugins },
   /** Scans this node's drop-in directory, and inspects its new files. */
-  "plugin-drop-ins": { params: empty, result: Type.Object({ dropIns: Type.Array(DropInSchema) }, closed) },
+  "plugin-drop-ins": { params: empty, result: closed({ dropIns: Type.Array(DropInSchema) }) },
   /** Returns the bundle of a drop-in, for `plugin-offer`. Fails with `not-found`. */
   "plugin-drop-in": {
-    params: Type.Object({ file: Type.String({ maxLength: 8_192 }) }, closed),
-    result: Type.Object(
-      { bytes: bundleBytes, source: Type.String(), version: Type.Optional(Type.String()), signatures: texts },
-      closed,
-    ),
+    params: closed({ file: Type.String({ maxLength: 8_192 }) }),
+    result: closed({
+      bytes: bundleBytes,
+      source: Type.String(),
+      version: Type.Optional(Type.String()),
+      signatures: texts,
+    }),
   },
   /**
    * Reloads a plugin that this node's configuration lists in `trustedPlugins`. Any other path fails with
    * `plugin-invalid`.
    */
   "plugin-reload": {
-    params: Type.Object({ path: Type.String({ maxLength: 4_096 }) }, closed),
-    result: Type.Object({ kind: Type.Enum(SANDBOXED_KINDS), name: Type.String() }, closed),
+    params: closed({ path: Type.String({ maxLength: 4_096 }) }),
+    result: closed({ kind: Type.Enum(SANDBOXED_KINDS), name: Type.String() }),
   },
   /**
    * Uploads a plugin bundle. The node inspects it, evaluates it without permissions, and stores it. Fails with
    * `plugin-invalid`.
    */
   "plugin-offer": {
-    params: Type.Object({ bytes: bundleBytes, signatures: Type.Array(signature, { maxItems: 16 }) }, closed),
+    params: closed({ bytes: bundleBytes, signatures: Type.Array(signature, { maxItems: 16 }) }),
     result: offerSchema,
   },
   /**
    * Describes a bundle that was offered, or that the plugin lock names (feature level 6). Fails with `plugin-invalid`.
    */
-  "plugin-version": { params: Type.Object({ sha512 }, closed), result: plugins },
+  "plugin-version": { params: closed({ sha512 }), result: plugins },
   /** Verifies this node's copy of every agreed plugin: bytes, manifest, approval and signature. */
-  "plugin-verify": { params: empty, result: Type.Object({ plugins: Type.Array(verificationSchema) }, closed) },
+  "plugin-verify": { params: empty, result: closed({ plugins: Type.Array(verificationSchema) }) },
   /**
    * Runs an offered bundle beside the plugin's current version on every member, and compares their results. Changes
    * nothing.
    */
   "plugin-prove": {
-    params: Type.Object(
-      {
-        kind: id,
-        name: id,
-        sha512,
-        signatures: Type.Array(signature, { maxItems: 16 }),
-        shadowMs: Type.Integer({ minimum: 0, maximum: MAX_SHADOW_MS }),
-        /**
-         * If set, members of an older release are skipped. `active` (feature level 6) only asks whether each member has
-         * switched to the bundle.
-         */
-        purpose: Type.Optional(Type.Enum(["add", "rollback", "active"])),
-      },
-      closed,
-    ),
+    params: closed({
+      kind: id,
+      name: id,
+      sha512,
+      signatures: Type.Array(signature, { maxItems: 16 }),
+      shadowMs: Type.Integer({ minimum: 0, maximum: MAX_SHADOW_MS }),
+      /**
+       * If set, members of an older release are skipped. `active` (feature level 6) only asks whether each member has
+       * switched to the bundle.
+       */
+      purpose: Type.Optional(Type.Enum(["add", "rollback", "active"])),
+    }),
     /** `good` covers all nodes; `text` and `comparisons` are this node's. */
-    result: Type.Object({ ...proofSchema.properties, nodes: Type.Array(nodeProofSchema) }, closed),
+    result: closed({ ...proofSchema.properties, nodes: Type.Array(nodeProofSchema) }),
   },
   /**
    * Lists a plugin's calls on this node after call number `after`, for `systole dev`. Without `after`, returns only the
    * current number.
    */
   "plugin-calls": {
-    params: Type.Object({ kind: Type.Enum(SANDBOXED_KINDS), name: id, after: Type.Optional(count) }, closed),
-    result: Type.Object({ calls: Type.Array(tracedCallSchema), last: count }, closed),
+    params: closed({ kind: Type.Enum(SANDBOXED_KINDS), name: id, after: Type.Optional(count) }),
+    result: closed({ calls: Type.Array(tracedCallSchema), last: count }),
   },
   /** Explains where a resource is placed. Fails with `not-found` if the plan does not place it. */
   why: {
-    params: Type.Object({ resource: id }, closed),
-    result: Type.Object(
-      { placements: Type.Array(placementSchema), standing: Type.Optional(quorumStateSchema) },
-      closed,
-    ),
+    params: closed({ resource: id }),
+    result: closed({ placements: Type.Array(placementSchema), standing: Type.Optional(quorumStateSchema) }),
   },
   /** Searches the event history of all members. `silent` lists those that did not respond. */
   events: {
     params: eventQuerySchema,
-    result: Type.Object({ events: Type.Array(recordedEventSchema), silent: Type.Array(Type.String()) }, closed),
+    result: closed({ events: Type.Array(recordedEventSchema), silent: Type.Array(Type.String()) }),
   },
   /** Sends a test from this node to all recipients of an alert, or to one. */
   "alert-test": {
-    params: Type.Object({ id }, closed),
-    result: Type.Object({ sent: Type.Array(alertTestResultSchema) }, closed),
+    params: closed({ id }),
+    result: closed({ sent: Type.Array(alertTestResultSchema) }),
   },
   /** Has every member read every node's power state through every fence device. Never switches power. */
-  fencing: { params: Type.Object({}, closed), result: fencingBoardSchema },
+  fencing: { params: closed({}), result: fencingBoardSchema },
   /**
    * Asks every member for what only it knows about a failover: its arbiter, its fence devices and its clock. Leaves out
    * those that are silent or too old.
    */
-  observations: { params: empty, result: Type.Object({ observations: Type.Array(observationSchema) }, closed) },
+  observations: { params: empty, result: closed({ observations: Type.Array(observationSchema) }) },
   /** Returns the outages of each service and their incidents, from this time on. Since feature level 6. */
-  availability: { params: Type.Object({ sinceEpochMs: Type.Number({ minimum: 0 }) }, closed), result: recordSchema },
+  availability: { params: closed({ sinceEpochMs: Type.Number({ minimum: 0 }) }), result: recordSchema },
   /** Asks every member when it last heard each other node on each link. */
   links: { params: empty, result: linksSchema },
   /**
    * Asks the coordinator for its transition and its pending operations. `activity` is absent if it is silent or of an
    * earlier release.
    */
-  activity: { params: empty, result: Type.Object({ activity: Type.Optional(activitySchema) }, closed) },
+  activity: { params: empty, result: closed({ activity: Type.Optional(activitySchema) }) },
   /**
    * Returns the hashes of the web console's tokens, and the revocations. Without `hasQuorum`, they may be out of date.
    */
   "web-tokens": {
     params: empty,
-    result: Type.Object(
-      { tokens: Type.Array(TokenRecord), revocations: Type.Array(Revocation), hasQuorum: Type.Boolean() },
-      closed,
-    ),
+    result: closed({ tokens: Type.Array(TokenRecord), revocations: Type.Array(Revocation), hasQuorum: Type.Boolean() }),
   },
   /**
    * Makes this connection read-only, so that later responses are redacted. Used for reports. With `keepOutput` (feature
    * level 6), an administrator still gets the output of services that failures quote.
    */
   "look-only": {
-    params: Type.Object({ keepOutput: Type.Optional(Type.Boolean()) }, closed),
-    result: Type.Object({ accepted: Type.Literal(true) }, closed),
+    params: closed({ keepOutput: Type.Optional(Type.Boolean()) }),
+    result: closed({ accepted: Type.Literal(true) }),
   },
   /**
    * Subjects this connection to the ACLs of another user, such as the holder of a console token. It never widens
    * access, and cannot be changed again. Since feature level 6.
    */
   "act-as": {
-    params: Type.Object({ user: Type.String({ minLength: 1, maxLength: 1_024 }) }, closed),
-    result: Type.Object({ accepted: Type.Literal(true) }, closed),
+    params: closed({ user: Type.String({ minLength: 1, maxLength: 1_024 }) }),
+    result: closed({ accepted: Type.Literal(true) }),
   },
   /** Subscribes this connection to pushes. Returns the last `recent` events, oldest first. */
   subscribe: {
-    params: Type.Object({ recent: Type.Integer({ minimum: 0, maximum: API_LIMITS.recentEvents }) }, closed),
-    result: Type.Object({ events: Type.Array(eventSchema) }, closed),
+    params: closed({ recent: Type.Integer({ minimum: 0, maximum: API_LIMITS.recentEvents }) }),
+    result: closed({ events: Type.Array(eventSchema) }),
   },
   /** Runs the health check on every member. `answer` is absent for a node that did not respond. */
   checkup: {
     params: empty,
-    result: Type.Object({ nodes: Type.Array(healthCheckSchema) }, closed),
+    result: closed({ nodes: Type.Array(healthCheckSchema) }),
   },
   ...MEMBER_METHODS,
   ...SECRET_METHODS,
@@ -391,23 +360,20 @@ export const API = {
   /** Collects the redacted node report of every member. `files` is absent for a node that did not respond. */
   accounts: {
     params: empty,
-    result: Type.Object(
-      { nodes: Type.Array(Type.Object({ node: Type.String(), files: Type.Optional(nodeReportSchema) }, closed)) },
-      closed,
-    ),
+    result: closed({ nodes: Type.Array(closed({ node: Type.String(), files: Type.Optional(nodeReportSchema) })) }),
   },
   /** Lets the cluster start although no majority of stores is intact (`systole cib recover --accept-loss`). */
   "start-override": {
-    params: Type.Object({ who: text }, closed),
-    result: Type.Object({ accepted: Type.Literal(true) }, closed),
+    params: closed({ who: text }),
+    result: closed({ accepted: Type.Literal(true) }),
   },
   /**
    * Stops this node: its resources move away, it leaves the view, and its process exits. Responds at once; the
    * connection closes with the process.
    */
   shutdown: {
-    params: Type.Object({ who: text }, closed),
-    result: Type.Object({ accepted: Type.Literal(true) }, closed),
+    params: closed({ who: text }),
+    result: closed({ accepted: Type.Literal(true) }),
   },
 } as const satisfies Readonly<Record<string, { readonly params: TSchema; readonly result: TSchema }>>;
 
@@ -445,11 +411,11 @@ export const helloSchema = Type.Object({
 export type Hello = Static<typeof helloSchema>;
 
 export const pushSchema = Type.Union([
-  Type.Object({ push: Type.Literal("event"), event: eventSchema }, closed),
+  closed({ push: Type.Literal("event"), event: eventSchema }),
   /** The CIB or the quorum state has changed; call `status` for details. */
-  Type.Object({ push: Type.Literal("changed") }, closed),
+  closed({ push: Type.Literal("changed") }),
   /** This many events were dropped, because the client reads too slowly. */
-  Type.Object({ push: Type.Literal("dropped"), count }, closed),
+  closed({ push: Type.Literal("dropped"), count }),
 ]);
 export type Push = Immutable<Static<typeof pushSchema>>;
 

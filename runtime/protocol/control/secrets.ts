@@ -1,25 +1,22 @@
 // Control API methods for the cluster's secrets. Only `secret-get` returns a value.
 
 import * as Type from "typebox";
+import { closed } from "../../model/values/schema.ts";
 import { text } from "../peer/kernel.ts";
 import { secretNameSchema, secretValueSchema } from "../peer/secrets.ts";
 
-const closed = { additionalProperties: false } as const;
 const names = Type.Array(Type.String());
 
-const confirmationsSchema = Type.Object({ confirmed: names, unconfirmed: names }, closed);
+const confirmationsSchema = closed({ confirmed: names, unconfirmed: names });
 
-const listedSecretSchema = Type.Object(
-  {
-    name: Type.String(),
-    changedEpochMs: Type.Optional(Type.Number()),
-    usedBy: names,
-    storedOn: names,
-    missingOn: names,
-    unknownOn: names,
-  },
-  closed,
-);
+const listedSecretSchema = closed({
+  name: Type.String(),
+  changedEpochMs: Type.Optional(Type.Number()),
+  usedBy: names,
+  storedOn: names,
+  missingOn: names,
+  unknownOn: names,
+});
 
 export const SECRET_METHODS = {
   /**
@@ -27,7 +24,7 @@ export const SECRET_METHODS = {
    * `unconfirmed` ones fetch it when they return. Needs quorum, and feature level 6 on all members.
    */
   "secret-set": {
-    params: Type.Object({ who: text, name: secretNameSchema, value: secretValueSchema }, closed),
+    params: closed({ who: text, name: secretNameSchema, value: secretValueSchema }),
     result: confirmationsSchema,
   },
   /**
@@ -35,15 +32,15 @@ export const SECRET_METHODS = {
    * its value.
    */
   "secret-get": {
-    params: Type.Object({ who: text, name: secretNameSchema }, closed),
-    result: Type.Object({ value: secretValueSchema }, closed),
+    params: closed({ who: text, name: secretNameSchema }),
+    result: closed({ value: secretValueSchema }),
   },
   /**
    * Deletes a secret. Without `force`, fails with `needed` while the configuration refers to it. `confirmed` lists the
    * nodes that have erased the value.
    */
   "secret-delete": {
-    params: Type.Object({ who: text, name: secretNameSchema, force: Type.Optional(Type.Boolean()) }, closed),
+    params: closed({ who: text, name: secretNameSchema, force: Type.Optional(Type.Boolean()) }),
     result: confirmationsSchema,
   },
   /**
@@ -52,7 +49,7 @@ export const SECRET_METHODS = {
    * date.
    */
   "secret-list": {
-    params: Type.Object({}, closed),
-    result: Type.Object({ secrets: Type.Array(listedSecretSchema), hasQuorum: Type.Boolean() }, closed),
+    params: closed({}),
+    result: closed({ secrets: Type.Array(listedSecretSchema), hasQuorum: Type.Boolean() }),
   },
 } as const;

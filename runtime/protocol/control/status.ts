@@ -5,172 +5,143 @@ import * as Type from "typebox";
 import { KINDS, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
 import { ReadinessSchema } from "../../model/status/readiness-schema.ts";
 import { DropInSchema, MoveSchema, type PluginsStatus } from "../../model/status/schema.ts";
+import { closed } from "../../model/values/schema.ts";
 import type { CallInFlight } from "../../plugin-host/contracts.ts";
 import { count, elementSchema, incarnation, nodeId, quorumStateSchema } from "../peer/kernel.ts";
 import { fenceRecordSchema } from "../peer/services.ts";
 import type { Proven, Same } from "../peer/type-equality.ts";
 
-const closed = { additionalProperties: false } as const;
 const milliseconds = Type.Number({ minimum: 0 });
 
 /** Traffic statistics of one peer since this node started. */
-const peerSchema = Type.Object(
-  {
-    id: nodeId,
-    name: Type.String(),
-    /** `silenceMs` is absent until a valid datagram arrives on that link. */
-    links: Type.Array(Type.Object({ address: Type.String(), silenceMs: Type.Optional(milliseconds) }, closed)),
-    sent: count,
-    received: count,
-    /** Dropped datagrams by reason: wrong-key, foreign-cluster, too-new, replayed, malformed, … */
-    dropped: Type.Record(Type.String(), count),
-    /** Explanation of the last drop, with advice. */
-    lastDrop: Type.Optional(Type.String()),
-  },
-  closed,
-);
+const peerSchema = closed({
+  id: nodeId,
+  name: Type.String(),
+  /** `silenceMs` is absent until a valid datagram arrives on that link. */
+  links: Type.Array(closed({ address: Type.String(), silenceMs: Type.Optional(milliseconds) })),
+  sent: count,
+  received: count,
+  /** Dropped datagrams by reason: wrong-key, foreign-cluster, too-new, replayed, malformed, … */
+  dropped: Type.Record(Type.String(), count),
+  /** Explanation of the last drop, with advice. */
+  lastDrop: Type.Optional(Type.String()),
+});
 
 /** A pending plugin call. */
-const inFlightSchema = Type.Object(
-  {
-    kind: Type.Enum(SANDBOXED_KINDS.map((kind) => KINDS[kind].call)),
-    id: count,
-    /** Id of the resource, device or alert recipient. */
-    subject: Type.String(),
-    /** class:provider:type, or the device's type. */
-    plugin: Type.String(),
-    verb: Type.String(),
-    ageMs: milliseconds,
-    timeoutMs: milliseconds,
-    /** Past its deadline: the plugin hangs. */
-    overdue: Type.Boolean(),
-  },
-  closed,
-);
+const inFlightSchema = closed({
+  kind: Type.Enum(SANDBOXED_KINDS.map((kind) => KINDS[kind].call)),
+  id: count,
+  /** Id of the resource, device or alert recipient. */
+  subject: Type.String(),
+  /** class:provider:type, or the device's type. */
+  plugin: Type.String(),
+  verb: Type.String(),
+  ageMs: milliseconds,
+  timeoutMs: milliseconds,
+  /** Past its deadline: the plugin hangs. */
+  overdue: Type.Boolean(),
+});
 
 const texts = Type.Array(Type.String());
 
 /** Sandbox and state of a node's plugins; see runtime/model/status/schema.ts. */
-const pluginsStatusSchema = Type.Object(
-  {
-    confinement: Type.Union([Type.Literal("sandboxed"), Type.Literal("not sandboxed"), Type.Literal("refused")]),
-    held: Type.String(),
-    fullTrust: Type.Optional(texts),
-    dropIns: Type.Optional(Type.Array(DropInSchema)),
-    used: Type.Array(
-      Type.Object(
-        {
-          plugin: Type.String(),
-          state: Type.Union([Type.Literal("running"), Type.Literal("starting"), Type.Literal("refused")]),
-          problem: Type.Optional(Type.String()),
-          cloneMeta: Type.Optional(Type.Record(Type.String(), Type.String())),
-        },
-        closed,
-      ),
-    ),
-  },
-  closed,
-);
+const pluginsStatusSchema = closed({
+  confinement: Type.Union([Type.Literal("sandboxed"), Type.Literal("not sandboxed"), Type.Literal("refused")]),
+  held: Type.String(),
+  fullTrust: Type.Optional(texts),
+  dropIns: Type.Optional(Type.Array(DropInSchema)),
+  used: Type.Array(
+    closed({
+      plugin: Type.String(),
+      state: Type.Union([Type.Literal("running"), Type.Literal("starting"), Type.Literal("refused")]),
+      problem: Type.Optional(Type.String()),
+      cloneMeta: Type.Optional(Type.Record(Type.String(), Type.String())),
+    }),
+  ),
+});
 
 /** The arbiter as this node sees it (services/arbiter). */
-const arbiterStatusSchema = Type.Object(
-  {
-    votes: Type.Boolean(),
-    reachable: Type.Optional(Type.Boolean()),
-    given: Type.Optional(Type.Object({ members: Type.Array(count), primaryNumber: count }, closed)),
-    text: Type.String(),
-  },
-  closed,
-);
+const arbiterStatusSchema = closed({
+  votes: Type.Boolean(),
+  reachable: Type.Optional(Type.Boolean()),
+  given: Type.Optional(closed({ members: Type.Array(count), primaryNumber: count })),
+  text: Type.String(),
+});
 
 const moves = Type.Optional(Type.Array(MoveSchema));
 
 /** A node's raw status, from which `runtime/model/status` derives `systole status`. */
-export const statusSchema = Type.Object(
-  {
-    cluster: Type.String(),
-    node: Type.Object(
-      {
-        id: nodeId,
-        name: Type.String(),
-        incarnation,
-        pid: count,
-        startedEpochMs: count,
-        version: Type.String(),
-        featureLevel: count,
-      },
-      closed,
-    ),
-    epochMs: count,
-    /** Configured nodes, sorted by id. */
-    nodes: Type.Array(Type.Object({ id: nodeId, name: Type.String(), votes: count }, closed)),
-    /** Absent until the first view. */
-    standing: Type.Optional(quorumStateSchema),
-    /** The quorum rules that hold for the view. Absent in earlier releases. */
-    quorum: Type.Optional(
-      Type.Object(
-        { neededVotes: count, twoNode: Type.Boolean(), waitForAll: Type.Boolean(), autoTieBreaker: Type.Boolean() },
-        closed,
-      ),
-    ),
-    /** Absent in earlier releases, and if the backend detects failures itself. */
-    detectionTimeoutMs: Type.Optional(milliseconds),
-    cib: elementSchema,
-    transport: Type.Object(
-      {
-        name: Type.String(),
-        /** Listen addresses, one for each link. */
-        links: Type.Array(Type.String()),
-        /** Links that are not bound, because this machine lacks their address. Absent if there are none. */
-        downLinks: Type.Optional(texts),
-        peers: Type.Array(peerSchema),
-      },
-      closed,
-    ),
-    /** Pending plugin calls on this node. */
-    inFlight: Type.Array(inFlightSchema),
-    plugins: pluginsStatusSchema,
-    /** Descriptions and ages of what this node is doing, or waiting for as the coordinator. */
-    operations: Type.Array(Type.Object({ what: Type.String(), sinceMs: milliseconds }, closed)),
-    /**
-     * On request: the resources with an operation, other than a monitor, whose result is not in `cib`. Not `complete`
-     * if a member is silent or ahead.
-     */
-    pending: Type.Optional(Type.Object({ resources: texts, complete: Type.Boolean() }, closed)),
-    /** The running transition; on the coordinator only. */
-    transition: Type.Optional(
-      Type.Object({ number: count, actions: count, confirmed: count, reason: Type.String(), moves }, closed),
-    ),
-    /** Fence operations known to this node, oldest first. */
-    fencingHistory: Type.Array(fenceRecordSchema),
-    /** When each forgotten setting (model/status/left-behind.ts) was last changed, by element id. */
-    changedAt: Type.Optional(Type.Record(Type.String(), milliseconds)),
-    /** The operator has accepted that acknowledged changes may be lost. */
-    acceptsLoss: Type.Boolean(),
-    /** Alert recipients that this node cannot reach. */
-    alertProblems: Type.Optional(texts),
-    /** Fence devices that do not work from this node. */
-    fencingProblems: Type.Optional(texts),
-    /** Absent in earlier releases. */
-    readiness: Type.Optional(ReadinessSchema),
-    /** Absent without an arbiter. */
-    arbiter: Type.Optional(arbiterStatusSchema),
-    /** Why this node lacks scheduling priority. Absent if it has it. */
-    precedenceProblem: Type.Optional(Type.String()),
-    /** Suggests a shorter detection timeout. */
-    advice: Type.Optional(Type.String()),
-    /**
-     * Set while the node holds all actions, because its clock jumped (suspend, SIGSTOP) and the view is not confirmed
-     * yet.
-     */
-    heldSinceMs: Type.Optional(milliseconds),
-    /** The longest event loop lag of the main thread in the last 30 to 60 seconds. */
-    longestLagMs: milliseconds,
-    stateDirectory: Type.String(),
-    stopping: Type.Boolean(),
-  },
-  closed,
-);
+export const statusSchema = closed({
+  cluster: Type.String(),
+  node: closed({
+    id: nodeId,
+    name: Type.String(),
+    incarnation,
+    pid: count,
+    startedEpochMs: count,
+    version: Type.String(),
+    featureLevel: count,
+  }),
+  epochMs: count,
+  /** Configured nodes, sorted by id. */
+  nodes: Type.Array(closed({ id: nodeId, name: Type.String(), votes: count })),
+  /** Absent until the first view. */
+  standing: Type.Optional(quorumStateSchema),
+  /** The quorum rules that hold for the view. Absent in earlier releases. */
+  quorum: Type.Optional(
+    closed({ neededVotes: count, twoNode: Type.Boolean(), waitForAll: Type.Boolean(), autoTieBreaker: Type.Boolean() }),
+  ),
+  /** Absent in earlier releases, and if the backend detects failures itself. */
+  detectionTimeoutMs: Type.Optional(milliseconds),
+  cib: elementSchema,
+  transport: closed({
+    name: Type.String(),
+    /** Listen addresses, one for each link. */
+    links: Type.Array(Type.String()),
+    /** Links that are not bound, because this machine lacks their address. Absent if there are none. */
+    downLinks: Type.Optional(texts),
+    peers: Type.Array(peerSchema),
+  }),
+  /** Pending plugin calls on this node. */
+  inFlight: Type.Array(inFlightSchema),
+  plugins: pluginsStatusSchema,
+  /** Descriptions and ages of what this node is doing, or waiting for as the coordinator. */
+  operations: Type.Array(closed({ what: Type.String(), sinceMs: milliseconds })),
+  /**
+   * On request: the resources with an operation, other than a monitor, whose result is not in `cib`. Not `complete`
+   * if a member is silent or ahead.
+   */
+  pending: Type.Optional(closed({ resources: texts, complete: Type.Boolean() })),
+  /** The running transition; on the coordinator only. */
+  transition: Type.Optional(closed({ number: count, actions: count, confirmed: count, reason: Type.String(), moves })),
+  /** Fence operations known to this node, oldest first. */
+  fencingHistory: Type.Array(fenceRecordSchema),
+  /** When each forgotten setting (model/status/left-behind.ts) was last changed, by element id. */
+  changedAt: Type.Optional(Type.Record(Type.String(), milliseconds)),
+  /** The operator has accepted that acknowledged changes may be lost. */
+  acceptsLoss: Type.Boolean(),
+  /** Alert recipients that this node cannot reach. */
+  alertProblems: Type.Optional(texts),
+  /** Fence devices that do not work from this node. */
+  fencingProblems: Type.Optional(texts),
+  /** Absent in earlier releases. */
+  readiness: Type.Optional(ReadinessSchema),
+  /** Absent without an arbiter. */
+  arbiter: Type.Optional(arbiterStatusSchema),
+  /** Why this node lacks scheduling priority. Absent if it has it. */
+  precedenceProblem: Type.Optional(Type.String()),
+  /** Suggests a shorter detection timeout. */
+  advice: Type.Optional(Type.String()),
+  /**
+   * Set while the node holds all actions, because its clock jumped (suspend, SIGSTOP) and the view is not confirmed
+   * yet.
+   */
+  heldSinceMs: Type.Optional(milliseconds),
+  /** The longest event loop lag of the main thread in the last 30 to 60 seconds. */
+  longestLagMs: milliseconds,
+  stateDirectory: Type.String(),
+  stopping: Type.Boolean(),
+});
 
 /** Compile-time proof that the schemas match the types. */
 export type ApiProofs = [

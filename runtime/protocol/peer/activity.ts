@@ -2,31 +2,22 @@
 
 import * as Type from "typebox";
 import { MoveSchema } from "../../model/status/schema.ts";
+import { closed } from "../../model/values/schema.ts";
 import { count, nodeId } from "./kernel.ts";
 
 /** Of each list. */
 export const MAX_ACTIVITY_ITEMS = 500;
 
-const closed = { additionalProperties: false } as const;
 const list = <Item extends Type.TSchema>(item: Item) => Type.Array(item, { maxItems: MAX_ACTIVITY_ITEMS });
 
-export const activitySchema = Type.Object(
-  {
-    transition: Type.Optional(
-      Type.Object(
-        { number: count, actions: count, confirmed: count, reason: Type.String(), moves: list(MoveSchema) },
-        closed,
-      ),
-    ),
-    /** Descriptions and ages of operations and fences, oldest first. */
-    inFlight: list(Type.Object({ what: Type.String(), sinceMs: Type.Number({ minimum: 0 }) }, closed)),
-    /** The operations whose results it awaits. */
-    operations: list(
-      Type.Object(
-        { action: Type.String(), resource: Type.String(), node: Type.Union([nodeId, Type.String()]) },
-        closed,
-      ),
-    ),
-  },
-  closed,
-);
+export const activitySchema = closed({
+  transition: Type.Optional(
+    closed({ number: count, actions: count, confirmed: count, reason: Type.String(), moves: list(MoveSchema) }),
+  ),
+  /** Descriptions and ages of operations and fences, oldest first. */
+  inFlight: list(closed({ what: Type.String(), sinceMs: Type.Number({ minimum: 0 }) })),
+  /** The operations whose results it awaits. */
+  operations: list(
+    closed({ action: Type.String(), resource: Type.String(), node: Type.Union([nodeId, Type.String()]) }),
+  ),
+});

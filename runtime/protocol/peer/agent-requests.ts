@@ -2,6 +2,7 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
+import { closed } from "../../model/values/schema.ts";
 import { id } from "./kernel.ts";
 
 /** The instance is not monitored during an action, so the action must be bounded. */
@@ -10,29 +11,18 @@ export const MAX_AGENT_REQUEST_MS = 60 * 60_000;
 /** Remote nodes count too. */
 const MAX_NODES = 4_096;
 
-const closed = { additionalProperties: false } as const;
-
-export const agentRequestSchema = Type.Object(
-  {
-    /** Id of a primitive. */
-    resource: id,
-    call: Type.Union([
-      Type.Object({ verb: Type.Literal("action"), action: id }, closed),
-      Type.Object(
-        { verb: Type.Literal("veto"), target: Type.Optional(id), isPreview: Type.Optional(Type.Literal(true)) },
-        closed,
-      ),
-      Type.Object(
-        {
-          verb: Type.Literal("veto-stop"),
-          nodes: Type.Immutable(Type.Array(id, { minItems: 1, maxItems: MAX_NODES })),
-        },
-        closed,
-      ),
-    ]),
-    /** Includes the wait behind other calls of the instance. */
-    timeoutMs: Type.Integer({ minimum: 1, maximum: MAX_AGENT_REQUEST_MS }),
-  },
-  closed,
-);
+export const agentRequestSchema = closed({
+  /** Id of a primitive. */
+  resource: id,
+  call: Type.Union([
+    closed({ verb: Type.Literal("action"), action: id }),
+    closed({ verb: Type.Literal("veto"), target: Type.Optional(id), isPreview: Type.Optional(Type.Literal(true)) }),
+    closed({
+      verb: Type.Literal("veto-stop"),
+      nodes: Type.Immutable(Type.Array(id, { minItems: 1, maxItems: MAX_NODES })),
+    }),
+  ]),
+  /** Includes the wait behind other calls of the instance. */
+  timeoutMs: Type.Integer({ minimum: 1, maximum: MAX_AGENT_REQUEST_MS }),
+});
 export type PeerAgentRequest = Static<typeof agentRequestSchema>;

@@ -2,6 +2,7 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
+import { closed } from "../../model/values/schema.ts";
 import type { Immutable } from "./type-equality.ts";
 
 /** Per response. */
@@ -10,16 +11,13 @@ export const MAX_EVENTS = 1_000;
 const name = Type.String({ maxLength: 1_024 });
 
 /** Selects the latest `limit` events that match all given filters. */
-export const eventQuerySchema = Type.Object(
-  {
-    sinceEpochMs: Type.Number({ minimum: 0 }),
-    untilEpochMs: Type.Number({ minimum: 0 }),
-    resources: Type.Optional(Type.Array(name, { maxItems: 10_000 })),
-    node: Type.Optional(name),
-    /** Case-insensitive substring. */
-    text: Type.Optional(name),
-    limit: Type.Integer({ minimum: 1, maximum: MAX_EVENTS }),
-  },
-  { additionalProperties: false },
-);
+export const eventQuerySchema = closed({
+  sinceEpochMs: Type.Number({ minimum: 0 }),
+  untilEpochMs: Type.Number({ minimum: 0 }),
+  resources: Type.Optional(Type.Array(name, { maxItems: 10_000 })),
+  node: Type.Optional(name),
+  /** Case-insensitive substring. */
+  text: Type.Optional(name),
+  limit: Type.Integer({ minimum: 1, maximum: MAX_EVENTS }),
+});
 export type EventQuery = Immutable<Static<typeof eventQuerySchema>>;

@@ -2,38 +2,28 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
+import { closed } from "../../model/values/schema.ts";
 import type { Immutable } from "./type-equality.ts";
 
-const closed = { additionalProperties: false } as const;
-
 /** A present or imminent problem of a machine. */
-export const findingSchema = Type.Object(
-  {
-    topic: Type.Enum(["clock", "links", "limits", "names", "space", "version", "watchdog", "cluster"]),
-    /** The problem and its consequence. */
-    text: Type.String({ maxLength: 4_096 }),
-    /** Fixes or locates the problem, when run on that machine. */
-    command: Type.String({ maxLength: 4_096 }),
-  },
-  closed,
-);
+export const findingSchema = closed({
+  topic: Type.Enum(["clock", "links", "limits", "names", "space", "version", "watchdog", "cluster"]),
+  /** The problem and its consequence. */
+  text: Type.String({ maxLength: 4_096 }),
+  /** Fixes or locates the problem, when run on that machine. */
+  command: Type.String({ maxLength: 4_096 }),
+});
 export type Finding = Immutable<Static<typeof findingSchema>>;
 
 /** The result of one node, for clients. `answer` is absent if the node is busy or too old. */
-export const healthCheckSchema = Type.Object(
-  {
-    node: Type.String(),
-    answer: Type.Optional(
-      Type.Object(
-        {
-          version: Type.String(),
-          findings: Type.Array(findingSchema),
-          /** Smallest clock offset that network delay cannot explain. Negative if that node's clock is behind. */
-          clockAheadMs: Type.Number(),
-        },
-        closed,
-      ),
-    ),
-  },
-  closed,
-);
+export const healthCheckSchema = closed({
+  node: Type.String(),
+  answer: Type.Optional(
+    closed({
+      version: Type.String(),
+      findings: Type.Array(findingSchema),
+      /** Smallest clock offset that network delay cannot explain. Negative if that node's clock is behind. */
+      clockAheadMs: Type.Number(),
+    }),
+  ),
+});

@@ -2,17 +2,15 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
+import { closed } from "../../model/values/schema.ts";
 import type { Immutable } from "./type-equality.ts";
 
-const reportFileSchema = Type.Object(
-  {
-    /** Relative to the node's directory in the report, such as `log.txt`. The pattern prevents path traversal. */
-    name: Type.String({ pattern: "^([A-Za-z0-9][A-Za-z0-9_-]{0,63}/)?[A-Za-z0-9][A-Za-z0-9._-]{0,63}$" }),
-    /** Redacted. */
-    text: Type.String({ maxLength: 16_777_216 }),
-  },
-  { additionalProperties: false },
-);
+const reportFileSchema = closed({
+  /** Relative to the node's directory in the report, such as `log.txt`. The pattern prevents path traversal. */
+  name: Type.String({ pattern: "^([A-Za-z0-9][A-Za-z0-9_-]{0,63}/)?[A-Za-z0-9][A-Za-z0-9._-]{0,63}$" }),
+  /** Redacted. */
+  text: Type.String({ maxLength: 16_777_216 }),
+});
 export type NodeReportFile = Immutable<Static<typeof reportFileSchema>>;
 
 export const nodeReportSchema = Type.Array(reportFileSchema, { maxItems: 64 });

@@ -2,6 +2,7 @@
 
 import * as Type from "typebox";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
+import { closed } from "../../model/values/schema.ts";
 
 export const OUTPUT_LIMITS = {
   /** Resources in a request, and instances in a result. */
@@ -10,48 +11,41 @@ export const OUTPUT_LIMITS = {
   waitMs: 5_000,
 } as const;
 
-const closed = { additionalProperties: false } as const;
 const count = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 const instance = Type.String({ minLength: 1, maxLength: CIB_LIMITS.idCharacters });
-const cursor = Type.Object({ file: Type.String({ maxLength: 64 }), position: count }, closed);
+const cursor = closed({ file: Type.String({ maxLength: 64 }), position: count });
 
-export const outputQuerySchema = Type.Object(
-  {
-    resources: Type.Array(instance, {
-      maxItems: OUTPUT_LIMITS.instances,
-      description: "Primitives, or instances such as db:0.",
-    }),
-    lines: Type.Integer({
+export const outputQuerySchema = closed({
+  resources: Type.Array(instance, {
+    maxItems: OUTPUT_LIMITS.instances,
+    description: "Primitives, or instances such as db:0.",
+  }),
+  lines: Type.Integer({
+    minimum: 0,
+    maximum: OUTPUT_LIMITS.lines,
+    description: "An instance without a cursor is read from this many lines before its end.",
+  }),
+  cursors: Type.Array(closed({ instance, cursor }), { maxItems: OUTPUT_LIMITS.instances }),
+  waitMs: Type.Optional(
+    Type.Integer({
       minimum: 0,
-      maximum: OUTPUT_LIMITS.lines,
-      description: "An instance without a cursor is read from this many lines before its end.",
+      maximum: OUTPUT_LIMITS.waitMs,
+      description: "For a follower: how long to wait for new lines. A line that is still being written is held back.",
     }),
-    cursors: Type.Array(Type.Object({ instance, cursor }, closed), { maxItems: OUTPUT_LIMITS.instances }),
-    waitMs: Type.Optional(
-      Type.Integer({
-        minimum: 0,
-        maximum: OUTPUT_LIMITS.waitMs,
-        description: "For a follower: how long to wait for new lines. A line that is still being written is held back.",
-      }),
-    ),
-  },
-  closed,
-);
+  ),
+});
 
 export const outputsSchema = Type.Array(
   Type.Union([
-    Type.Object(
-      {
-        instance,
-        lines: Type.Array(Type.String()),
-        cursor,
-        hasMore: Type.Boolean(),
-        skippedBytes: count,
-        writtenEpochMs: Type.Number(),
-      },
-      closed,
-    ),
-    Type.Object({ instance, problem: Type.String() }, closed),
+    closed({
+      instance,
+      lines: Type.Array(Type.String()),
+      cursor,
+      hasMore: Type.Boolean(),
+      skippedBytes: count,
+      writtenEpochMs: Type.Number(),
+    }),
+    closed({ instance, problem: Type.String() }),
   ]),
   { maxItems: OUTPUT_LIMITS.instances },
 );

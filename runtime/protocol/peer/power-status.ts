@@ -2,6 +2,7 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
+import { closed } from "../../model/values/schema.ts";
 import type { Immutable } from "./type-equality.ts";
 
 /** For reading all nodes through all devices. Whatever is not read by then is reported as unread. */
@@ -11,32 +12,27 @@ export const NO_TIME = "It was not read: there was no time left, or the device i
 /** Devices times nodes. */
 const MAX_READINGS = 65_536;
 
-const closed = { additionalProperties: false } as const;
 const name = Type.String({ maxLength: 1_024 });
 
-export const machineSchema = Type.Object({ uuid: Type.Optional(name), hostName: Type.Optional(name) }, closed);
+export const machineSchema = closed({ uuid: Type.Optional(name), hostName: Type.Optional(name) });
 
 /** The power state of one node, read through one device. */
-export const powerReadingSchema = Type.Object(
-  {
-    node: name,
-    device: name,
-    /** Such as systole:redfish. */
-    type: name,
-    /** Absent if the read failed; `problem` then says why. */
-    power: Type.Optional(Type.Union([Type.Literal("on"), Type.Literal("off"), Type.Literal("unknown")])),
-    problem: Type.Optional(Type.String({ maxLength: 4_096 })),
-    tookMs: Type.Number({ minimum: 0 }),
-  },
-  closed,
-);
+export const powerReadingSchema = closed({
+  node: name,
+  device: name,
+  /** Such as systole:redfish. */
+  type: name,
+  /** Absent if the read failed; `problem` then says why. */
+  power: Type.Optional(Type.Union([Type.Literal("on"), Type.Literal("off"), Type.Literal("unknown")])),
+  problem: Type.Optional(Type.String({ maxLength: 4_096 })),
+  tookMs: Type.Number({ minimum: 0 }),
+});
 export const powerReadingsSchema = Type.Array(powerReadingSchema, { maxItems: MAX_READINGS });
 
 /** The machine that each device would power off for each node. */
-export const knownMachinesSchema = Type.Array(
-  Type.Object({ node: name, device: name, machine: machineSchema }, closed),
-  { maxItems: MAX_READINGS },
-);
+export const knownMachinesSchema = Type.Array(closed({ node: name, device: name, machine: machineSchema }), {
+  maxItems: MAX_READINGS,
+});
 
 export type PowerReading = Immutable<Static<typeof powerReadingSchema> & { machine?: Static<typeof machineSchema> }>;
 

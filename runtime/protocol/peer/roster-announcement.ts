@@ -3,32 +3,31 @@
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import { nodeEntrySchema } from "../../model/node-list.ts";
+import { closed } from "../../model/values/schema.ts";
 import { count, incarnation } from "./kernel.ts";
 
-const closed = { additionalProperties: false } as const;
 const place = Type.Integer({ minimum: 0, maximum: 64 });
 
 /** Entry `index` of a node list with `of` entries. `version` is the roster's, since feature level 5. */
-export const configuredSchema = Type.Object(
-  {
-    type: Type.Literal("configured"),
-    incarnation,
-    index: place,
-    of: place,
-    node: nodeEntrySchema,
-    version: Type.Optional(count),
-  },
-  closed,
-);
+export const configuredSchema = closed({
+  type: Type.Literal("configured"),
+  incarnation,
+  index: place,
+  of: place,
+  node: nodeEntrySchema,
+  version: Type.Optional(count),
+});
 
 /**
  * Tells incarnation `of` of the receiver that its node was removed. A sender without quorum adds its roster `version`.
  * Since feature level 5.
  */
-export const removedSchema = Type.Object(
-  { type: Type.Literal("removed"), incarnation, of: incarnation, version: Type.Optional(count) },
-  closed,
-);
+export const removedSchema = closed({
+  type: Type.Literal("removed"),
+  incarnation,
+  of: incarnation,
+  version: Type.Optional(count),
+});
 
 export type Configured = Static<typeof configuredSchema>;
 export type RosterDatagram = Configured | Static<typeof removedSchema>;

@@ -9,6 +9,7 @@ import type { Static, TObject, TProperties } from "typebox";
 import * as Type from "typebox";
 import { isRecord } from "../../kernel/objects.ts";
 import { markSchema } from "../../model/availability/marks.ts";
+import { closed } from "../../model/values/schema.ts";
 import { activitySchema } from "./activity.ts";
 import { agentRequestSchema } from "./agent-requests.ts";
 import { bundleSchema, sha512, trialSchema } from "./bundle.ts";
@@ -29,7 +30,6 @@ export const MAX_RPC_TEXT = 4_096;
 /** Allowance for the round trip, beyond a time limit that the peer enforces itself. */
 const TRANSIT_MS = 5_000;
 
-const closed = { additionalProperties: false } as const;
 const request = Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER });
 const epochMs = Type.Number({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 const text = Type.String({ maxLength: MAX_RPC_TEXT });
@@ -155,7 +155,7 @@ const METHODS = {
   /** Relays `proof` to a remote node. The result is empty if the peer does not own it. Needs feature level 6. */
   remoteProof: {
     params: { node: cibName, trial: trialSchema },
-    result: { proof: Type.Optional(Type.Object({ good: Type.Boolean(), text }, closed)) },
+    result: { proof: Type.Optional(closed({ good: Type.Boolean(), text })) },
     timeoutMs: 45_000 + TRANSIT_MS,
   },
   /** Tells what the peer knows for the readiness assessment, with its latest power readings. Needs feature level 6. */
@@ -199,7 +199,7 @@ export interface RpcMessage {
   readonly [member: string]: unknown;
 }
 
-const message = (type: string, members: TProperties) => Type.Object({ type: Type.Literal(type), ...members }, closed);
+const message = (type: string, members: TProperties) => closed({ type: Type.Literal(type), ...members });
 
 /** Of two schemas for one type, the codec uses the later. */
 export const rpcMessageSchemas = [
@@ -210,7 +210,7 @@ export const rpcMessageSchemas = [
   message("bundle-wanted", { sha512 }),
   message("bundle-given", { sha512, bytes: bundleSchema }),
   message("bundle-missing", { sha512 }),
-  message("proof-wanted", { wish: Type.Object({ request, ...trialSchema.properties }, closed) }),
+  message("proof-wanted", { wish: closed({ request, ...trialSchema.properties }) }),
   // Sent before the readings and apart from them, because early builds drop this message and accept the other.
   message("machines-given", { request, self: machineSchema, known: knownMachinesSchema }),
   message("powers-given", { request, readings: powerReadingsSchema }),

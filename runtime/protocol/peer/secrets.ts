@@ -8,6 +8,7 @@ import {
   SECRET_NAME_PATTERN,
   STORED_NAME_PATTERN,
 } from "../../model/records/cluster-secrets.ts";
+import { closed } from "../../model/values/schema.ts";
 import { versionSchema } from "./kernel.ts";
 import type { Immutable } from "./type-equality.ts";
 
@@ -21,14 +22,11 @@ export const revisionSchema = Type.String({ pattern: REVISION_PATTERN });
 export const secretValueSchema = Type.String({ minLength: 1, maxLength: MAX_SECRET_BYTES, pattern: "^[^\\u0000]*$" });
 
 /** One value of a secret. It never changes. */
-export const secretSchema = Type.Object(
-  {
-    name: storedNameSchema,
-    revision: revisionSchema,
-    /** Only the change that directly follows this version of the configuration can make it the current revision. */
-    base: versionSchema,
-    value: secretValueSchema,
-  },
-  { additionalProperties: false },
-);
+export const secretSchema = closed({
+  name: storedNameSchema,
+  revision: revisionSchema,
+  /** Only the change that directly follows this version of the configuration can make it the current revision. */
+  base: versionSchema,
+  value: secretValueSchema,
+});
 export type Secret = Immutable<Static<typeof secretSchema>>;

@@ -4,6 +4,7 @@
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
+import { closed } from "../../model/values/schema.ts";
 import type { DaemonMessage, OwnerMessage } from "../../services/remote/contract.ts";
 import type { CborBounds } from "../cbor.ts";
 import { createCodec } from "../codec.ts";
@@ -16,7 +17,6 @@ import { pairsSchema } from "./methods.ts";
 /** The largest are the lists of `attached`, and pages of output. */
 const BOUNDS: CborBounds = { maxBytes: MAX_MESSAGE_BYTES, maxDepth: 8, maxItems: 1_000_000 };
 
-const closed = { additionalProperties: false } as const;
 const parameters = Type.Record(Type.String(), Type.String());
 const milliseconds = Type.Number({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 const onlyTrue = Type.Optional(Type.Literal(true));
@@ -24,49 +24,47 @@ const names = Type.Optional(Type.Array(cibName));
 const instance = Type.String({ maxLength: CIB_LIMITS.idCharacters });
 
 function message<const Name extends string, Members extends Type.TProperties>(type: Name, members: Members) {
-  return Type.Object({ type: Type.Literal(type), ...members }, closed);
+  return closed({ type: Type.Literal(type), ...members });
 }
 
-const callSchema = Type.Object(
-  {
-    id: count,
-    resource: resourceSchema,
-    verb: Type.Enum([
-      "monitor",
-      "start",
-      "stop",
-      "promote",
-      "demote",
-      "notify",
-      "reload",
-      "migrateTo",
-      "migrateFrom",
-      "release",
-      "action",
-      "veto",
-    ]),
-    parameters,
-    meta: parameters,
-    timeoutMs: Type.Number(),
-    intervalMs: milliseconds,
-    isPartOfStart: onlyTrue,
-  },
-  closed,
-);
+const callSchema = closed({
+  id: count,
+  resource: resourceSchema,
+  verb: Type.Enum([
+    "monitor",
+    "start",
+    "stop",
+    "promote",
+    "demote",
+    "notify",
+    "reload",
+    "migrateTo",
+    "migrateFrom",
+    "release",
+    "action",
+    "veto",
+  ]),
+  parameters,
+  meta: parameters,
+  timeoutMs: Type.Number(),
+  intervalMs: milliseconds,
+  isPartOfStart: onlyTrue,
+});
 
 const outcomeNotes = {
-  notes: Type.Optional(Type.Object({ restart: names, secret: names }, closed)),
+  notes: Type.Optional(closed({ restart: names, secret: names })),
   outdated: Type.Optional(
-    Type.Object(
-      { parameters, resource: Type.Optional(resourceSchema), state: Type.Optional(Type.Enum(["running", "promoted"])) },
-      closed,
-    ),
+    closed({
+      parameters,
+      resource: Type.Optional(resourceSchema),
+      state: Type.Optional(Type.Enum(["running", "promoted"])),
+    }),
   ),
   servedBy: Type.Optional(resourceSchema),
 };
 
 function outcome<const Name extends string, Members extends Type.TProperties>(name: Name, members: Members) {
-  return Type.Object({ outcome: Type.Literal(name), ...members, ...outcomeNotes }, closed);
+  return closed({ outcome: Type.Literal(name), ...members, ...outcomeNotes });
 }
 
 const outcomeSchema = Type.Union([
@@ -90,8 +88,8 @@ const outcomeSchema = Type.Union([
 const MAX_WATCHDOG_TIMEOUT_MS = 86_400_000;
 
 const deviceSchema = Type.Union([
-  Type.Object({ timeoutMs: Type.Number({ minimum: 0, maximum: MAX_WATCHDOG_TIMEOUT_MS }) }, closed),
-  Type.Object({ problem: text }, closed),
+  closed({ timeoutMs: Type.Number({ minimum: 0, maximum: MAX_WATCHDOG_TIMEOUT_MS }) }),
+  closed({ problem: text }),
 ]);
 
 const ownerMachineSchemas = [

@@ -4,6 +4,7 @@ import type { Static, TObject, TProperties } from "typebox";
 import * as Type from "typebox";
 import { Compile, type Validator } from "typebox/schema";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
+import { closed } from "../../model/values/schema.ts";
 import { bundleSchema, sha512, trialSchema } from "../peer/bundle.ts";
 import { id, text, value } from "../peer/kernel.ts";
 import { outputQuerySchema, outputsSchema } from "../peer/output.ts";
@@ -16,14 +17,13 @@ export const ATTRIBUTE_LIMITS = { count: 1_024, valueCharacters: 16_384, totalCh
 const MAX_TOOL_WORDS = 256;
 const MAX_PREFLIGHT_PATHS = 64;
 
-const closed = { additionalProperties: false } as const;
 const resource = Type.String({ minLength: 1, maxLength: CIB_LIMITS.idCharacters });
 const strings = Type.Record(Type.String(), Type.String());
 const optionalValue = { value: Type.Optional(value) };
 const write = { name: id, value: Type.Union([value, Type.Null()]) };
 
 /** Not a record: the names are chosen by users, and some are not valid as keys. */
-export const pairsSchema = Type.Array(Type.Object({ name: Type.String(), value: Type.String() }, closed));
+export const pairsSchema = Type.Array(closed({ name: Type.String(), value: Type.String() }));
 
 const METHODS = {
   // Served by the owner.
@@ -60,7 +60,7 @@ const METHODS = {
   replica: {
     params: { resource },
     result: {
-      access: Type.Optional(Type.Object({ node: Type.String(), port: Type.Integer(), key: Type.String() }, closed)),
+      access: Type.Optional(closed({ node: Type.String(), port: Type.Integer(), key: Type.String() })),
     },
   },
   bundle: { params: { sha512 }, result: { bytes: Type.Optional(bundleSchema) } },
@@ -73,14 +73,14 @@ const METHODS = {
       name: id,
       args: Type.Array(value, { maxItems: MAX_TOOL_WORDS }),
       resource: Type.Optional(resource),
-      pending: Type.Array(Type.Object(write, closed), { maxItems: ATTRIBUTE_LIMITS.count }),
+      pending: Type.Array(closed(write), { maxItems: ATTRIBUTE_LIMITS.count }),
     },
     result: {
       /** Absent if the call needs a process of its own. */
       code: Type.Optional(Type.Integer()),
       out: Type.String(),
       err: Type.String(),
-      writes: Type.Array(Type.Object({ ...write, dampeningMs: Type.Number({ minimum: 0 }) }, closed)),
+      writes: Type.Array(closed({ ...write, dampeningMs: Type.Number({ minimum: 0 }) })),
     },
   },
 
@@ -91,15 +91,12 @@ const METHODS = {
     result: {
       result: Type.Union([
         Type.Literal("ready"),
-        Type.Object({ unknown: value }, closed),
-        Type.Object(
-          {
-            notReady: value,
-            cause: Type.Optional(Type.Enum(["file", "address", "interface", "local"])),
-            path: Type.Optional(value),
-          },
-          closed,
-        ),
+        closed({ unknown: value }),
+        closed({
+          notReady: value,
+          cause: Type.Optional(Type.Enum(["file", "address", "interface", "local"])),
+          path: Type.Optional(value),
+        }),
       ]),
       paths: Type.Array(value, { maxItems: MAX_PREFLIGHT_PATHS }),
     },
@@ -119,7 +116,7 @@ const validators = new Map<TProperties, Validator>();
 
 /** Compiled on first use. */
 function fits(members: TProperties, checked: unknown): boolean {
-  const validator = validators.get(members) ?? Compile(Type.Object(members, closed));
+  const validator = validators.get(members) ?? Compile(closed(members));
   validators.set(members, validator);
   return validator.Check(checked);
 }

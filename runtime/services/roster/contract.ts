@@ -5,75 +5,57 @@ import * as Type from "typebox";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { type Links, type NodeList, nodeEntrySchema, nodeListSchema } from "../../model/node-list.ts";
 import { fingerprintSchema } from "../../model/records/roster.ts";
+import { closed } from "../../model/values/schema.ts";
 
-const closed = { additionalProperties: false } as const;
 const id = Type.String({ minLength: 1, maxLength: 256 });
 const who = Type.String({ maxLength: 8_192 });
 const entry = nodeEntrySchema.properties;
 
 /** A datagram of `node` has come `from` one address and arrived `at` another. */
-const routeSchema = Type.Object({ node: entry.id, from: Type.String(), at: Type.String() }, closed);
+const routeSchema = closed({ node: entry.id, from: Type.String(), at: Type.String() });
 
-const filesSchema = Type.Object(
-  {
-    nodes: nodeListSchema,
-    /** The sending key, and the second key that is accepted during a key change. */
-    key: fingerprintSchema,
-    otherKey: Type.Optional(fingerprintSchema),
-    /** While an address changes: the routes that work. */
-    routes: Type.Optional(Type.Array(routeSchema)),
-  },
-  closed,
-);
+const filesSchema = closed({
+  nodes: nodeListSchema,
+  /** The sending key, and the second key that is accepted during a key change. */
+  key: fingerprintSchema,
+  otherKey: Type.Optional(fingerprintSchema),
+  /** While an address changes: the routes that work. */
+  routes: Type.Optional(Type.Array(routeSchema)),
+});
 
 /** Sent to the coordinator in each view, and after each change of the member's files. */
-export const rosterMessageSchema = Type.Object({ type: Type.Literal("node-files"), files: filesSchema }, closed);
+export const rosterMessageSchema = closed({ type: Type.Literal("node-files"), files: filesSchema });
 
 const commandSchema = Type.Union([
-  Type.Object(
-    {
-      command: Type.Literal("add"),
-      node: Type.Object({ ...entry, id: Type.Optional(entry.id) }, closed),
-      /** Refused unless this invitation is the current one. */
-      invitation: Type.Optional(id),
-    },
-    closed,
-  ),
-  Type.Object({ command: Type.Literal("remove"), node: Type.String({ maxLength: 1_024 }) }, closed),
+  closed({
+    command: Type.Literal("add"),
+    node: closed({ ...entry, id: Type.Optional(entry.id) }),
+    /** Refused unless this invitation is the current one. */
+    invitation: Type.Optional(id),
+  }),
+  closed({ command: Type.Literal("remove"), node: Type.String({ maxLength: 1_024 }) }),
   /** Answered when the addresses are pending, with what they wait for. */
-  Type.Object(
-    {
-      command: Type.Literal("address"),
-      nodes: Type.Array(Type.Object({ name: entry.name, links: entry.links }, closed)),
-    },
-    closed,
-  ),
+  closed({
+    command: Type.Literal("address"),
+    nodes: Type.Array(closed({ name: entry.name, links: entry.links })),
+  }),
   /** The join of the new machine adds its `links` and its `invitation`. */
-  Type.Object(
-    {
-      command: Type.Literal("replace"),
-      node: entry.name,
-      links: Type.Optional(entry.links),
-      invitation: Type.Optional(id),
-    },
-    closed,
-  ),
+  closed({
+    command: Type.Literal("replace"),
+    node: entry.name,
+    links: Type.Optional(entry.links),
+    invitation: Type.Optional(id),
+  }),
   /** Revokes all earlier invitations. */
-  Type.Object({ command: Type.Literal("invite"), invitation: id }, closed),
+  closed({ command: Type.Literal("invite"), invitation: id }),
   /** The caller then distributes the key, and the rest is automatic. Keys never enter the log. */
-  Type.Object(
-    { command: Type.Literal("change-key"), fingerprint: fingerprintSchema, generated: Type.Boolean() },
-    closed,
-  ),
+  closed({ command: Type.Literal("change-key"), fingerprint: fingerprintSchema, generated: Type.Boolean() }),
   /** Rolls back a key change, unless a node may already use the key. */
-  Type.Object({ command: Type.Literal("drop-key"), fingerprint: fingerprintSchema }, closed),
+  closed({ command: Type.Literal("drop-key"), fingerprint: fingerprintSchema }),
 ]);
 
 /** Commands are idempotent and answered on commit; the files follow later. */
-export const rosterRequestSchema = Type.Object(
-  { id, request: Type.Literal("roster"), who, command: commandSchema },
-  closed,
-);
+export const rosterRequestSchema = closed({ id, request: Type.Literal("roster"), who, command: commandSchema });
 
 export type Route = Static<typeof routeSchema>;
 export type NodeFiles = Static<typeof filesSchema>;

@@ -3,25 +3,27 @@
 import * as Type from "typebox";
 import type { RedactedDiff } from "../../client/change/redacted-diff.ts";
 import { ConstraintSchema } from "../../client/forms/constraint.ts";
+import { closed } from "../../model/values/schema.ts";
 
-const closed = { additionalProperties: false };
 const optional = Type.Optional;
 /** One object: neither a pattern that selects several, nor a flag on the command line. */
 const name = Type.String({ pattern: "^[^\\s*-][^\\s*]*$", maxLength: 256 });
 /** In an update, an empty value deletes the name. */
-const pairs = Type.Record(Type.String({ pattern: "^[^\\s=-][^\\s=]*$" }), Type.String(), closed);
+const pairs = Type.Record(Type.String({ pattern: "^[^\\s=-][^\\s=]*$" }), Type.String(), {
+  additionalProperties: false,
+});
 /**
  * By operation, as `--op` names it: `stop`, `monitor interval=10s role=Promoted`. An empty value restores the default.
  */
 const timeouts = Type.Record(
   Type.String({ pattern: "^[a-z_-]+( (interval|role)=[^\\s,]+)*$" }),
   Type.String({ pattern: "^[^\\s,]*$" }),
-  closed,
+  { additionalProperties: false },
 );
 const kind = Type.Enum(["resource-agent", "fence-device"]);
 
 function action<Name extends string, Members extends Type.TProperties>(action: Name, members: Members) {
-  return Type.Object({ action: Type.Literal(action), ...members }, closed);
+  return closed({ action: Type.Literal(action), ...members });
 }
 
 const ActionSchema = Type.Union([
@@ -70,28 +72,22 @@ const ActionSchema = Type.Union([
 export type Action = Type.Static<typeof ActionSchema>;
 export type ActionOf<Name extends Action["action"]> = Extract<Action, { action: Name }>;
 
-export const PreviewRequestSchema = Type.Object(
-  {
-    action: ActionSchema,
-    /** The configuration that an edit form was filled from. */
-    base: optional(Type.Object({ adminEpoch: Type.Integer(), epoch: Type.Integer() }, closed)),
-  },
-  closed,
-);
+export const PreviewRequestSchema = closed({
+  action: ActionSchema,
+  /** The configuration that an edit form was filled from. */
+  base: optional(closed({ adminEpoch: Type.Integer(), epoch: Type.Integer() })),
+});
 export type PreviewRequest = Type.Static<typeof PreviewRequestSchema>;
 
-export const ApplyRequestSchema = Type.Object(
-  {
-    id: Type.String(),
-    reason: optional(Type.String({ minLength: 1, maxLength: 400 })),
-    /** What the operator has typed, if the preview asks for a `confirmation`. */
-    confirmation: optional(Type.String()),
-  },
-  closed,
-);
+export const ApplyRequestSchema = closed({
+  id: Type.String(),
+  reason: optional(Type.String({ minLength: 1, maxLength: 400 })),
+  /** What the operator has typed, if the preview asks for a `confirmation`. */
+  confirmation: optional(Type.String()),
+});
 export type ApplyRequest = Type.Static<typeof ApplyRequestSchema>;
 
-export const OutcomeRequestSchema = Type.Object({ id: Type.String() }, closed);
+export const OutcomeRequestSchema = closed({ id: Type.String() });
 
 /** One thing that the cluster will do. */
 export interface Step {

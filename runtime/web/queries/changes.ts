@@ -6,10 +6,9 @@ import { diffWithout, type RedactedDiff } from "../../client/change/redacted-dif
 import { type HistoryEntry, readDocument } from "../../client/cib/history.ts";
 import { formatVersion } from "../../kernel/cib/version.ts";
 import { joinLines, plainText } from "../../model/one-line.ts";
+import { closed } from "../../model/values/schema.ts";
 import { hasCode } from "../../os/errors.ts";
 import { defineQuery } from "./query.ts";
-
-const closed = { additionalProperties: false } as const;
 
 export type PastChange = ReturnType<typeof pastChange>;
 
@@ -19,13 +18,13 @@ export function pastChange({ number, version, who, why, epochMs }: HistoryEntry)
 }
 
 /** Newest first. */
-export const changes = defineQuery(Type.Object({}, closed), async (cluster) =>
+export const changes = defineQuery(closed({}), async (cluster) =>
   (await cluster.cib.history()).map(pastChange).reverse(),
 );
 
 /** `unavailable`: why the history cannot rebuild the configurations around the change. */
 export const changeDiff = defineQuery(
-  Type.Object({ number: Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER }) }, closed),
+  closed({ number: Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER }) }),
   async ({ connection }, { number }): Promise<RedactedDiff | { readonly unavailable: string }> => {
     try {
       const before = await readDocument(connection, number - 1);

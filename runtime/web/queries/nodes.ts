@@ -1,9 +1,9 @@
 // The queries of the view "Nodes and fencing".
 
-import * as Type from "typebox";
 import { readLinks } from "../../client/diagnostics/links.ts";
 import { rateFencing } from "../../client/fencing.ts";
 import { levelsOf } from "../../model/edits/fence-level.ts";
+import { closed } from "../../model/values/schema.ts";
 import { defineQuery } from "./query.ts";
 
 /**
@@ -11,7 +11,7 @@ import { defineQuery } from "./query.ts";
  */
 const REPORT_TIMEOUT_MS = 60_000;
 
-const none = Type.Object({}, { additionalProperties: false });
+const none = closed({});
 
 export const links = defineQuery(none, ({ connection }) => readLinks(connection));
 

@@ -1,10 +1,10 @@
 // The queries of the plugins.
 
-import * as Type from "typebox";
 import { pluginInventory } from "../../client/plugins/inventory.ts";
+import { closed } from "../../model/values/schema.ts";
 import { defineQuery } from "./query.ts";
 
-const none = Type.Object({}, { additionalProperties: false });
+const none = closed({});
 
 export const plugins = defineQuery(none, (cluster) => pluginInventory(cluster.connection));
 

@@ -15,6 +15,7 @@ import {
 } from "../../model/incidents/format.ts";
 import { union } from "../../model/incidents/periods.ts";
 import type { HistoryEvent, Incident, IncidentSummary } from "../../model/incidents/types.ts";
+import { closed } from "../../model/values/schema.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import { shownEvent } from "../shown-event.ts";
 import { defineQuery } from "./query.ts";
@@ -26,20 +27,16 @@ export const AVAILABILITY_DAYS = [1, 7, 30, 365] as const;
 
 export type AvailabilityDays = typeof AVAILABILITY_DAYS;
 
-const closed = { additionalProperties: false } as const;
 const name = Type.String({ minLength: 1, maxLength: 1_024 });
 
-const eventFilter = Type.Object(
-  {
-    text: Type.Optional(name),
-    node: Type.Optional(name),
-    resource: Type.Optional(name),
-    /** The least severity. */
-    severity: Type.Optional(Type.Enum(["warning", "error"])),
-    untilEpochMs: Type.Optional(Type.Number({ minimum: 0 })),
-  },
-  closed,
-);
+const eventFilter = closed({
+  text: Type.Optional(name),
+  node: Type.Optional(name),
+  resource: Type.Optional(name),
+  /** The least severity. */
+  severity: Type.Optional(Type.Enum(["warning", "error"])),
+  untilEpochMs: Type.Optional(Type.Number({ minimum: 0 })),
+});
 
 /** Newest first. `olderEpochMs` is the `untilEpochMs` of the next page, if there may be one. */
 export const events = defineQuery(eventFilter, async (cluster, { severity, ...filter }) => {
@@ -56,23 +53,23 @@ export const events = defineQuery(eventFilter, async (cluster, { severity, ...fi
   return { events: found.events.filter(isWanted).map(shownEvent).reverse(), ...given({ gap, olderEpochMs }) };
 });
 
-export const incidents = defineQuery(Type.Object({}, closed), async (cluster) => {
+export const incidents = defineQuery(closed({}), async (cluster) => {
   const list = await cluster.diagnostics.incidents();
   return { ...list, incidents: list.incidents.map(summaryOf) };
 });
 
-export const incident = defineQuery(Type.Object({ id: name }, closed), async (cluster, { id }) => {
+export const incident = defineQuery(closed({ id: name }), async (cluster, { id }) => {
   const found = await cluster.diagnostics.incident(id);
   return detailsOf(found.incident, found.missing);
 });
 
-export const openIncidents = defineQuery(Type.Object({}, closed), async ({ connection }) => ({
+export const openIncidents = defineQuery(closed({}), async ({ connection }) => ({
   incidents: (await readOpenIncidents(connection)).map(summaryOf),
 }));
 
 /** Of the last `days`, the least available service first. */
 export const availability = defineQuery(
-  Type.Object({ days: Type.Integer({ minimum: 1, maximum: MAX_DAYS }) }, closed),
+  closed({ days: Type.Integer({ minimum: 1, maximum: MAX_DAYS }) }),
   async (cluster, { days }) => {
     const report = await cluster.diagnostics.availability({ sinceEpochMs: Date.now() - days * 86_400_000 });
     const services = report.services.map(({ id, state, availability: share, planned, unplanned, outages }) => ({

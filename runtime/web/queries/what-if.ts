@@ -1,9 +1,7 @@
 // The query of the view "What if".
 
-import * as Type from "typebox";
+import { closed } from "../../model/values/schema.ts";
 import { defineQuery } from "./query.ts";
 
 /** Runs the scheduler for each node and reads real fence devices, so a view must not repeat it on each change. */
-export const whatIf = defineQuery(Type.Object({}, { additionalProperties: false }), (cluster) =>
-  cluster.diagnostics.whatIf(),
-);
+export const whatIf = defineQuery(closed({}), (cluster) => cluster.diagnostics.whatIf());
