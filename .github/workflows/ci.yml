@@ -4,18 +4,22 @@ on:
   push:
     branches: [main]
   pull_request:
+  # These two run all tests.
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 180
     # The tests compare with Debian 12's programs, and create namespaces, mounts and loop devices.
     container:
       image: node:20-bookworm
@@ -44,7 +48,7 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
 
-      - run: bash .ci/run
+      - run: bash .ci/run ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--full' || '' }}
 
       - uses: actions/upload-artifact@v6
         if: ${{ !cancelled() }}

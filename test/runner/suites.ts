@@ -2,6 +2,7 @@
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { GATE_FILES } from "./areas.ts";
 
 export const TEST_DIRECTORY = dirname(import.meta.dirname);
 export const ROOT = dirname(TEST_DIRECTORY);
@@ -55,11 +56,12 @@ export const SUITES = {
   quick: { includes: isQuick, quick: true },
   /** `npm run test:all` */
   all: { includes: () => true, quick: false },
-  /** The tests that `quick` and `real-time` leave out. A property that has run there is not repeated with more runs. */
-  system: { includes: (file) => !isIn(file, REAL_TIME) && (!isQuick(file) || hasSlowTests(file)), quick: false },
-  "real-time": { includes: (file) => isIn(file, REAL_TIME), quick: false },
+  /** The tests that `quick` leaves out. A property that has run there is not repeated with more runs. */
+  system: { includes: (file) => !isQuick(file) || hasSlowTests(file), quick: false },
+  /** The part of `system` that .ci/run has without `--full`. */
+  gate: { includes: (file) => GATE_FILES.includes(file), quick: false },
   golden: { includes: (file) => isIn(file, ["golden/", "docs/"]), quick: false },
-  /** CI repeats these on another day, in another time zone, and on the Node.js release that the package ships. */
+  /** A full run repeats these on another day, in another time zone, and on the Node.js release that the package ships. */
   dated: { includes: (file) => isIn(file, DATED) && !isIn(file, TIMELESS), quick: true },
 } as const satisfies Record<string, Suite>;
 

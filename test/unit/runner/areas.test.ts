@@ -1,0 +1,33 @@
+// No test file is left out of all runs, and the gate names only files that exist.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { AREAS, GATE_FILES, listByArea } from "../../runner/areas.ts";
+import { SUITES, testFiles } from "../../runner/suites.ts";
+
+const files = testFiles();
+
+test("every test file is in an area", () => {
+  const strays = files.filter((file) => !Object.values(AREAS).some(({ paths }) => paths.test(file)));
+  assert.deepEqual(strays, []);
+});
+
+test("the gate names existing files that `npm test` leaves out", () => {
+  const slow = files.filter((file) => !SUITES.quick.includes(file));
+  assert.deepEqual(
+    GATE_FILES.filter((file) => !slow.includes(file)),
+    [],
+  );
+});
+
+test("a full run has every file", () => {
+  const missed = files.filter((file) => !SUITES.quick.includes(file) && !SUITES.system.includes(file));
+  assert.deepEqual(missed, []);
+});
+
+test("a file of several areas is listed once", () => {
+  assert.deepEqual(listByArea(["interop/redis-remote.test.ts", "interop/booth.test.ts"]), [
+    "  databases: interop/redis-remote",
+    "  tickets: interop/booth",
+  ]);
+});
