@@ -33,7 +33,7 @@ function mirrorCommand(): MirrorCommand | undefined {
 function scopeModule(missing: readonly string[]): string {
   const file = pathToFileURL(releaseFile("runtime/plugin-host/kit/scope/mod.ts", "kit-scope.mjs"));
   return `import { createScope } from ${JSON.stringify(file)};
-export default createScope(${JSON.stringify(missing)}, ${JSON.stringify(mirrorCommand())});`;
+export default await createScope(${JSON.stringify(missing)}, ${JSON.stringify(mirrorCommand())});`;
 }
 
 /** The module that stands for node:crypto. */

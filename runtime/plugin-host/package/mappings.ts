@@ -1,6 +1,8 @@
 // Encodes and decodes the source map in a bundle's last line (ECMA-426). Shared by the bundler, the guest and the test
 // kit.
 
+import { decode, encode, type SourceMapLine } from "@jridgewell/sourcemap-codec";
+
 /**
  * Begins the comment. It is no `sourceMappingURL`: no runtime reads it, and a node that does not know it sees a
  * comment.
@@ -27,37 +29,10 @@ export interface Mapping {
   readonly sourceColumn: number;
 }
 
-const DIGITS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-const CONTINUES = 32;
-
-function decodeNumbers(segment: string): number[] {
-  const numbers: number[] = [];
-  let value = 0;
-  let shift = 0;
-  for (const character of segment) {
-    const digit = DIGITS.indexOf(character);
-    value |= (digit & (CONTINUES - 1)) << shift;
-    shift += 5;
-    if ((digit & CONTINUES) !== 0) continue;
-    numbers.push((value & 1) === 0 ? value >>> 1 : -(value >>> 1));
-    value = 0;
-    shift = 0;
-  }
-  return numbers;
-}
-
-function encodeNumber(number: number): string {
-  let text = "";
-  let rest = number < 0 ? (-number << 1) | 1 : number << 1;
-  do {
-    const digit = rest & (CONTINUES - 1);
-    rest >>>= 5;
-    text += DIGITS[rest === 0 ? digit : digit | CONTINUES];
-  } while (rest !== 0);
-  return text;
-}
-
-/** In the order of the bundle. Segments without a source are skipped. */
+/**
+ * In the order of the bundle. Segments without a source are skipped. Decodes one segment at a time, because a whole map
+ * could exceed a guest's memory limit.
+ */
 export function* decodeMappings(mappings: string): Generator<Mapping> {
   let line = 0;
   let column = 0;
@@ -70,7 +45,7 @@ export function* decodeMappings(mappings: string): Generator<Mapping> {
       column = 0;
       continue;
     }
-    const [columns = 0, sources, lines = 0, sourceColumns = 0] = decodeNumbers(segment);
+    const [columns = 0, sources, lines = 0, sourceColumns = 0] = decode(segment)[0]?.[0] ?? [];
     column += columns;
     if (sources === undefined) continue;
     source += sources;
@@ -82,17 +57,12 @@ export function* decodeMappings(mappings: string): Generator<Mapping> {
 
 /** `mappings` must be in the order of the bundle. */
 export function encodeMappings(mappings: Iterable<Mapping>): string {
-  let text = "";
-  let last: Mapping = { line: 0, column: 0, source: 0, sourceLine: 0, sourceColumn: 0 };
-  for (const next of mappings) {
-    const lines = next.line - last.line;
-    text += lines === 0 && text !== "" ? "," : ";".repeat(lines);
-    text += encodeNumber(lines === 0 ? next.column - last.column : next.column);
-    text += encodeNumber(next.source - last.source);
-    text += encodeNumber(next.sourceLine - last.sourceLine) + encodeNumber(next.sourceColumn - last.sourceColumn);
-    last = next;
+  const lines: SourceMapLine[] = [];
+  for (const { line, column, source, sourceLine, sourceColumn } of mappings) {
+    while (lines.length <= line) lines.push([]);
+    lines[line]?.push([column, source, sourceLine, sourceColumn]);
   }
-  return text;
+  return encode(lines);
 }
 
 /** The bundle with its map. Not compressed: what zlib writes differs between machines, and a bundle must not. */

@@ -45,6 +45,7 @@ const { bytes } = await bundlePackage(await openPackage(join(directory, "survey.
 const source = Buffer.from(bytes).toString();
 writeFileSync(join(directory, "in-kit.mjs"), await withSandboxGlobals(source, directory));
 
+const originalToString = Function.prototype.toString;
 const sandbox = await loadOnce({ name: "survey", source, kind: "survey", log: () => undefined });
 const kit: unknown = (await import(join(directory, "in-kit.mjs"))).default.spec;
 
@@ -67,6 +68,10 @@ for (const [name, minimum] of Object.entries({
     assert.ok(inSandbox.length >= minimum, `the survey has only ${inSandbox.length} lines`);
   });
 }
+
+test("the kit's polyfills leave Function.prototype.toString alone", () => {
+  assert.equal(Function.prototype.toString, originalToString);
+});
 
 test("the survey has run in Deno, and only its bad input has thrown", () => {
   const thrown = partOf(sandbox.spec, "behaviour").filter((line) => line.includes(": throws "));

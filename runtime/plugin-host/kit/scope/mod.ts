@@ -17,6 +17,7 @@ export interface Scope {
 
 /** One for all bundles of the process. */
 let mirror: Mirror | undefined;
+let builtInsAdded: Promise<void> | undefined;
 
 function refuseEvaluation(): never {
   throw new EvalError("Code generation from strings disallowed for this context");
@@ -26,11 +27,12 @@ function refuseEvaluation(): never {
  * `missing`: the globals that the sandbox lacks. Without `command`, the sandbox is this Node.js, and only the globals
  * differ.
  */
-export function createScope(missing: readonly string[], command?: MirrorCommand): Scope {
+export async function createScope(missing: readonly string[], command?: MirrorCommand): Promise<Scope> {
   if (mirror === undefined && command !== undefined) {
     mirror = new Mirror(command);
-    addBuiltIns(mirror);
+    builtInsAdded = addBuiltIns(mirror);
   }
+  await builtInsAdded;
 
   const webCrypto = mirror === undefined ? crypto : mirroredWebCrypto(mirror);
   const own: Record<PropertyKey, unknown> = {
