@@ -2,7 +2,6 @@
 
 import type { Element } from "./cib/element.ts";
 import type { ReplicationDeps } from "./cib/replication.ts";
-import type { BugInjection } from "./injected-bug.ts";
 import type { Machine } from "./machine.ts";
 import type { ChainPosition, NodeId, View } from "./membership/view.ts";
 import type {
@@ -17,7 +16,7 @@ import type {
 } from "./messages.ts";
 import type { QuorumConfig } from "./quorum/types.ts";
 
-export interface KernelConfig extends BugInjection {
+export interface KernelConfig {
   readonly self: NodeId;
   /** Derives the quorum settings from a CIB and the host's configuration, and from nothing else. */
   readonly quorum: (cib: Element) => QuorumConfig;

@@ -31,7 +31,6 @@ import { type Outlet, Replication } from "./cib/replication.ts";
 import { composeCib, durableDocument, statusOf, versionOf } from "./cib/version.ts";
 import type { Kernel, KernelConfig, KernelInitial } from "./contract.ts";
 import type { EventCode } from "./event-codes.ts";
-import { isBugInjected } from "./injected-bug.ts";
 import { earliest } from "./machine.ts";
 import { type ChainPosition, compareViewIds, coordinatorOf, type NodeId, type View } from "./membership/view.ts";
 import type {
@@ -239,9 +238,9 @@ class NodeKernel implements Kernel {
 
     if (this.#replication !== undefined) this.#carried.sequence = this.#replication.committedSequence;
     this.#view = view;
-    this.#coordinator = this.#coordinatorOf(view);
+    this.#coordinator = coordinatorOf(view);
     this.#replication = undefined;
-    if (!isBugInjected(this.#config, "waiting-writes-kept")) this.#log.dropWaiting();
+    this.#log.dropWaiting();
 
     this.#formation = new Formation({
       self: this.#config.self,
@@ -256,7 +255,6 @@ class NodeKernel implements Kernel {
       digestOf: this.#digestOf,
       outlet: this.#outlet,
       nowMs: () => this.#nowMs,
-      injectedBug: this.#config.injectedBug,
       adopted: (primaryNumber) => this.#adopted(view, primaryNumber),
       established: (result) => this.#established(view, result),
     });
@@ -278,15 +276,6 @@ class NodeKernel implements Kernel {
       return;
     }
     this.#dispatch(from, message);
-  }
-
-  #coordinatorOf(view: View): NodeId {
-    const { self } = this.#config;
-    if (isBugInjected(this.#config, "tie-broken-by-each")) {
-      const seniority = (id: NodeId) => view.members.find((member) => member.id === id)?.seniority ?? 0;
-      return seniority(self) <= seniority(coordinatorOf(view)) ? self : coordinatorOf(view);
-    }
-    return coordinatorOf(view);
   }
 
   #dispatch(from: NodeId, message: KernelMessage): void {
@@ -368,7 +357,6 @@ class NodeKernel implements Kernel {
         validate: this.#config.validateConfiguration,
         guard: this.#config.guard,
         outlet: this.#outlet,
-        injectedBug: this.#config.injectedBug,
         recentStatus: this.#recentStatus,
         stallTimeoutMs: this.#persistTimeoutMs + Math.max(this.#persistTimeoutMs, this.#config.mainSilenceMs ?? 0),
       },

@@ -98,11 +98,7 @@ class MembershipWorker implements Machine<WorkerInput, WorkerEffect> {
     this.#links = config.links;
     this.#membership = new Membership(config);
     this.#channel = new Channel(config);
-    this.#lease = new WatchdogLease({
-      id: config.self,
-      incarnation: config.incarnation,
-      injectedBug: config.injectedBug,
-    });
+    this.#lease = new WatchdogLease({ id: config.self, incarnation: config.incarnation });
   }
 
   step(input: WorkerInput, nowMs: number): WorkerEffect[] {

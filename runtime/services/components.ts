@@ -2,7 +2,6 @@
 
 import type { Element } from "../kernel/cib/element.ts";
 import type { ProposedChange } from "../kernel/cib/replication.ts";
-import { isBugInjected } from "../kernel/injected-bug.ts";
 import { createKernel, type Kernel, type KernelInitial } from "../kernel/kernel.ts";
 import { earliest } from "../kernel/machine.ts";
 import type { ConfigurationProblem } from "../kernel/messages.ts";
@@ -56,11 +55,11 @@ export class Components {
   #lastCallId: number;
 
   constructor(config: NodeMachineConfig, initial: KernelInitial) {
-    const { self, nodes, runId, incarnation, schedule, md5Hex, detectionTimeoutMs, injectedBug } = config;
+    const { self, nodes, runId, incarnation, schedule, md5Hex, detectionTimeoutMs } = config;
     const { quorum } = config.kernel;
     this.config = config;
     this.#name = nodes.find((node) => node.id === self)?.name ?? `node ${self}`;
-    this.#lastCallId = isBugInjected(config, "late-answer-believed") ? 0 : firstCallId(incarnation);
+    this.#lastCallId = firstCallId(incarnation);
     const nextCallId = () => this.nextCallId();
     const digest = cachingDigest(md5Hex);
 
@@ -69,7 +68,7 @@ export class Components {
       {
         ...config.kernel,
         self,
-        mergeNodeState: (recorded, own) => mergeNodeState(recorded, own, config),
+        mergeNodeState,
         mergeStatus: (status, nodeStates, nowMs, recorded) =>
           this.tickets.merge(withLocksOf(status, recorded), nodeStates, nowMs),
         voteDelayMs: (cib, view) => voteDelayMs(cib, view, detectionTimeoutMs),
@@ -79,8 +78,7 @@ export class Components {
     );
 
     const executorConfig = this.#executorConfig(digest);
-    const recorded = isBugInjected(config, "records-not-reported") ? [] : config.recorded;
-    this.executor = new Executor({ ...executorConfig, incarnation, recorded });
+    this.executor = new Executor({ ...executorConfig, incarnation, recorded: config.recorded });
     this.connections = new Connections(executorConfig, this.kernel.cib);
 
     this.fenceRace = new FenceRace({ self, quorum, detectionTimeoutMs });
@@ -89,13 +87,12 @@ export class Components {
       nodes,
       random: config.random,
       nextCallId,
-      injectedBug,
       raceDelays: (cib) => this.fenceRace.delays(cib, this.nowMs),
     });
 
-    this.attributes = new Attributes({ self, nodes, runId, injectedBug });
+    this.attributes = new Attributes({ self, nodes, runId });
     this.arbiter = new ArbiterMonitor({ self, nodes, runId, wanted: config.voters }, this.kernel.cib);
-    const own = { self, name: this.#name, incarnation, nodes, runId, quorum, detectionTimeoutMs, injectedBug };
+    const own = { self, name: this.#name, incarnation, nodes, runId, quorum, detectionTimeoutMs };
     this.watchdogs = new Watchdogs({ ...own, nextLinkId: () => this.connections.nextLinkId() }, this.kernel.cib);
 
     const timeZoneOffsetMinutes = config.timeZoneOffsetMinutes ?? 0;
@@ -121,26 +118,21 @@ export class Components {
       digest,
       runId,
       timeZoneOffsetMinutes,
-      injectedBug,
     };
     this.controller = new Controller(controllerConfig, this.kernel.cib);
     const workingCib = () => this.controller.workingCib;
     const isFencing = (node: string) => this.fencer.isFencing(node);
-    this.roster = new RosterService(
-      { self, nodes, runId, quorum, workingCib, isFencing, injectedBug },
-      this.kernel.cib,
-    );
+    this.roster = new RosterService({ self, nodes, runId, quorum, workingCib, isFencing }, this.kernel.cib);
   }
 
   /** What this node's executor has in common with those of its remote nodes. */
   #executorConfig(digest: OperationDigest): ConnectionsConfig {
-    const { self, injectedBug, gatherMonitors = false } = this.config;
+    const { self, gatherMonitors = false } = this.config;
     return {
       self,
       name: this.#name,
       digest,
       nextCallId: () => this.nextCallId(),
-      injectedBug,
       gatherMonitors,
       operationParameters: (resource) => operationParameterNames(this.kernel.cib, resource),
     };

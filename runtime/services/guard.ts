@@ -7,7 +7,6 @@ import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import type { ProposedChange } from "../kernel/cib/replication.ts";
 import { elementAt } from "../kernel/cib/version.ts";
-import { type BugInjection, isBugInjected } from "../kernel/injected-bug.ts";
 import type { CibEdit, ConfigurationProblem } from "../kernel/messages.ts";
 import { lastWritten } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
@@ -34,7 +33,7 @@ import { refusedDeletion } from "./remote/deletion.ts";
 import { withUnusedNodes } from "./remote/first-key.ts";
 import { ISSUED_EPOCH, OWNER, remoteState, remoteStates } from "./remote/node-state.ts";
 
-export interface GuardConfig extends BugInjection {
+export interface GuardConfig {
   readonly nodes: readonly ConfiguredNode[];
 }
 
@@ -127,7 +126,7 @@ function refusedStatus(config: GuardConfig, previous: Element, next: Element): s
     ...remoteKeyRecords(previous).keys(),
   ];
   for (const id of new Set(ids.map(String))) {
-    if (mayChangeState(config, id, previous, next)) continue;
+    if (mayChangeState(id, previous, next)) continue;
     const isRemote = remoteState(previous, id) !== undefined || remoteKeyRecords(previous).has(id);
     const name = config.nodes.find((node) => `${node.id}` === id)?.name ?? (isRemote ? id : `node ${id}`);
     return `Only the cluster records whether ${name} is down and what still runs there. Start ${name}, or fence it: "systole fence ${name}".`;
@@ -135,13 +134,12 @@ function refusedStatus(config: GuardConfig, previous: Element, next: Element): s
   return undefined;
 }
 
-function mayChangeState(config: GuardConfig, id: string, previous: Element, next: Element): boolean {
+function mayChangeState(id: string, previous: Element, next: Element): boolean {
   const before = nodeState(previous, id);
   const after = nodeState(next, id);
   if (before === after) return true;
   // Allows `cluster start` without a node that stopped with the cluster.
-  if (before === undefined)
-    return cleanlyStoppedIncarnation(previous, id) !== undefined || isBugInjected(config, "unseen-node-taken-as-down");
+  if (before === undefined) return cleanlyStoppedIncarnation(previous, id) !== undefined;
   // A member is probed again if its history is deleted; an absent node cannot be.
   const leftRunning = before.attributes["in_ccm"] === "true" ? [] : activeResources(previous, id);
   if (after === undefined) return isDown(before) && leftRunning.length === 0;

@@ -1,7 +1,6 @@
 // Configuration of the node state machine.
 
 import type { Element } from "../kernel/cib/element.ts";
-import type { BugInjection } from "../kernel/injected-bug.ts";
 import type { KernelConfig } from "../kernel/kernel.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ZoneOffset } from "../model/values/iso8601.ts";
@@ -9,7 +8,7 @@ import type { ResourceIdentity } from "./calls.ts";
 import type { Scheduler, WantedVoters } from "./controller/effects.ts";
 import type { TicketSnapshot } from "./tickets/snapshot.ts";
 
-export interface NodeMachineConfig extends BugInjection {
+export interface NodeMachineConfig {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   /** All configured nodes, including this one. Updated in place, between steps. */

@@ -99,7 +99,6 @@ class ClusterNode implements NodeMachine {
       name: this.#name,
       nextCallId: () => this.#router.nextCallId(),
       emit: (effect) => this.#emit(effect),
-      injectedBug: config.injectedBug,
     });
 
     const options = () => ({

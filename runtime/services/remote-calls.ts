@@ -3,7 +3,6 @@
 // An outcome goes only to the incarnation that requested it: a later one may reuse the id, and would take an old "off"
 // for a new fence. The calls of an earlier incarnation are aborted when the next one joins.
 
-import { type BugInjection, isBugInjected } from "../kernel/injected-bug.ts";
 import type { Incarnation, NodeId, View, ViewMember } from "../kernel/membership/view.ts";
 import { given } from "../kernel/objects.ts";
 import { FEATURES } from "../kernel/release.ts";
@@ -20,7 +19,7 @@ interface Requester {
   readonly isOn?: boolean;
 }
 
-export interface RemoteCallsConfig extends BugInjection {
+export interface RemoteCallsConfig {
   readonly name: string;
   readonly nextCallId: () => number;
   readonly emit: (effect: NodeEffect) => void;
@@ -64,7 +63,6 @@ export class RemoteCalls {
 
   viewChanged(view: View): void {
     this.#members = new Map(view.members.map((member) => [member.id, member]));
-    if (this.#ignoresIncarnation) return;
     for (const [id, { from, incarnation, isOn }] of this.#requesters) {
       const current = this.#members.get(from)?.incarnation;
       if (current === incarnation || (current === undefined && isOn !== true)) continue;
@@ -74,13 +72,9 @@ export class RemoteCalls {
     }
   }
 
-  get #ignoresIncarnation(): boolean {
-    return isBugInjected(this.#config, "late-answer-believed");
-  }
-
   #respond({ from, incarnation, id }: Requester, outcome: DeviceOutcome): void {
     const member = this.#members.get(from);
-    if (member?.incarnation !== incarnation && !this.#ignoresIncarnation) return;
+    if (member?.incarnation !== incarnation) return;
     const understood = understoodAt(member?.featureLevel ?? 0, outcome);
     this.#config.emit({ type: "send", to: from, message: { type: "device-outcome", id, outcome: understood } });
   }

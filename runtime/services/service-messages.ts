@@ -1,6 +1,5 @@
 // Hands each message from another node's services, or from this node's, to the component that it is for.
 
-import { isBugInjected } from "../kernel/injected-bug.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { Report } from "./controller/planning/background-plan.ts";
 import { OperationLists } from "./controller/transition/operation-lists.ts";
@@ -32,8 +31,7 @@ export class ServiceMessages {
   }
 
   receive(from: NodeId, incarnation: Incarnation, message: ServiceMessage): void {
-    const fromCoordinator =
-      from === this.#router.kernel.standing?.coordinator || isBugInjected(this.#config, "stale-coordinator-goes-on");
+    const fromCoordinator = from === this.#router.kernel.standing?.coordinator;
 
     switch (message.type) {
       case "device-call":

@@ -1,7 +1,6 @@
 // Graceful shutdown: decides when a node that was asked to stop may leave, and whether it leaves cleanly.
 
 import type { Element } from "../kernel/cib/element.ts";
-import { type BugInjection, isBugInjected } from "../kernel/injected-bug.ts";
 import { earliest } from "../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
@@ -26,7 +25,7 @@ export const STOPPED_TOGETHER_MS = 1000;
 /** EX_CONFIG of sysexits.h. */
 const CONFIG_EXIT = 78;
 
-export interface ShutdownConfig extends BugInjection {
+export interface ShutdownConfig {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   readonly schedule: Scheduler;
@@ -135,8 +134,7 @@ export class Shutdown {
     const quorumState = kernel.standing?.established === true ? kernel.standing : undefined;
     const { active } = executor;
     const isIdle = this.#runsOnlyWhatStays(active) && this.#lastAlertsAreOut(nowMs);
-    const skipsStops = isRequested && isBugInjected(this.#config, "leave-with-resources");
-    if (skipsStops || (quorumState !== undefined && isReleased && isIdle && !watchdogs.wouldStrand)) {
+    if (quorumState !== undefined && isReleased && isIdle && !watchdogs.wouldStrand) {
       return { code: 0, text: formatLeaving(this.#name, active), leavesCleanly: true };
     }
     if (!isRequested) return undefined;

@@ -22,10 +22,7 @@ import { Thread } from "./thread.ts";
 import { timersOf } from "./timers.ts";
 import type { Watchdog } from "./watchdog.ts";
 
-export type DaemonEnvironment = Pick<
-  SimEnvironment,
-  "queue" | "links" | "injectedBug" | "observe" | "note" | "violation"
->;
+export type DaemonEnvironment = Pick<SimEnvironment, "queue" | "links" | "observe" | "note" | "violation">;
 
 /** The machine under a daemon. */
 export interface DaemonMachine extends NodeFacts {
@@ -66,7 +63,7 @@ export class DaemonProcess implements ProcessFacts {
   #runningSinceMs: number;
 
   constructor(environment: DaemonEnvironment, machine: DaemonMachine, incarnation: Incarnation) {
-    const { queue, injectedBug } = environment;
+    const { queue } = environment;
     const { name, boot, ownership } = machine;
     this.#environment = environment;
     this.#machine = machine;
@@ -74,7 +71,7 @@ export class DaemonProcess implements ProcessFacts {
     this.#runningSinceMs = queue.nowMs;
     this.#thread = new Thread(queue, 0);
 
-    const config = { name, incarnation, boot, ownership, recorded: () => machine.recorded(), injectedBug };
+    const config = { name, incarnation, boot, ownership, recorded: () => machine.recorded() };
     this.#driver = new Driver({
       machine: new RemoteDaemon(config),
       perform: (effect) => {

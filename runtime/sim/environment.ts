@@ -1,6 +1,5 @@
 // The interfaces that a simulation provides to a simulated process: its machine, and the rest of the cluster.
 
-import type { InjectedBug } from "../kernel/injected-bug.ts";
 import type { KernelInitial } from "../kernel/kernel.ts";
 import type { Machine } from "../kernel/machine.ts";
 import type { Datagram } from "../kernel/membership/datagram.ts";
@@ -97,7 +96,6 @@ export interface SimEnvironment {
   readonly codec: MessageCodec;
   /** Set to pass everything through the real codecs. */
   readonly wire: { readonly fragmentBytes: number; datagram(datagram: Datagram): Datagram } | undefined;
-  readonly injectedBug?: InjectedBug | undefined;
   readonly slots?: SbdHost | undefined;
   readonly operators: {
     answered(requestId: string, outcome: ChangeOutcome): void;

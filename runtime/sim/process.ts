@@ -79,7 +79,6 @@ export class Process implements ProcessFacts {
         mainSilenceMs: dials.mainSilenceMs,
         fragmentBytes: environment.wire?.fragmentBytes ?? dials.fragmentBytes,
         chain: brain.chain,
-        injectedBug: environment.injectedBug,
         backendViews: dials.rings !== undefined,
       }),
       perform: (effect, atMs) => {

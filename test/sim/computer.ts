@@ -76,7 +76,7 @@ export class Computer implements NodeFacts {
     this.clock = new Clock(1 + drift, this.random.between(-2000, 2000));
     const chance = this.random.fork("disk");
     this.disk = dials.disk.realStore
-      ? new StoreDisk(queue, chance, dials.disk, world.injectedBug)
+      ? new StoreDisk(queue, chance, dials.disk)
       : new RecordDisk(queue, chance, dials.disk, (text) => world.violation("log-out-of-order", `${name}: ${text}`));
     const { services, programs, agents } = createWorkload(world, this, this.random);
     this.services = services;

@@ -5,13 +5,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { IS_SAMPLED } from "../runs.ts";
 import { INJECTED_BUGS, isInjectableBug } from "./injected-bugs.ts";
-import { runTask, type Task, taskFor } from "./worker.ts";
+import { runPatchedTask } from "./pool.ts";
+import { type Task, taskFor } from "./worker.ts";
 import type { Violation } from "./world.ts";
 
 /** A sampled run follows the control only to the end of the minute in which the bug showed. */
 async function controlViolations(task: Task, foundAtMs: number): Promise<readonly Violation[]> {
   const minutes = IS_SAMPLED ? Math.min(task.minutes, Math.floor(foundAtMs / 60_000) + 1) : task.minutes;
-  const { violations } = (await runTask({ ...task, minutes, isControl: true })).result;
+  const { violations } = (await runPatchedTask({ ...task, minutes, isControl: true })).result;
   return minutes === task.minutes ? violations : violations.filter(({ atMs }) => atMs < minutes * 60_000);
 }
 
@@ -22,7 +23,7 @@ export function testBugsOf(layer: "kernel" | "all"): void {
     test(`${name}: ${bug.text}`, async (context) => {
       assert.ok(isInjectableBug(name));
       for (let seed = 1; seed <= bug.seeds; seed += 1) {
-        const [first] = (await runTask(taskFor(name, seed))).result.violations;
+        const [first] = (await runPatchedTask(taskFor(name, seed))).result.violations;
         if (first === undefined) continue;
         context.diagnostic(`seed ${seed}: ${first.checker}: ${first.text}`);
         assert.deepEqual(await controlViolations(taskFor(name, seed), first.atMs), [], `seed ${seed} without the bug`);

@@ -1,10 +1,9 @@
-// The bugs that can be injected into the product (runtime/kernel/injected-bug.ts), each with the scenario that exposes
-// it. Some checker must report a violation within `seeds` seeds; no checker knows of any bug. Every change of the
-// product shifts the random streams, so the parameters aim at the situation: a scenario that depends on a lucky seed
-// will eventually fail.
+// The scenario that exposes each bug of bugs/patches.ts. Some checker must report a violation within `seeds` seeds; no
+// checker knows of any bug. Every change of the product shifts the random streams, so the parameters aim at the
+// situation: a scenario that depends on a lucky seed will eventually fail.
 
-import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
 import { Random } from "../../runtime/sim/random.ts";
+import type { InjectedBug } from "./bugs/patches.ts";
 import { type Dials, NO_FAULTS, NO_OPERATIONS, reduced, withoutFaults, withoutProbes, workingDevice } from "./dials.ts";
 import type { RemoteDials } from "./remote/dials.ts";
 import { withLeanMembers } from "./remote/lean.ts";

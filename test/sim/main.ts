@@ -4,11 +4,11 @@
 
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
-import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
 import { given } from "../../runtime/kernel/objects.ts";
+import type { InjectedBug } from "./bugs/patches.ts";
 import { Coverage, describe } from "./coverage.ts";
 import { INJECTED_BUGS, isInjectableBug } from "./injected-bugs.ts";
-import { runTasks, type WorkerResponse } from "./pool.ts";
+import { runPatchedTask, runTasks, type WorkerResponse } from "./pool.ts";
 import { BACKENDS, FENCING_KINDS, QUORUM_MODES, setupsFor } from "./setups.ts";
 import { runTask, type Task, taskFor } from "./worker.ts";
 
@@ -124,12 +124,14 @@ async function main(): Promise<void> {
     for (let seed = first; seed < first + seeds && !stop; seed += 1) yield { ...common, seed };
   }
   const progress = setInterval(() => printProgress(coverage, seeds, performance.now() - begin), PROGRESS_MS);
+  const isPatched = common.injectedBug !== undefined;
+  const runHere = isPatched ? runPatchedTask : runTask;
   if (seeds === 1 || values.trace)
-    for (const task of tasks()) done(await runTask(task, values.trace ? print : undefined));
-  else await runTasks(tasks(), workers, done);
+    for (const task of tasks()) done(await runHere(task, values.trace ? print : undefined));
+  else await runTasks(tasks(), { workers, isPatched }, done);
   clearInterval(progress);
   for (const line of coverage.lines(performance.now() - begin)) print(line);
-  process.exitCode = coverage.violations > 0 === (common.injectedBug !== undefined) ? 0 : 1;
+  process.exitCode = coverage.violations > 0 === isPatched ? 0 : 1;
 }
 
 function printProgress(coverage: Coverage, seeds: number, tookMs: number): void {

@@ -3,14 +3,11 @@
 // many.
 
 import { fork } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
-import { build } from "esbuild";
+import { importPatched, withBundle } from "./bugs/build.ts";
 import type { RunResult } from "./run.ts";
 import type { Task } from "./worker.ts";
 
+const WORKER = "test/sim/worker.ts";
 /** Most objects are short-lived, so a larger young generation means less copying. */
 const YOUNG_MIB = 128;
 /** There is one process per core, so parallel garbage collection would only slow the others down. */
@@ -29,26 +26,20 @@ export interface WorkerResponse {
 /** Runs the tasks, and calls `done` with each result as it arrives. */
 export async function runTasks(
   tasks: Iterator<Task>,
-  workers: number,
+  { workers, isPatched }: { readonly workers: number; readonly isPatched: boolean },
   done: (answer: WorkerResponse) => void,
 ): Promise<void> {
-  const directory = mkdtempSync(join(tmpdir(), "systole-sim-"));
-  const bundle = join(directory, "worker.mjs");
-  try {
-    await build({
-      entryPoints: [fileURLToPath(new URL("worker.ts", import.meta.url))],
-      outfile: bundle,
-      bundle: true,
-      platform: "node",
-      format: "esm",
-      target: "node20",
-      sourcemap: "inline",
-      logLevel: "error",
-    });
-    await Promise.all(Array.from({ length: workers }, () => runWorker(bundle, tasks, done)));
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
-  }
+  await withBundle(WORKER, { isPatched, hasSourceMap: true }, (bundle) =>
+    Promise.all(Array.from({ length: workers }, () => runWorker(bundle, tasks, done))),
+  );
+}
+
+let patchedWorker: Promise<typeof import("./worker.ts")> | undefined;
+
+/** Runs one task in this process, on the build that contains the bugs. */
+export async function runPatchedTask(task: Task, print?: (line: string) => void): Promise<WorkerResponse> {
+  patchedWorker ??= importPatched(WORKER);
+  return (await patchedWorker).runTask(task, print);
 }
 
 /** One process, until there are no more tasks. */

@@ -1,6 +1,5 @@
 // Runs one seed: the cluster forms, goes through its faults, is repaired, and must converge.
 
-import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
 import { Random } from "../../runtime/sim/random.ts";
 import {
   type Dials,
@@ -52,8 +51,8 @@ export interface RunOptions {
   readonly remote?: boolean;
   /** Overrides some parameters after they were drawn. */
   readonly turn?: (dials: Dials) => Dials;
-  /** A bug in the product, which the checkers must find. */
-  readonly injectedBug?: InjectedBug | undefined;
+  /** Ends the run after this many violations. */
+  readonly maxViolations?: number;
   /** Runs only this checker, for scenarios in which others would report too. */
   readonly checker?: string;
   /** The real codecs between the nodes; see wire.ts. */
@@ -93,7 +92,7 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
   trace.line(0, "", `dials ${JSON.stringify(dials)}`);
   const world = new World(random, dials, options.layer, trace, options);
   const faults = new Faults(world, random.fork("faults"));
-  const enough = (): boolean => world.violations.length >= (options.injectedBug === undefined ? MAX_VIOLATIONS : 1);
+  const enough = (): boolean => world.violations.length >= (options.maxViolations ?? MAX_VIOLATIONS);
 
   for (const node of world.members) node.switchPower("on", "at the beginning");
   faults.remote?.powerOn("at the beginning");

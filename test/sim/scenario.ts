@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { versionOf } from "../../runtime/kernel/cib/version.ts";
-import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
 import { standbyEdits } from "../../runtime/model/edits/cluster.ts";
 import { Random } from "../../runtime/sim/random.ts";
 import type { Computer } from "./computer.ts";
@@ -26,7 +25,6 @@ export interface ScenarioOptions {
   /** Default 2. */
   readonly nodes?: number;
   readonly turn?: (dials: Dials) => Dials;
-  readonly injectedBug?: InjectedBug;
 }
 
 export class Scenario {
@@ -37,12 +35,12 @@ export class Scenario {
   /** The machines that have lost power since the cluster was founded, in order. */
   readonly poweredOff: Computer[] = [];
 
-  constructor({ seed, setup: wanted, nodes = 2, turn = (dials) => dials, injectedBug }: ScenarioOptions) {
+  constructor({ seed, setup: wanted, nodes = 2, turn = (dials) => dials }: ScenarioOptions) {
     const setup = setupOfSeed(seed, wanted, nodes);
     this.name = `seed ${seed}, ${nodes} nodes, ${setupName(setup)}`;
     this.random = new Random(`scenario-${seed}`);
     const dials = turn(quietDials(this.random.fork("dials"), nodes, setup));
-    this.world = new World(this.random, dials, allLayers, new Trace(undefined), { injectedBug });
+    this.world = new World(this.random, dials, allLayers, new Trace(undefined), {});
   }
 
   async found(): Promise<this> {

@@ -3,7 +3,6 @@
 // deterministic.
 
 import type { Element } from "../../runtime/kernel/cib/element.ts";
-import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
 import type { KernelInitial } from "../../runtime/kernel/kernel.ts";
 import type { StoreRecord } from "../../runtime/kernel/messages.ts";
 import { openStore, type Store } from "../../runtime/node/store/store.ts";
@@ -22,14 +21,12 @@ export class StoreDisk implements Disk {
   readonly faults: DiskFaults;
   readonly #queue: EventQueue;
   readonly #files: SimulatedFiles;
-  readonly #injectedBug: InjectedBug | undefined;
   #store: Store | undefined;
   #generation = 0;
   #openings = 0;
 
-  constructor(queue: EventQueue, random: Random, dials: DiskOptions, injectedBug: InjectedBug | undefined) {
+  constructor(queue: EventQueue, random: Random, dials: DiskOptions) {
     this.#queue = queue;
-    this.#injectedBug = injectedBug;
     this.faults = new DiskFaults(queue, random, dials);
     this.#files = new SimulatedFiles(random, {
       nowMs: () => queue.nowMs,
@@ -55,7 +52,6 @@ export class StoreDisk implements Disk {
     openStore(DIRECTORY, {
       files: this.#files,
       rotateBytes: ROTATE_BYTES,
-      injectedBug: this.#injectedBug,
       timers,
     }).then(
       (store) => {

@@ -1,11 +1,12 @@
 // A process of the pool: runs the seeds that it is given, one after the other.
 
-import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
+import type { InjectedBug } from "./bugs/patches.ts";
+import { withBug } from "./bugs/switch.ts";
 import type { Dials } from "./dials.ts";
 import { INJECTED_BUGS } from "./injected-bugs.ts";
 import { allLayers } from "./layers/all.ts";
 import { kernelLayer } from "./layers/kernel.ts";
-import { runSeed } from "./run.ts";
+import { type RunOptions, runSeed } from "./run.ts";
 import { PLAIN_SETUP, type Setup } from "./setups.ts";
 import { Wire } from "./wire.ts";
 
@@ -42,16 +43,15 @@ export function taskFor(injectedBug: InjectedBug, seed: number): Task {
   };
 }
 
-/** Runs one task in this process. */
+/** Runs one task in this process. A task with a bug needs the patched build of this module: see bugs/build.ts. */
 export async function runTask(task: Task, print?: (line: string) => void) {
   const { seed, nodes, minutes, layer, codec, setup, small, remote = false, injectedBug, dials } = task;
   const bug = injectedBug === undefined ? undefined : INJECTED_BUGS[injectedBug];
-  const begin = performance.now();
-  const result = await runSeed({
+  const activeBug = task.isControl === true ? undefined : injectedBug;
+  const options: RunOptions = {
     seed,
     minutes,
     layer: layer === "kernel" ? kernelLayer : allLayers,
-    injectedBug: task.isControl === true ? undefined : injectedBug,
     setup,
     small,
     remote,
@@ -61,7 +61,11 @@ export async function runTask(task: Task, print?: (line: string) => void) {
     ...(nodes === undefined ? {} : { nodes }),
     ...(codec ? { wire: new Wire() } : {}),
     ...(print === undefined ? {} : { print }),
-  });
+    ...(activeBug === undefined ? {} : { maxViolations: 1 }),
+  };
+
+  const begin = performance.now();
+  const result = await withBug(activeBug, () => runSeed(options));
   return { result, tookMs: performance.now() - begin };
 }
 

@@ -2,7 +2,6 @@
 // own file.
 
 import type { Element } from "../../runtime/kernel/cib/element.ts";
-import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
 import type { KernelInitial } from "../../runtime/kernel/kernel.ts";
 import type { Incarnation } from "../../runtime/kernel/membership/view.ts";
 import { entryOf, votesOf } from "../../runtime/model/node-list.ts";
@@ -62,8 +61,6 @@ export class World implements Facts {
   readonly codec: MessageCodec;
   /** Set when everything is to go through the real codecs. */
   readonly wire: Wire | undefined;
-  /** A bug in the product, on every node. */
-  readonly injectedBug: InjectedBug | undefined;
   /** By id, from 1. With services there is one more than the cluster has at first. */
   readonly nodes: readonly Computer[];
   /** Remote and guest nodes. */
@@ -101,12 +98,10 @@ export class World implements Facts {
     trace: Trace,
     options: {
       readonly wire?: Wire | undefined;
-      readonly injectedBug?: InjectedBug | undefined;
       readonly checker?: string | undefined;
     },
   ) {
-    const { wire, injectedBug, checker: only } = options;
-    this.injectedBug = injectedBug;
+    const { wire, checker: only } = options;
     this.random = random;
     this.dials = dials;
     this.trace = trace;

@@ -5,14 +5,13 @@
 // its stream and the queued messages; on rejoining it gets a higher number, so stale fragments are never accepted.
 // Fragments that arrive before the view that admits their sender are buffered and delivered after that view.
 
-import type { BugInjection } from "../injected-bug.ts";
 import type { Machine, Tick } from "../machine.ts";
 import type { Acknowledge, Fragment } from "../membership/datagram.ts";
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
 import { Receiver } from "./receiver.ts";
 import { Sender } from "./sender.ts";
 
-export interface ChannelConfig extends BugInjection {
+export interface ChannelConfig {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   /** Maximum payload of a fragment. */
@@ -174,7 +173,7 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
     if (link.member !== undefined && link.member !== fragment.incarnation) return true;
     const known = link.receiver;
     if (known === undefined || known.from !== fragment.incarnation || known.stream < fragment.stream) {
-      link.receiver = new Receiver(fragment.incarnation, fragment.stream, this.#config);
+      link.receiver = new Receiver(fragment.incarnation, fragment.stream);
     } else if (known.stream > fragment.stream) return true;
     return link.receiver?.receive(fragment, link.member === undefined, nowMs) ?? true;
   }

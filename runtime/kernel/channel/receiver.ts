@@ -1,6 +1,5 @@
 // Receiving side of a channel stream: reorders fragments, reassembles messages and acknowledges.
 
-import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import type { Acknowledge, Fragment } from "../membership/datagram.ts";
 import type { Incarnation } from "../membership/view.ts";
 
@@ -27,7 +26,6 @@ export class Receiver {
   /** Complete messages, in order. The channel drains them once their sender is a member. */
   ready: Uint8Array[] = [];
   #readyBytes = 0;
-  readonly #config: BugInjection;
   #upTo = 0;
   readonly #outOfOrder = new Map<number, Fragment>();
   #fragments: Uint8Array[] = [];
@@ -35,8 +33,7 @@ export class Receiver {
   #unacknowledged = 0;
   #acknowledgeAtMs: number | undefined;
 
-  constructor(from: Incarnation, stream: number, config: BugInjection) {
-    this.#config = config;
+  constructor(from: Incarnation, stream: number) {
     this.from = from;
     this.stream = stream;
   }
@@ -46,7 +43,6 @@ export class Receiver {
     const { sequence } = fragment;
     if (early && (this.ready.length >= MAX_EARLY_MESSAGES || this.#readyBytes + this.#fragmentBytes > MAX_EARLY_BYTES))
       return true;
-    if (sequence <= this.#upTo && isBugInjected(this.#config, "duplicate-piece-taken")) this.#append(fragment);
     if (sequence <= this.#upTo || sequence > this.#upTo + MAX_OUT_OF_ORDER || this.#outOfOrder.has(sequence)) {
       this.#acknowledgeAtMs = nowMs;
       return sequence > this.#upTo + MAX_OUT_OF_ORDER;

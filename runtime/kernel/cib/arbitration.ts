@@ -1,7 +1,6 @@
 // The coordinator's use of the arbiter during one view: requests the vote, keeps the response for offers, and reports a
 // denial.
 
-import type { BugInjection } from "../injected-bug.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome } from "../messages.ts";
 import { ArbiterClaim } from "../quorum/claim.ts";
@@ -9,7 +8,7 @@ import type { ArbiterVote } from "../quorum/types.ts";
 import { FEATURES } from "../release.ts";
 import type { Outlet } from "./replication.ts";
 
-export interface ArbitrationDeps extends BugInjection {
+export interface ArbitrationDeps {
   readonly self: NodeId;
   readonly view: View;
   readonly outlet: Pick<Outlet, "callArbiter" | "emit">;
@@ -40,7 +39,7 @@ export class Arbitration {
 
   /** Requests the vote once. A later call only applies the operator's override. */
   request({ register, number, intact, adopted, startOverride, delayMs = 0 }: VoteRequest): void {
-    const { self, view, outlet, injectedBug, nowMs } = this.#deps;
+    const { self, view, outlet, nowMs } = this.#deps;
     if (this.#claim !== undefined) {
       if (startOverride) this.#claim.force();
       return;
@@ -56,7 +55,6 @@ export class Arbitration {
       intact,
       adopted,
       delayMs,
-      injectedBug,
       call: outlet.callArbiter,
     };
     this.#claim = new ArbiterClaim(parts, startOverride, nowMs());

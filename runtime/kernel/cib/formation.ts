@@ -8,7 +8,6 @@
 // behind a disk.
 
 import { assert } from "../assert.ts";
-import { isBugInjected } from "../injected-bug.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome, KernelMessage, LogSnapshot, QuorumState } from "../messages.ts";
 import { given } from "../objects.ts";
@@ -235,9 +234,7 @@ export class Formation {
 
     const extended = extendLog(log, offer.log);
     const status = offer.status ?? statusOf(carried.shown);
-    const unchecked = isBugInjected(this.#deps, "old-data-unchecked");
-    const fits = (log: LogState) => unchecked || this.#deps.digestOf(log.document) === offer.digest;
-    if (typeof extended !== "string" && fits(extended.log)) {
+    if (typeof extended !== "string" && this.#deps.digestOf(extended.log.document) === offer.digest) {
       const verdict = this.#evaluateQuorum(extended.log.document, offer);
       const shared = shareConfiguration(extended.log, carried.shown, this.#deps.digestOf);
       this.#accept({ offer, verdict, log: shared, work: extended.work, status });
@@ -285,8 +282,7 @@ export class Formation {
     this.#accepted = { ...accepted, verdict };
     if (offer.primaryNumber > 0) {
       const members = incarnationsOf(view.members);
-      if (isBugInjected(this.#deps, "promise-not-persisted")) this.#sendSynced(offer.primaryNumber);
-      else log.enqueue({ record: { record: "promise", primaryNumber: offer.primaryNumber, members } });
+      log.enqueue({ record: { record: "promise", primaryNumber: offer.primaryNumber, members } });
     } else {
       this.persisted();
     }
@@ -309,8 +305,7 @@ export class Formation {
         log.enqueue({ record, after: accepted.log.document });
       }
     }
-    if (isBugInjected(this.#deps, "adopt-not-persisted")) this.#sendAdopted(primaryNumber);
-    else log.enqueue({ record: { record: "adopt", primaryNumber } });
+    log.enqueue({ record: { record: "adopt", primaryNumber } });
   }
 
   #reportDiscarded(replacement: LogSnapshot): void {

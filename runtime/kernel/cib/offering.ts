@@ -2,7 +2,6 @@
 // offers the result to every member and collects their acknowledgements. Members verify the offer in formation.ts.
 
 import { assert } from "../assert.ts";
-import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome, KernelMessage } from "../messages.ts";
 import { given } from "../objects.ts";
@@ -31,7 +30,7 @@ import { statusOf, versionOf } from "./version.ts";
 type MessageOf<Type extends KernelMessage["type"]> = Extract<KernelMessage, { type: Type }>;
 export type Offer = MessageOf<"catch-up">;
 
-export interface OfferingDeps extends BugInjection {
+export interface OfferingDeps {
   readonly self: NodeId;
   readonly view: View;
   readonly log: DurableLog;
@@ -83,8 +82,7 @@ export class Offering {
     if (!this.#statesRequested) for (const id of lacking) outlet.send(id, { type: "state-wanted", view: view.id });
     this.#statesRequested = true;
     if (lacking.length > 0) return;
-    const own = isBugInjected(this.#deps, "coordinators-log-wins");
-    const best = own ? self : holderOfBestLog(self, this.#states);
+    const best = holderOfBestLog(self, this.#states);
     const newest = holderOfNewestStatus(self, this.#states);
     this.#candidate = { log, status: statusOf(carried.shown) };
     this.#fetching = { log: best !== self, status: newest !== self };
@@ -131,8 +129,7 @@ export class Offering {
     if (candidate === undefined || this.#waiting || this.#fetching?.log !== false || this.#fetching.status) return;
     candidate.log = shareConfiguration(candidate.log, this.#deps.carried.shown, this.#deps.digestOf);
     const recorded = candidate.status;
-    if (!isBugInjected(this.#deps, "status-not-rebuilt"))
-      candidate.status = mergedStatus(candidate.status, this.#deps.self, this.#states, this.#deps);
+    candidate.status = mergedStatus(candidate.status, this.#deps.self, this.#states, this.#deps);
     const nodeStates = [...this.#states].sort(([a], [b]) => a - b).flatMap(([, { nodeState }]) => nodeState ?? []);
     candidate.status =
       this.#deps.mergeStatus?.(candidate.status, nodeStates, this.#deps.nowMs(), recorded) ?? candidate.status;
@@ -149,11 +146,7 @@ export class Offering {
     for (const member of this.#deps.view.members) {
       const state = this.#states.get(member.id);
       assert(state !== undefined, "a member without a state was to be caught up");
-      const unchecked =
-        isBugInjected(this.#deps, "old-data-unchecked") &&
-        state.position.intact &&
-        state.position.index === candidate.log.position.index;
-      const difference = unchecked ? undefined : catchUpFor(candidate.log, state.position);
+      const difference = catchUpFor(candidate.log, state.position);
       const hasStatus = state.statusDigest === this.#deps.digestOf(candidate.status);
       this.#deps.outlet.send(member.id, {
         ...this.#offer(offered, version),

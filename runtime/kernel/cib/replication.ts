@@ -9,7 +9,6 @@
 
 import { assert } from "../assert.ts";
 import type { EventCode } from "../event-codes.ts";
-import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import { earliest } from "../machine.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type {
@@ -69,7 +68,7 @@ export interface ProposedChange {
   readonly next: Element;
 }
 
-export interface ReplicationDeps extends BugInjection {
+export interface ReplicationDeps {
   readonly self: NodeId;
   readonly view: View;
   readonly coordinator: NodeId;
@@ -224,12 +223,12 @@ export class Replication {
   /** Deduplicates: a pending request waits for the same commit, and a completed one is answered. */
   #deduplicate(from: NodeId, request: ChangeRequest): boolean {
     const open = this.#openIds.get(request.id);
-    if (open !== undefined && !isBugInjected(this.#deps, "open-requests-forgotten")) {
+    if (open !== undefined) {
       this.#respondAt(open.sequence, from, request.id, open.entry.patchset.target);
       return true;
     }
     const { log, recentStatus } = this.#deps;
-    const done = isBugInjected(this.#deps, "client-table-lost") ? undefined : log.recent.get(request.id);
+    const done = log.recent.get(request.id);
     if (done !== undefined && !this.#mayLog(request)) {
       const reason = `The change is in this node's log, but only a primary view can commit it. ${this.#obstacle.reason}`;
       this.#respond(from, request.id, { outcome: "unknown", reason });
@@ -350,7 +349,6 @@ export class Replication {
       this.#index = entry.index;
       const stripped = { ...entry, patchset: durablePart(entry.patchset) };
       this.#unwritten.push({ record: { record: "entry", entry: stripped }, after: durableDocument(patched.cib) });
-      if (isBugInjected(this.#deps, "ack-before-persist")) this.#sendStored(sequence);
     }
     return pending;
   }
@@ -381,9 +379,7 @@ export class Replication {
 
   #commitWhatIsStored(): void {
     let storedByAll = Number.MAX_SAFE_INTEGER;
-    const alone = isBugInjected(this.#deps, "ack-by-coordinator-alone");
     for (const member of this.#deps.view.members) {
-      if (alone && member.id !== this.#deps.self) continue;
       storedByAll = Math.min(storedByAll, this.#storedBy.get(member.id) ?? 0);
     }
     let upTo = this.committedSequence;

@@ -1,7 +1,6 @@
 // Selects the log, status, version and quorum verdict of a new view from the members' states. Pure, so that every
 // member can verify the offer.
 
-import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import { compareViewIds, type NodeId, type View } from "../membership/view.ts";
 import type { KernelMessage, LogPosition, NodeIncarnation } from "../messages.ts";
 import type { ArbiterVote, QuorumConfig, QuorumVerdict } from "../quorum/types.ts";
@@ -77,7 +76,7 @@ export function mergedStatus(
   status: Element,
   coordinator: NodeId,
   states: MemberStates,
-  deps: BugInjection & {
+  deps: {
     readonly digestOf: (element: Element) => string;
     readonly mergeNodeState: (recorded: Element, own: Element) => Element;
   },
@@ -95,8 +94,7 @@ export function mergedStatus(
       continue;
     }
 
-    const isKnown = sharesLastView(coordinator, states, state) || isBugInjected(deps, "missing-incarnation-check");
-    const fresh = isKnown ? deps.mergeNodeState(recorded, own) : own;
+    const fresh = sharesLastView(coordinator, states, state) ? deps.mergeNodeState(recorded, own) : own;
     if (deps.digestOf(recorded) !== deps.digestOf(fresh)) children[at] = fresh;
   }
   return withChildren(status, children);

@@ -1,14 +1,13 @@
 // Configuration, inputs and effects of the membership state machine.
 
 import type { EventCode } from "../event-codes.ts";
-import type { BugInjection } from "../injected-bug.ts";
 import type { Tick } from "../machine.ts";
 import type { Datagram } from "./datagram.ts";
 import type { BackendView } from "./ring.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "./view.ts";
 import type { Liveness } from "./watch.ts";
 
-export interface MembershipConfig extends BugInjection {
+export interface MembershipConfig {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   readonly featureLevel: number;

@@ -2,7 +2,6 @@
 // datagrams are resent.
 
 import type { EventCode } from "../event-codes.ts";
-import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import { combineVotes } from "../quorum/backend-votes.ts";
 import { isAcceptable } from "./acceptance.ts";
 import {
@@ -32,7 +31,7 @@ export interface NegotiationPort {
   readonly note: (code: EventCode, text: string, node?: NodeId) => void;
 }
 
-export interface NegotiationConfig extends BugInjection {
+export interface NegotiationConfig {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   readonly featureLevel: number;
@@ -405,7 +404,7 @@ export class Negotiation {
     const { view } = install;
     const { self, incarnation } = this.#config;
     const isNew = view.id.number > this.#table.view.id.number && this.#agreement.hasAccepted(view.id);
-    if (!isNew && !isBugInjected(this.#config, "stale-view-accepted")) return;
+    if (!isNew) return;
     if (!view.members.some((member) => member.id === self && member.incarnation === incarnation)) return;
     this.#finish(view, nowMs);
   }

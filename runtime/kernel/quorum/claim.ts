@@ -4,7 +4,6 @@
 // A call without a response may have succeeded. So only "replaced", or reading back this claim, grants the vote;
 // anything else leads to a new read. An arbiter failure can only make this partition wait.
 
-import { isBugInjected } from "../injected-bug.ts";
 import type { NodeId } from "../membership/view.ts";
 import type { ArbiterCall, ArbiterOutcome } from "../messages.ts";
 import { evaluateLineage, formatLineage, type Half, type Lineage, parseLineage } from "./lineage.ts";
@@ -87,8 +86,7 @@ export class ArbiterClaim {
     const pending = this.#pending;
     if (pending?.id !== id) return;
     this.#pending = undefined;
-    const replaced = outcome.outcome === "replaced" || this.#isMisreadByBug(outcome);
-    if (pending.written !== undefined && replaced) this.#grant(pending.written);
+    if (pending.written !== undefined && outcome.outcome === "replaced") this.#grant(pending.written);
     else if (outcome.outcome === "conflict") this.#conflict(nowMs);
     else if (pending.written === undefined && outcome.outcome === "read")
       this.#evaluate(outcome.text, outcome.tag, nowMs);
@@ -99,14 +97,6 @@ export class ArbiterClaim {
       const text = `The request to the arbiter failed: ${cause} Retrying. Check the arbiter and the network path to it.`;
       this.#pause("unreachable", text, RETRY_MS, nowMs);
     }
-  }
-
-  #isMisreadByBug({ outcome }: ArbiterOutcome): boolean {
-    const { injectedBug } = this.#deps;
-    return (
-      (outcome === "timeout" && isBugInjected({ injectedBug }, "arbiter-timeout-taken-as-granted")) ||
-      (outcome === "conflict" && isBugInjected({ injectedBug }, "arbiter-conflict-ignored"))
-    );
   }
 
   #call(call: ArbiterCall, written: Lineage | undefined): void {

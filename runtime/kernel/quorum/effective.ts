@@ -9,7 +9,6 @@
 // last_man_standing, lowered expected votes) give no quorum here, because our own count has to agree, so they need no
 // setting.
 
-import { isBugInjected } from "../injected-bug.ts";
 import type { BackendVotes, NodeId, View } from "../membership/view.ts";
 import type { QuorumConfig } from "./types.ts";
 
@@ -44,9 +43,8 @@ export function effectiveQuorum(config: QuorumConfig, view: View | undefined): E
   const { autoTieBreaker, expectedVotes: configured, ...unchanged } = config;
   const engine = view?.backendVotes;
   const nodeVotes = configuredVotes(config);
-  const living = isBugInjected(config, "quorum-of-the-living") ? view?.members.length : undefined;
-  const isRunning = (view !== undefined && hasRunningMember(view)) || isBugInjected(config, "device-starts-cluster");
-  const counted = countWithEngine(config, engine, living ?? configured ?? nodeVotes, isRunning);
+  const isRunning = view !== undefined && hasRunningMember(view);
+  const counted = countWithEngine(config, engine, configured ?? nodeVotes, isRunning);
   const hasArbiter = config.arbiter !== undefined;
   const twoNode = (config.twoNode || engine?.twoNode === true) && counted.expectedVotes === 2 && !hasArbiter;
   const voters = config.nodes.filter(({ votes }) => votes > 0).map(({ id }) => id);
@@ -56,7 +54,7 @@ export function effectiveQuorum(config: QuorumConfig, view: View | undefined): E
     ...counted,
     nodeVotes,
     twoNode,
-    quorumVotes: twoNode ? 1 : counted.quorumVotes - (isBugInjected(config, "quorum-off-by-one") ? 1 : 0),
+    quorumVotes: twoNode ? 1 : counted.quorumVotes,
     // With two_node, a node that was fenced must not start alone with old data.
     waitForAll: (config.waitForAll && !hasOutgrownPair) || engine?.twoNode === true,
     tieBreaker: autoTieBreaker && !hasArbiter && voters.length > 0 ? Math.min(...voters) : undefined,

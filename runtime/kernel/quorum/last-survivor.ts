@@ -4,7 +4,6 @@
 // without a later view of both. The peer is fenced again all the same: it may have booted and be cut off. The argument
 // is in docs/internals/quorum.md.
 
-import { isBugInjected } from "../injected-bug.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import { type EffectiveQuorum, hasRunningMember } from "./effective.ts";
 import type { QuorumNode, VoterState } from "./types.ts";
@@ -24,7 +23,7 @@ export function hasLastSurvivor(config: EffectiveQuorum, view: View, states: rea
   if (view.members.length > 1 && view.members.some(({ featureLevel }) => featureLevel < LEVEL)) return false;
 
   const isAlone = ({ id, promisedMembers }: VoterState) =>
-    promisedMembers.length === 1 ? promisedMembers[0]?.id === id : isBugInjected(config, "any-node-resumes");
+    promisedMembers.length === 1 && promisedMembers[0]?.id === id;
   return states.some((state) => state.intact && isAlone(state));
 }
 

@@ -8,7 +8,6 @@
 //   established; then the register's previous state (`base`) counts.
 // The full argument is in docs/internals/quorum.md.
 
-import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import type { NodeId } from "../membership/view.ts";
 import { numberAfterRecovery } from "./era.ts";
 import { START_OVERRIDE_COMMAND } from "./recovery.ts";
@@ -34,7 +33,7 @@ export interface Lineage {
 }
 
 /** A partition with half of the votes. */
-export interface Half extends BugInjection {
+export interface Half {
   readonly register: string;
   /** Members with an intact store. */
   readonly intact: readonly NodeId[];
@@ -59,9 +58,8 @@ export function evaluateLineage(held: Lineage, half: Half): LineageVerdict {
   }
   if (half.adopted >= held.number) return { granted: true, base: held.number, above: 0 };
   const overlaps = held.members.some((id) => half.intact.includes(id));
-  const isOld = half.adopted < held.base && !isBugInjected(half, "register-base-ignored");
+  const isOld = half.adopted < held.base;
   if (overlaps && !isOld) return { granted: true, base: held.base, above: 0 };
-  if (isBugInjected(half, "register-lineage-ignored")) return { granted: true, base: held.base, above: held.number };
   if (half.override) return { granted: true, base: half.adopted, above: numberAfterRecovery(held.number) };
   const reason =
     `The arbiter has given its vote to another partition since: node ${held.members.join(", node ")} continued in primary view ${held.number}, which ` +

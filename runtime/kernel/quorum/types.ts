@@ -1,6 +1,5 @@
 // Types for vote counting: configuration, member reports and the verdict.
 
-import type { BugInjection } from "../injected-bug.ts";
 import type { Incarnation, NodeId } from "../membership/view.ts";
 
 /** A configured node; it may have 0 votes. */
@@ -24,7 +23,7 @@ export interface SparedNode {
 }
 
 /** Quorum options, named as in Corosync's votequorum. */
-export interface QuorumConfig extends BugInjection {
+export interface QuorumConfig {
   readonly nodes: readonly QuorumNode[];
   /** Defaults to the sum over `nodes`. Changes only through the log. */
   readonly expectedVotes?: number;

@@ -9,7 +9,6 @@
 // only with its vote (lineage.ts). A fence is then not enough for one of two nodes, because the fenced node may have
 // committed changes with the arbiter.
 
-import { isBugInjected } from "../injected-bug.ts";
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
 import { type EffectiveQuorum, effectiveQuorum, hasRunningMember } from "./effective.ts";
 import { hasLastSurvivor, type Resumption, resumptionOf } from "./last-survivor.ts";
@@ -143,7 +142,7 @@ function countVotes(config: EffectiveQuorum, view: View, states: readonly VoterS
   const override = isOverridden(view, states);
   for (const member of view.members) {
     const state = states.find((report) => report.id === member.id && report.incarnation === member.incarnation);
-    const counts = state?.intact === true || override || isBugInjected(config, "damaged-store-votes");
+    const counts = state?.intact === true || override;
     if (state !== undefined && counts) votes += votesOf(config, member.id);
     else if (state !== undefined) damaged.push(member.id);
   }
@@ -176,7 +175,7 @@ function startObstacle(
   // A removal may be uncommitted, so only a majority may rely on it: a minority could lack what the removed node has
   // acknowledged since.
   const absent = count.votes * 2 > config.nodeVotes ? voters.filter(({ isRemoved }) => isRemoved !== true) : voters;
-  if (config.waitForAll && absent.length > 0 && !isBugInjected(config, "wait-for-all-ignored")) {
+  if (config.waitForAll && absent.length > 0) {
     return (
       `wait_for_all: after a start the cluster waits until all nodes have been seen together once; ` +
       `not seen yet: ${names(config, absent)}. ${resumption ? `${resumption.cause} ` : ""}` +
@@ -297,7 +296,7 @@ function absenceCauseOf(
     departure.cause === "left" && departure.id === id && departure.incarnation === incarnation;
   if (view.departures.some(isLeave)) return "left";
   if (states.some((state) => state.fenced.some(sameOrLater))) return "fenced";
-  if ((outvoted && !config.pair?.includes(id)) || isBugInjected(config, "survivor-does-not-wait")) return "outvoted";
+  if (outvoted && !config.pair?.includes(id)) return "outvoted";
   // Without a fence device nothing can ever confirm it, and the operator has accepted the loss.
   if (config.acceptLoss && !config.fencing) return "loss-accepted";
   return "unaccounted";

@@ -8,7 +8,6 @@
 // enough.
 
 import { assert } from "../assert.ts";
-import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import { earliest } from "../machine.ts";
 import type { LeaseGrant, LeaseRequest } from "../membership/datagram.ts";
 import { compareViewIds, type Incarnation, type NodeId, type View, type ViewId } from "../membership/view.ts";
@@ -29,7 +28,7 @@ export interface LeaseContext {
   readonly mute: boolean;
 }
 
-interface LeaseConfig extends BugInjection {
+interface LeaseConfig {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
 }
@@ -112,7 +111,7 @@ export class WatchdogLease {
     const held = this.#isHeld(terms, nowMs);
     if (nowMs >= this.#feedMs) {
       this.#feedMs = nowMs + this.#timeoutMs / FEEDINGS_PER_TIMEOUT;
-      const isHarmless = held || terms.idle || isBugInjected(this.#self, "watchdog-always-fed");
+      const isHarmless = held || terms.idle;
       if (isHarmless && !this.#resetRequested) effects.push({ type: "feed" });
     }
 

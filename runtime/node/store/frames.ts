@@ -6,7 +6,6 @@
 // the sync mark decides (mark.ts).
 
 import { createHash } from "node:crypto";
-import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 
 const MAGIC = Buffer.from("SyF1", "latin1");
 const SUM_BYTES = 16;
@@ -46,11 +45,7 @@ export function makeFrame(
 }
 
 /** The valid frame at this offset, if any, regardless of its predecessor. */
-function frameAt(
-  bytes: Buffer,
-  at: number,
-  options: BugInjection,
-): (Frame & { readonly previous: Uint8Array }) | undefined {
+function frameAt(bytes: Buffer, at: number): (Frame & { readonly previous: Uint8Array }) | undefined {
   if (at + HEAD_BYTES > bytes.length || bytes.compare(MAGIC, 0, MAGIC.length, at, at + MAGIC.length) !== 0)
     return undefined;
   const length = bytes.readUInt32BE(at + MAGIC.length);
@@ -59,8 +54,7 @@ function frameAt(
   const previous = bytes.subarray(at + MAGIC.length + 4, at + MAGIC.length + 4 + SUM_BYTES);
   const sum = bytes.subarray(at + HEAD_BYTES - SUM_BYTES, at + HEAD_BYTES);
   const payload = bytes.subarray(at + HEAD_BYTES, end);
-  const fits = sum.equals(sumOf(previous, payload)) || isBugInjected(options, "checksum-unchecked");
-  return fits ? { payload, sum, end, previous } : undefined;
+  return sum.equals(sumOf(previous, payload)) ? { payload, sum, end, previous } : undefined;
 }
 
 export interface FileFrames {
@@ -73,25 +67,24 @@ export interface FileFrames {
   readonly damaged: boolean;
 }
 
-export function readFrames(file: Uint8Array, options: BugInjection = {}): FileFrames {
+export function readFrames(file: Uint8Array): FileFrames {
   const bytes = Buffer.from(file.buffer, file.byteOffset, file.byteLength);
   const frames: Frame[] = [];
   let end = 0;
   let sum = FIRST_SUM;
   for (;;) {
-    const frame = frameAt(bytes, end, options);
+    const frame = frameAt(bytes, end);
     if (frame === undefined || !Buffer.from(frame.previous).equals(sum))
-      return { frames, end, torn: bytes.length > end, damaged: anyFrameBehind(bytes, end, options) };
+      return { frames, end, torn: bytes.length > end, damaged: anyFrameBehind(bytes, end) };
     frames.push(frame);
     sum = frame.sum;
     end = frame.end;
   }
 }
 
-function anyFrameBehind(bytes: Buffer, from: number, options: BugInjection): boolean {
-  if (isBugInjected(options, "damaged-log-believed")) return false;
+function anyFrameBehind(bytes: Buffer, from: number): boolean {
   for (let at = bytes.indexOf(MAGIC, from); at >= 0; at = bytes.indexOf(MAGIC, at + 1)) {
-    if (frameAt(bytes, at, options) !== undefined) return true;
+    if (frameAt(bytes, at) !== undefined) return true;
   }
   return false;
 }

@@ -5,7 +5,6 @@ import { DurableLog } from "../../kernel/cib/log.ts";
 import { applyPatchset } from "../../kernel/cib/patchset.ts";
 import { EMPTY_POSITION } from "../../kernel/cib/selection.ts";
 import { emptyCib } from "../../kernel/cib/version.ts";
-import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import type { StoreRecord } from "../../kernel/messages.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { inDirectory, type StoreFiles } from "./files.ts";
@@ -38,7 +37,7 @@ function emptyLog(damaged: boolean): DurableLog {
 }
 
 /** Changes nothing in the directory. */
-export async function recover(directory: string, files: StoreFiles, options: BugInjection = {}): Promise<Recovered> {
+export async function recover(directory: string, files: StoreFiles): Promise<Recovered> {
   const names = await files.list(directory);
   const generations = { snapshot: [] as number[], log: [] as number[] };
   for (const name of names) {
@@ -46,11 +45,11 @@ export async function recover(directory: string, files: StoreFiles, options: Bug
     if (kind === "snapshot" || kind === "log") generations[kind].push(Number(number));
   }
   const generation = Math.max(0, ...generations.snapshot);
-  const mark = isBugInjected(options, "damaged-log-believed") ? undefined : await readMark(directory, files);
+  const mark = await readMark(directory, files);
   const found =
     generation > 0
-      ? await recoverGeneration(directory, files, options, generation)
-      : await recoverWithoutSnapshot(directory, files, options, generations.log);
+      ? await recoverGeneration(directory, files, generation)
+      : await recoverWithoutSnapshot(directory, files, generations.log);
   const recovered = lacksMarked(found, mark) ? damagedStore(found.generation, endMissing(mark)) : found;
   const needed = new Set([`snapshot-${recovered.generation}`, `log-${recovered.generation}`]);
   const leftOver = names.filter((name) => (NAME.test(name) && !needed.has(name)) || name.endsWith(".tmp"));
@@ -73,28 +72,22 @@ function endMissing({ generation }: Mark): string {
   return `the end of log-${generation}, which had been on the disk, is missing or cannot be read`;
 }
 
-async function recoverGeneration(
-  directory: string,
-  files: StoreFiles,
-  options: BugInjection,
-  generation: number,
-): Promise<Generation> {
+async function recoverGeneration(directory: string, files: StoreFiles, generation: number): Promise<Generation> {
   const name = `snapshot-${generation}`;
-  const { frames, damaged } = readFrames(await files.read(inDirectory(directory, name)), options);
+  const { frames, damaged } = readFrames(await files.read(inDirectory(directory, name)));
   const header = headerOf(directory, name, frames[0]?.payload);
   const snapshot = frames[1] === undefined ? undefined : decodeSnapshot(frames[1].payload);
   if (damaged || header?.generation !== generation || snapshot === undefined) {
     return damagedStore(generation, `${name} cannot be read: its checksums do not match`);
   }
   const log = new DurableLog({ ...snapshot, entries: [] });
-  return replay(directory, files, options, generation, log, "snapshot");
+  return replay(directory, files, generation, log, "snapshot");
 }
 
 /** Before the first snapshot there is one log, of a store that is new or was found damaged. */
 async function recoverWithoutSnapshot(
   directory: string,
   files: StoreFiles,
-  options: BugInjection,
   logs: readonly number[],
 ): Promise<Generation> {
   if (logs.length === 0)
@@ -102,11 +95,11 @@ async function recoverWithoutSnapshot(
   let lost: number | undefined;
   for (const generation of [...logs].sort((a, b) => b - a)) {
     const name = `log-${generation}`;
-    const { frames } = readFrames(await files.read(inDirectory(directory, name)), options);
+    const { frames } = readFrames(await files.read(inDirectory(directory, name)));
     const header = headerOf(directory, name, frames[0]?.payload);
     if (header?.base === "snapshot") lost ??= generation;
     else if (header !== undefined) {
-      return replay(directory, files, options, generation, emptyLog(header.base === "damaged"), header.base);
+      return replay(directory, files, generation, emptyLog(header.base === "damaged"), header.base);
     } else if (logs.length === 1 && frames.length === 0 && generation === 1) {
       // Torn during creation, or damaged. Having no vote is right in both cases.
       return { log: emptyLog(false), generation, base: "empty", tail: undefined, frames, damage: undefined };
@@ -128,7 +121,6 @@ function headerOf(directory: string, name: string, payload: Uint8Array | undefin
 async function replay(
   directory: string,
   files: StoreFiles,
-  options: BugInjection,
   generation: number,
   log: DurableLog,
   base: LogBase,
@@ -137,7 +129,7 @@ async function replay(
   const names = await files.list(directory);
   if (!names.includes(name)) return damagedStore(generation, `${name} is missing`);
 
-  const { frames, end, torn, damaged } = readFrames(await files.read(inDirectory(directory, name)), options);
+  const { frames, end, torn, damaged } = readFrames(await files.read(inDirectory(directory, name)));
   const [first, ...batches] = frames;
   const header = headerOf(directory, name, first?.payload);
   if (damaged || header?.generation !== generation || header.base !== base) {

@@ -13,7 +13,6 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { type DurableLog, snapshotOf } from "../../kernel/cib/log.ts";
 import type { Timers } from "../../kernel/driver.ts";
 import type { EventCode } from "../../kernel/event-codes.ts";
-import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import type {
   CompletedRequest,
   LogEntry,
@@ -61,7 +60,7 @@ export interface Store {
 }
 
 /** For tests and benchmarks. */
-export interface StoreOptions extends BugInjection {
+export interface StoreOptions {
   readonly files?: StoreFiles;
   readonly rotateBytes?: number;
   readonly timers?: Pick<Timers, "after">;
@@ -74,7 +73,7 @@ export interface StoreOptions extends BugInjection {
 export async function openStore(directory: string, options: StoreOptions = {}): Promise<Store> {
   const files = options.files ?? realFiles;
   await files.makeDirectory(directory);
-  const recovered = await recover(directory, files, options);
+  const recovered = await recover(directory, files);
   const store = new DirectoryStore(directory, files, recovered, options);
   await store.open(recovered);
   return store;
@@ -86,7 +85,6 @@ class DirectoryStore implements Store {
   readonly #files: StoreFiles;
   readonly #rotateBytes: number;
   readonly #timers: Pick<Timers, "after">;
-  readonly #options: BugInjection;
   /** Mirror of the disk's content, from which the next snapshot is made. */
   readonly #log: DurableLog;
   #generation: number;
@@ -99,7 +97,6 @@ class DirectoryStore implements Store {
   #work: Promise<void> = Promise.resolve();
 
   constructor(directory: string, files: StoreFiles, recovered: Recovered, options: StoreOptions) {
-    this.#options = options;
     this.#directory = directory;
     this.#files = files;
     this.#rotateBytes = options.rotateBytes ?? ROTATE_BYTES;
@@ -206,7 +203,7 @@ class DirectoryStore implements Store {
     if (file === undefined) throw diskError(this.#directory, new Error("the store is closed"));
     const { bytes, sum } = makeFrame(this.#sum, payload);
     await file.write(bytes, this.#end);
-    if (!isBugInjected(this.#options, "fsync-skipped")) await file.sync();
+    await file.sync();
     this.#end += bytes.length;
     this.#sum = sum;
   }
@@ -215,7 +212,6 @@ class DirectoryStore implements Store {
   async #writeMark(): Promise<void> {
     await this.#mark?.write(makeMark(this.#generation, this.#end, this.#sum), 0);
     this.#cancelMarkSync();
-    if (isBugInjected(this.#options, "mark-not-synced")) return;
     this.#cancelMarkSync = this.#timers.after(IDLE_MS, () => {
       this.#work = this.#work.then(() => this.#mark?.sync());
       this.#work.catch(() => undefined);
@@ -254,7 +250,7 @@ class DirectoryStore implements Store {
     const file = await this.#files.open(this.#path(`${name}.tmp`), true);
     await file.write(header.bytes, 0);
     await file.write(body.bytes, header.bytes.length);
-    if (!isBugInjected(this.#options, "snapshot-not-synced")) await file.sync();
+    await file.sync();
     await file.close();
     await this.#files.rename(this.#path(`${name}.tmp`), this.#path(name));
     await this.#files.syncDirectory(this.#directory);

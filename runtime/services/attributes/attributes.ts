@@ -6,7 +6,6 @@
 
 import { sanitizeMessage } from "../../kernel/cib/content.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit } from "../../kernel/messages.ts";
@@ -25,7 +24,7 @@ export const MAX_WAITING_ATTRIBUTES = 4096;
 /** Retry delay while a node has no <node_state> yet. */
 export const NODE_STATE_RETRY_MS = 1000;
 
-export interface AttributesConfig extends BugInjection {
+export interface AttributesConfig {
   readonly self: NodeId;
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
   readonly runId: string;
@@ -181,7 +180,7 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
     const what = value === null ? `${name} of ${node} is removed` : `${name} of ${node} is set to ${value}`;
     const text = sanitizeMessage(dampeningMs > 0 ? `${what} within ${dampeningMs} ms.` : `${what}.`);
 
-    const waits = dampeningMs === 0 && !isBugInjected(this.#config, "attribute-ack-before-commit");
+    const waits = dampeningMs === 0;
     if (!this.#held.add(nodeId, update, waits ? { from, requestId, text } : undefined))
       respond({ outcome: "refused", ...BUSY });
     else if (!waits) respond({ outcome: "done", text });

@@ -7,7 +7,6 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { EventCoding } from "../../kernel/event-codes.ts";
-import { isBugInjected } from "../../kernel/injected-bug.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, QuorumState } from "../../kernel/messages.ts";
@@ -295,7 +294,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#recovery.standing(quorumState);
     this.#takeoverGrace.setQuorumState(quorumState, this.#nowMs);
     if (quorumState.coordinator !== this.#config.self) {
-      if (quorumState.established && !isBugInjected(this.#config, "stale-coordinator-goes-on")) this.#stepDown();
+      if (quorumState.established) this.#stepDown();
       return;
     }
     if (!quorumState.established) return;
@@ -453,7 +452,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       this.#planning.atOnce("a shutdown lock has ended");
     }
 
-    const missing = context.primary ? admissionEdits(context.writer.working, this.#config) : [];
+    const missing = context.primary ? admissionEdits(context.writer.working, this.#config.nodes) : [];
     if (missing.length > 0) context.writer.write(missing);
     if (context.primary) reconcileVoters(this.#config, this.#cib, quorumState, context);
     if (context.primary) restartServicesIfDue(context);
@@ -463,16 +462,14 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     if (context.primary)
       context.writer.write(lastBootEdits(context.writer.working, this.#config.nodes, quorumState.view, moment));
 
-    for (const node of admittedNodes(context.writer.working, this.#config)) {
+    for (const node of admittedNodes(context.writer.working, this.#config.nodes)) {
       const fenced = this.#fences.lastOff(node.id);
       const member = quorumState.view.members.find((candidate) => candidate.id === node.id);
       const recorded = nodeState(context.writer.working, `${node.id}`)?.attributes[INCARNATION];
       const unfenced = this.#unfencedIncarnation(node.id, member?.incarnation ?? Number(recorded ?? 0));
       const update = nodeStateUpdate(context.writer.working, node, quorumState, fenced, unfenced);
 
-      const { became } = update;
-      const skipsIncarnationCheck = isBugInjected(this.#config, "missing-incarnation-check");
-      const edits = skipsIncarnationCheck ? update.edits.filter((edit) => edit.edit !== "delete") : update.edits;
+      const { became, edits } = update;
       if (edits.length === 0) continue;
 
       if (update.fencedIncarnation !== undefined) this.#fences.inherit(node, update.fencedIncarnation, context);

@@ -1,7 +1,6 @@
 // Configuration, effects and per-step context of the controller.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import type { BugInjection } from "../../kernel/injected-bug.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeRequest, LogSnapshot } from "../../kernel/messages.ts";
 import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
@@ -38,7 +37,7 @@ export interface WantedVoters {
   readonly arbiter?: { readonly cluster: string };
 }
 
-export interface ControllerConfig extends BugInjection {
+export interface ControllerConfig {
   readonly self: NodeId;
   readonly nodes: readonly ConfiguredNode[];
   readonly voters?: WantedVoters;

@@ -1,6 +1,5 @@
 // Configuration, inputs and effects of the executor.
 
-import type { BugInjection } from "../../kernel/injected-bug.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation } from "../../kernel/membership/view.ts";
 import type { PluginAbort, PluginCall, PluginOutcome, ResourceIdentity } from "../calls.ts";
@@ -8,7 +7,7 @@ import type { Diagnosis, NodeKey, Operation, OperationResult, Recheck } from "..
 import type { OperationDigest } from "./history.ts";
 import type { ConfiguredRequest, RequestEffect } from "./requests.ts";
 
-export interface ExecutorConfig extends BugInjection {
+export interface ExecutorConfig {
   readonly self: NodeKey;
   readonly name: string;
   readonly incarnation: Incarnation;

@@ -5,7 +5,6 @@
 
 import { assert } from "../../kernel/assert.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { isBugInjected } from "../../kernel/injected-bug.ts";
 import type { Machine } from "../../kernel/machine.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { compareText } from "../../model/values/text.ts";
@@ -134,7 +133,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         break;
       case "report-again":
         for (const result of this.#unacknowledged.values()) this.#effects.push({ type: "operation-result", result });
-        this.#effects.push({ type: "operations-under-way", operations: this.#pendingOperations() });
+        this.#effects.push({ type: "operations-under-way", operations: withoutResult(this.#resources.values()) });
         break;
     }
 
@@ -151,10 +150,6 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   operationOf(callId: number): Operation | undefined {
     const running = this.#calls.get(callId)?.running;
     return running?.callId === callId ? running.run.operation : undefined;
-  }
-
-  #pendingOperations(): readonly Operation[] {
-    return isBugInjected(this.#config, "status-not-rebuilt") ? [] : withoutResult(this.#resources.values());
   }
 
   /** This node's <lrm> element, including pending operations. */
@@ -356,8 +351,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   #startNext(managed: ResourceState, nowMs: number): void {
     // Each round ends an operation or starts a call, so the queue size bounds the loop.
     for (let round = 0; round <= MAX_QUEUED; round++) {
-      const waits = managed.awaited !== undefined && !isBugInjected(this.#config, "aborted-call-not-awaited");
-      if (managed.running !== undefined || waits) return;
+      if (managed.running !== undefined || managed.awaited !== undefined) return;
       const waiting = managed.queue.shift();
       if (waiting === undefined) return;
       const run = new OperationRun(waiting.operation, managed.promoted, nowMs);
@@ -384,8 +378,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       return;
     }
 
-    const unchecked = isBugInjected(this.#config, "action-without-quorum");
-    if (this.#allowed !== true && !unchecked && activates(running.run.operation, next.verb)) {
+    if (this.#allowed !== true && activates(running.run.operation, next.verb)) {
       running.held = next;
       if (this.#allowed === false) this.#end(managed, NOT_PRIMARY, nowMs);
       return;

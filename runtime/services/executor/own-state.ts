@@ -10,7 +10,6 @@
 
 import { indexOfChild } from "../../kernel/cib/child-index.ts";
 import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
-import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import { ENTRY } from "../../model/history/entries.ts";
 import { RELEASE } from "../../model/status/nodes.ts";
@@ -52,9 +51,8 @@ export function ownNodeState(
 }
 
 /** Merges a member's own <node_state> into the recorded one. */
-export function mergeNodeState(recorded: Element, own: Element, options: BugInjection = {}): Element {
-  const isOtherIncarnation = recorded.attributes[INCARNATION] !== own.attributes[INCARNATION];
-  if (isOtherIncarnation && !isBugInjected(options, "missing-incarnation-check")) return own;
+export function mergeNodeState(recorded: Element, own: Element): Element {
+  if (recorded.attributes[INCARNATION] !== own.attributes[INCARNATION]) return own;
 
   const ownResources = childNamed(childNamed(own, "lrm"), "lrm_resources");
   const lrm = childNamed(recorded, "lrm");
@@ -76,8 +74,7 @@ export function mergeNodeState(recorded: Element, own: Element, options: BugInje
 
   const remembered = resources.flatMap((resource) => {
     const reported = childNamed(ownResources, "lrm_resource", resource.attributes["id"] ?? "");
-    if (reported !== undefined) return [withoutEnded(resource, reported)];
-    return isOtherIncarnation ? [resource] : [];
+    return reported === undefined ? [] : [withoutEnded(resource, reported)];
   });
 
   if (recordedResources === undefined) {

@@ -1,7 +1,6 @@
 // Configuration, inputs and effects of the fencer.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import type { BugInjection } from "../../kernel/injected-bug.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { Departure, Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { NodeIncarnation } from "../../kernel/messages.ts";
@@ -11,7 +10,7 @@ import type { Cause } from "../transition.ts";
 import type { RaceDelays } from "./fence-race.ts";
 import type { DevicesInUse, FenceAction, FenceOrder, FenceRecord, FencerMessage, StillAlive } from "./types.ts";
 
-export interface FencerConfig extends BugInjection {
+export interface FencerConfig {
   readonly self: NodeId;
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
   /** In [0, 1). */

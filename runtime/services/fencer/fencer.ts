@@ -10,7 +10,6 @@
 
 import { assert } from "../../kernel/assert.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { isBugInjected } from "../../kernel/injected-bug.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { NodeIncarnation } from "../../kernel/messages.ts";
@@ -338,7 +337,6 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       timeoutMs: deviceTimeoutMs(device, action, fence.timeoutMs),
       attempts: fence.offSinceMs === undefined ? deviceAttempts(device, action, isLast) : 0,
       backoffMs: POLL_FIRST_MS,
-      skipsReading: isBugInjected(this.#config, "fence-done-on-request"),
     };
     fence.switching = new Switching(order, this.#callers, this.#nowMs);
     fence.by = fence.switching.by ?? fence.by;
@@ -428,8 +426,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       this.#confirm(fence);
       return;
     }
-    if (isAlive && !isBugInjected(this.#config, "survivor-unnoticed"))
-      this.#effects.push(...this.#fenced.foundAlive(target, { id: node, incarnation }, this.#nowMs));
+    if (isAlive) this.#effects.push(...this.#fenced.foundAlive(target, { id: node, incarnation }, this.#nowMs));
   }
 
   /** The device reads "off", but the target is alive. */

@@ -32,8 +32,6 @@ export interface SwitchOrder {
   readonly attempts: number;
   /** Initial backoff between attempts. */
   readonly backoffMs: number;
-  /** Injected bug: an accepted command counts without a reading. */
-  readonly skipsReading?: boolean;
 }
 
 export type SwitchResult =
@@ -155,16 +153,12 @@ export class Switching {
   }
 
   #onSwitched(outcome: DeviceOutcome, nowMs: number): void {
-    const { device, attempts, skipsReading } = this.order;
+    const { device, attempts } = this.order;
     this.#isPermanent = outcome.outcome === "error" && outcome.isPermanent === true;
     // A fence agent reads the power itself, so its failure is final. A plugin may have switched and lost only the
     // reply.
     if (outcome.outcome === "timeout" || (outcome.outcome === "error" && isFenceAgent(device.type))) {
       this.#attemptFailed(outcome.reason, nowMs);
-      return;
-    }
-    if (outcome.outcome === "done" && skipsReading === true) {
-      this.result = { ok: true, timing: offTiming(device, undefined) };
       return;
     }
     this.#isRefused = outcome.outcome === "error";

@@ -5,7 +5,6 @@
 // design.
 
 import type { EventCoding } from "../../kernel/event-codes.ts";
-import type { BugInjection } from "../../kernel/injected-bug.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation } from "../../kernel/membership/view.ts";
 import type { WatchdogDevice } from "../../kernel/watchdog/types.ts";
@@ -115,7 +114,7 @@ export interface Ownership {
   readonly owner: string;
 }
 
-export interface DaemonConfig extends BugInjection {
+export interface DaemonConfig {
   readonly name: string;
   readonly incarnation: Incarnation;
   readonly boot?: string | undefined;

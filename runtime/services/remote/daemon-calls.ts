@@ -1,12 +1,11 @@
 // The agent calls of a remote node's daemon. Each runs once, whether its owner repeats it after a broken link or the
 // next owner replays its operation.
 
-import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import type { AgentCall, AgentOutcome, PluginAbort, PluginCall } from "../calls.ts";
 import type { Diagnosis, Operation } from "../operation.ts";
 import type { DaemonMessage, OwnerMessage } from "./contract.ts";
 
-export interface DaemonCallsDeps extends BugInjection {
+export interface DaemonCallsDeps {
   perform(effect: PluginCall<"resource-agent"> | PluginAbort<"resource-agent">): void;
   /** Drops the message unless an owner is attached. */
   send(message: DaemonMessage): void;
@@ -71,7 +70,7 @@ export class DaemonCalls {
 
   begin({ call: requested, operation, needsLease }: Extract<OwnerMessage, { type: "call" }>): void {
     const isKnown = this.repeatOutcome(requested) || this.#find(requested.id) !== undefined;
-    if (isKnown && !isBugInjected(this.#deps, "repeated-call-runs-again")) return;
+    if (isKnown) return;
 
     const earlier = this.#unsettled.get(requested.resource.id);
     if (earlier !== undefined && isReplayOf(earlier, requested, operation)) {

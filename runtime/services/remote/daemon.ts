@@ -2,7 +2,6 @@
 // resources.
 
 import type { EventCode } from "../../kernel/event-codes.ts";
-import { isBugInjected } from "../../kernel/injected-bug.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
 import { given } from "../../kernel/objects.ts";
 import type {
@@ -56,7 +55,6 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
     this.#savedEpoch = config.ownership?.epoch;
     this.#isExpected = config.recorded().length > 0;
     this.#calls = new DaemonCalls({
-      injectedBug: config.injectedBug,
       perform: (effect) => this.#effects.push(effect),
       send: (message) => this.#send(message),
       allowsActivation: (needsLease) => this.#lease.allowsActivation(needsLease),
@@ -131,8 +129,7 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
 
   #attach(id: LinkId, { epoch, owner, pingIntervalMs }: Attach, nowMs: number): void {
     const before = this.#ownership;
-    const acceptsAny = isBugInjected(this.#config, "old-epoch-obeyed");
-    const isTakeover = before === undefined || epoch > before.epoch || (acceptsAny && epoch !== before.epoch);
+    const isTakeover = before === undefined || epoch > before.epoch;
     if (!isTakeover && (epoch < before.epoch || owner !== before.owner)) {
       this.#reject(id, before);
       return;
@@ -141,7 +138,7 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
     const ownership = { epoch, owner };
     const previous = this.#link?.id;
     if (previous !== undefined && previous !== id) {
-      if (isTakeover && !acceptsAny) this.#reject(previous, ownership);
+      if (isTakeover) this.#reject(previous, ownership);
       else this.#effects.push({ type: "link-close", link: previous });
     }
     this.#dropLink();

@@ -1,7 +1,6 @@
 // Configuration, inputs and effects of the connections that a member owns.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import type { BugInjection } from "../../kernel/injected-bug.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
@@ -13,8 +12,7 @@ import type { LinkEffect, LinkInput, RemoteAttribute } from "./contract.ts";
 import type { RemoteOrder, RemoteReport, Session } from "./messages.ts";
 
 export interface ConnectionsConfig
-  extends BugInjection,
-    Pick<ExecutorConfig, "name" | "digest" | "nextCallId" | "gatherMonitors" | "operationParameters"> {
+  extends Pick<ExecutorConfig, "name" | "digest" | "nextCallId" | "gatherMonitors" | "operationParameters"> {
   readonly self: NodeId;
 }
 

@@ -1,7 +1,6 @@
 // Applies the roster to the controller: which nodes it manages, and the CIB entries of added and removed ones.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { entryOf } from "../../model/node-list.ts";
@@ -10,21 +9,17 @@ import { nodeState, nodeStatePath } from "../attributes/edits.ts";
 import { type ConfiguredNode, downEdits, missingNodes } from "../controller/status/node-states.ts";
 import { committedVoters } from "../controller/voters.ts";
 
-interface KnownNodes extends BugInjection {
-  readonly nodes: readonly ConfiguredNode[];
-}
-
 /** The nodes that may run resources. A new node waits until its first start is committed. */
-export function admittedNodes(cib: Element, known: KnownNodes): readonly ConfiguredNode[] {
-  const roster = rosterUsed(cib, known);
-  if (roster === undefined) return known.nodes;
-  return known.nodes.filter(({ id }) => entryOf(roster.nodes, id) !== undefined && !isUnstarted(cib, roster, id));
+export function admittedNodes(cib: Element, nodes: readonly ConfiguredNode[]): readonly ConfiguredNode[] {
+  const roster = rosterOf(cib);
+  if (roster === undefined) return nodes;
+  return nodes.filter(({ id }) => entryOf(roster.nodes, id) !== undefined && !isUnstarted(cib, roster, id));
 }
 
 /** Reconciles <nodes> and the node states with the roster. Nothing is planned for a removed node, not even a fence. */
-export function admissionEdits(cib: Element, known: KnownNodes): CibEdit[] {
-  const roster = rosterUsed(cib, known);
-  if (roster === undefined) return missingNodes(cib, known.nodes);
+export function admissionEdits(cib: Element, nodes: readonly ConfiguredNode[]): CibEdit[] {
+  const roster = rosterOf(cib);
+  if (roster === undefined) return missingNodes(cib, nodes);
   const unstarted = roster.nodes.filter(
     ({ id }) => isUnstarted(cib, roster, id) && nodeState(cib, `${id}`) === undefined,
   );
@@ -33,10 +28,6 @@ export function admissionEdits(cib: Element, known: KnownNodes): CibEdit[] {
     ...missingNodes(cib, roster.nodes),
     ...unstarted.flatMap((node) => downEdits(cib, node)),
   ];
-}
-
-function rosterUsed(cib: Element, known: KnownNodes): Roster | undefined {
-  return isBugInjected(known, "node-list-forgotten") ? undefined : rosterOf(cib);
 }
 
 /**

@@ -1,6 +1,5 @@
 // Decides the next roster or key change on the coordinator, from a command or from the members' files.
 
-import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { FEATURES } from "../../kernel/release.ts";
@@ -13,8 +12,6 @@ import {
   type Roster,
   rosterEdit,
 } from "../../model/records/roster.ts";
-import { nodeState, nodeStatePath } from "../attributes/edits.ts";
-import { DOWN } from "../controller/status/node-states.ts";
 import { followRoutes, formatPending, requestAddresses } from "./address-changes.ts";
 import { isUnstarted } from "./admission.ts";
 import type { NodeFiles, Refusal, RosterCommand } from "./contract.ts";
@@ -23,7 +20,7 @@ import { addNode, type ClusterFacts, firstRoster, followFiles, hasVotes, removeN
 import { replaceNode } from "./replacement.ts";
 
 /** The inputs of a decision. The records are the committed ones. */
-export interface DecisionInput extends BugInjection {
+export interface DecisionInput {
   readonly roster: Roster | undefined;
   readonly keys: KeyState;
   readonly facts: ClusterFacts;
@@ -152,14 +149,7 @@ function add(
   const next = refusal ?? addNode(roster, command, facts);
   if ("refused" in next) return next;
 
-  const why = `${name} is added to the cluster`;
-  const isUnseen = present !== undefined && nodeState(facts.cib, `${present.id}`) === undefined;
-  if (isUnseen && isBugInjected(situation, "unseen-node-taken-as-down"))
-    return {
-      edits: [{ edit: "set", path: nodeStatePath(`${present.id}`), attributes: { uname: name, ...DOWN } }],
-      why,
-    };
-  return rosterDecision(next, why, situation);
+  return rosterDecision(next, `${name} is added to the cluster`, situation);
 }
 
 function address(
@@ -213,9 +203,7 @@ function rosterDecision(next: Roster, why: string, situation: DecisionInput): De
     const how = `First give another node a vote: "systole member add NAME --address ADDRESS --votes 1"`;
     return { refused: `No node would have a vote, so the cluster could never have quorum again. ${how}.` };
   }
-  const forgets = isBugInjected(situation, "node-list-forgotten");
-  const outdated = next.outdated.filter(({ node }) => !forgets || situation.facts.members.includes(node));
-  return { edits: [rosterEdit({ ...next, outdated })], why };
+  return { edits: [rosterEdit(next)], why };
 }
 
 function keyDecision(before: KeyState, next: KeyState): Decision {

@@ -3,7 +3,6 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { EventCode } from "../../kernel/event-codes.ts";
-import type { BugInjection } from "../../kernel/injected-bug.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, QuorumState } from "../../kernel/messages.ts";
@@ -32,7 +31,7 @@ import { contactsOf, entriesToWrite, type ListSources, notifiedNodes, ownNodes }
 /** Interval for announcements, and for retries of a failed write or change. */
 export const RETRY_MS = 3_000;
 
-export interface RosterConfig extends BugInjection {
+export interface RosterConfig {
   readonly self: NodeId;
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
   readonly runId: string;
@@ -338,7 +337,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   }
 
   #decisionInput(view: View, { takesPeers }: HostState): DecisionInput {
-    const { quorum, workingCib, isFencing, injectedBug } = this.#config;
+    const { quorum, workingCib, isFencing } = this.#config;
     const { twoNode, expectedVotes } = quorum(this.#cib);
     const members = view.members.map(({ id }) => id);
     const files = new Map([...this.#files].filter(([id]) => members.includes(id)).sort(([a], [b]) => a - b));
@@ -354,7 +353,6 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       isKeyOverdue: this.#nowMs >= (this.#learnUntilMs ?? Number.POSITIVE_INFINITY),
       nameOf: (id) => this.#nameOf(id),
       isFencing,
-      injectedBug,
     };
   }
 

@@ -1,12 +1,11 @@
 // The scheduler's input and output types: options, the plan, and its optional explanation.
 
 import type { EventCode } from "../../kernel/event-codes.ts";
-import type { BugInjection } from "../../kernel/injected-bug.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
 import type { Cause, TransitionGraph } from "../transition.ts";
 
 /** The scheduler has no clock and no hash function of its own. */
-export interface ScheduleOptions extends BugInjection {
+export interface ScheduleOptions {
   /** Now, for rules, failure timeouts and recurring starts. Epoch seconds, UTC. */
   readonly nowEpochSeconds: number;
   /**

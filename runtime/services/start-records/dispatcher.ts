@@ -4,7 +4,6 @@
 // Only a start or reload uses the configuration. Whatever has a record is monitored and stopped as it was started, and
 // stays recorded until it was seen stopped or is released. docs/internals/start-records.md has the reasons.
 
-import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import { given } from "../../kernel/objects.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { withFailedReload } from "../../model/history/failed-reload.ts";
@@ -63,7 +62,6 @@ export function isStarting(verb: AgentCall["verb"]): boolean {
 export class Dispatcher {
   readonly #records: StartRecords;
   readonly #operationParameters: (resource: string) => ReadonlySet<string> | undefined;
-  readonly #bugs: BugInjection;
   readonly #endings = new Map<string, Ending>();
   /** The resources whose monitor has found them without their secret. */
   readonly #visibleWithoutSecret = new Set<string>();
@@ -71,12 +69,7 @@ export class Dispatcher {
   /**
    * `operationParameters`: the names of the parameters that the configuration sets for single operations of a resource.
    */
-  constructor(
-    records: StartRecords,
-    operationParameters: (resource: string) => ReadonlySet<string> | undefined,
-    bugs: BugInjection = {},
-  ) {
-    this.#bugs = bugs;
+  constructor(records: StartRecords, operationParameters: (resource: string) => ReadonlySet<string> | undefined) {
     this.#records = records;
     this.#operationParameters = operationParameters;
   }
@@ -253,8 +246,7 @@ export class Dispatcher {
       if (isReadBack) this.#endings.set(resource.id, { verb, as, hasSucceeded: isDone });
     };
 
-    const isLenient = !isBugInjected(this.#bugs, "stop-needs-secret");
-    const attempt = yield* this.#invoke(job, as, { isLenient, onBegin: () => note(false) });
+    const attempt = yield* this.#invoke(job, as, { isLenient: true, onBegin: () => note(false) });
     if (hasSucceeded(attempt)) note(true);
 
     const isRefused = attempt.terms === undefined && this.#records.mayRun(resource.id);
@@ -264,7 +256,7 @@ export class Dispatcher {
   *#stop(job: Job): Steps {
     const { call } = job;
     const { id } = call.resource;
-    const recorded = isBugInjected(this.#bugs, "stop-uses-configuration") ? undefined : this.#records.of(id);
+    const recorded = this.#records.of(id);
     const as = recorded ?? configuredAs(call);
     const attempt = yield* this.#end(job, as);
     const { outcome, missingSecret } = attempt;
@@ -317,8 +309,7 @@ export class Dispatcher {
     else attempt = yield* this.#monitorConfigured(job);
 
     if (!isProbe) return attempt;
-    if (this.#records.mayRun(id) && !isBugInjected(this.#bugs, "refused-probe-means-stopped"))
-      return call.isPartOfStart ? attempt : withoutRefusal(attempt);
+    if (this.#records.mayRun(id)) return call.isPartOfStart ? attempt : withoutRefusal(attempt);
 
     // Nothing was started here. In OCF, `arguments` from a probe means "not running", and bans the resource from the
     // node.

@@ -7,7 +7,6 @@
 import { type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import type { ProposedChange } from "../../kernel/cib/replication.ts";
 import { statusOf } from "../../kernel/cib/version.ts";
-import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import { earliest } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit, QuorumState } from "../../kernel/messages.ts";
@@ -33,7 +32,7 @@ import type { SaveTickets, TicketSnapshot } from "./snapshot.ts";
 /** The pause before a correction is requested again. One that is refused must not keep the node busy. */
 const RETRY_MS = 250;
 
-export interface TicketsConfig extends BugInjection {
+export interface TicketsConfig {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   readonly runId: string;
@@ -118,7 +117,7 @@ export class Tickets {
 
   /** On the coordinator: the status of a new view, with the records of all its members. */
   merge(status: Element, nodeStates: readonly Element[], nowMs: number): Element {
-    const contributed = isBugInjected(this.#config, "tickets-not-merged") ? [] : nodeStates.flatMap(recordsIn);
+    const contributed = nodeStates.flatMap(recordsIn);
     const copies = [...ticketRecords(status, nowMs + this.#epochOffsetMs), ...this.#recordsAt(nowMs), ...contributed];
     const children = status.children.map((child) => withRecords(child, []));
     return withTickets(withChildren(status, children), mergeRecords(copies));

@@ -5,7 +5,6 @@
 // is still a member is first told to reset.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import type { BugInjection } from "../../kernel/injected-bug.ts";
 import { earliest } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
@@ -34,7 +33,7 @@ interface Wait {
   untilMs: number | undefined;
 }
 
-export interface WatchdogFenceConfig extends BugInjection {
+export interface WatchdogFenceConfig {
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
 }
 
@@ -125,7 +124,7 @@ export class WatchdogFences {
     if (quorumState?.established !== true || !quorumState.quorate || wait.writtenMs === undefined) return [];
     const member = quorumState.view.members.find(({ id }) => id === wait.node);
     if (member === undefined) {
-      wait.untilMs = nowMs + waitMsFor(wait, this.#config);
+      wait.untilMs = nowMs + waitMsFor(wait);
       return [];
     }
     const { incarnation } = member;

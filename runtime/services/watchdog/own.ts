@@ -5,7 +5,6 @@
 // reset if that fails.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import { earliest } from "../../kernel/machine.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, QuorumState } from "../../kernel/messages.ts";
@@ -39,7 +38,7 @@ import { strandedNodes } from "./stranded.ts";
 const CHANGE_RETRY_MS = 1_000;
 const ARM_RETRY_MS = 60_000;
 
-export interface OwnWatchdogConfig extends BugInjection {
+export interface OwnWatchdogConfig {
   readonly self: NodeId;
   readonly name: string;
   readonly runId: string;
@@ -316,8 +315,7 @@ export class OwnWatchdog {
 
   #otherPartition(): OtherPartition {
     const { self, quorum } = this.#config;
-    const quorumState = isBugInjected(this.#config, "watchdog-ignores-backend-quorum") ? undefined : this.#quorumState;
-    return otherPartitionOf(effectiveQuorum(quorum(this.#cib), quorumState?.view), self, quorumState);
+    return otherPartitionOf(effectiveQuorum(quorum(this.#cib), this.#quorumState?.view), self, this.#quorumState);
   }
 
   /** Requests a change of the promise. It promises only what the lease already guarantees. */

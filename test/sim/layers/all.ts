@@ -1,8 +1,6 @@
 // Everything as in production: kernel, services and scheduler in one machine.
 
-import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { createNode } from "../../../runtime/services/node.ts";
-import type { ScheduleOptions } from "../../../runtime/services/scheduler/result.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { wantedVoters } from "../../../runtime/services/validation.ts";
 import { md5Hex } from "../../../runtime/sim/hashes.ts";
@@ -30,11 +28,9 @@ export const allLayers: Layer = {
       self: computer.id,
       incarnation,
       nodes: computer.settings.votes.nodes,
-      kernel: kernelConfig(world, computer),
+      kernel: kernelConfig(computer),
       voters: wantedVoters(computer.settings.votes, world.dials.arbiter && { cluster: "sim" }),
-      injectedBug: world.injectedBug,
-      schedule: (cib: Element, options: ScheduleOptions) =>
-        schedule(cib, { ...options, injectedBug: world.injectedBug }),
+      schedule,
       plansInBackground: () => world.dials.planAsideMs !== undefined,
       gatherMonitors: world.dials.gatherMonitors,
       md5Hex,

@@ -12,13 +12,12 @@ import { kernelCheckers } from "../checkers/all.ts";
 import { membersMissing } from "../checkers/whole.ts";
 import type { Computer } from "../computer.ts";
 import type { Layer } from "../layer.ts";
-import type { World } from "../world.ts";
 
 /** Membership, quorum and CIB; no services. */
 export const kernelLayer: Layer = {
   name: "kernel",
-  createNode(world, computer, _incarnation, initial) {
-    const config = { self: computer.id, ...kernelConfig(world, computer) };
+  createNode(_world, computer, _incarnation, initial) {
+    const config = { self: computer.id, ...kernelConfig(computer) };
     return new KernelAlone(createKernel(config, initial));
   },
   makeCheckers: () => kernelCheckers(membersMissing),
@@ -26,10 +25,9 @@ export const kernelLayer: Layer = {
 };
 
 /** The kernel configuration, derived from the node's file as in production. */
-export function kernelConfig({ injectedBug }: World, computer: Computer): Omit<KernelConfig, "self"> {
-  const settings = { ...computer.settings.votes, injectedBug };
+export function kernelConfig(computer: Computer): Omit<KernelConfig, "self"> {
+  const settings = computer.settings.votes;
   return {
-    injectedBug,
     quorum: (cib) => quorumUnder(cib, settings),
     hash: quickHex,
     validateConfiguration: createValidator(settings),

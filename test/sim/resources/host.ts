@@ -1,7 +1,6 @@
 // The plugin host of one machine. It drives the product's dispatcher, with the product's start records, and runs the
 // simulated agents.
 
-import type { BugInjection } from "../../../runtime/kernel/injected-bug.ts";
 import { given } from "../../../runtime/kernel/objects.ts";
 import type { AgentCall, AgentOutcome, ResourceIdentity } from "../../../runtime/services/calls.ts";
 import { isNative } from "../../../runtime/services/executor/ocf.ts";
@@ -36,7 +35,7 @@ interface Memory {
   readonly stopping: Set<string>;
 }
 
-export interface HostParts extends BugInjection {
+export interface HostParts {
   readonly queue: EventQueue;
   readonly random: Random;
   readonly services: Services;
@@ -75,7 +74,7 @@ export class SimulatedHost implements AgentHost {
 
   #newMemory(boot: string): Memory {
     const records = new StartRecords(this.#storage, boot);
-    const dispatcher = new Dispatcher(records, () => undefined, this.#parts);
+    const dispatcher = new Dispatcher(records, () => undefined);
     return { records, dispatcher, secrets: new Set(), stopping: new Set() };
   }
 

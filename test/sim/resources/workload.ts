@@ -25,7 +25,6 @@ export function createWorkload(world: World, node: NodeFacts, random: Random): W
     random: random.fork("host"),
     services,
     agents: programs,
-    injectedBug: world.injectedBug,
     onCall: (call, others) => {
       const incarnation = node.life?.incarnation ?? 0;
       world.observe({ seen: "agent-call", node, incarnation, resource: baseName(call.resource.id), call, others });

@@ -7,7 +7,6 @@
 // removed from its plan.
 
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
-import { isBugInjected } from "../../../kernel/injected-bug.ts";
 import { memoize } from "../../../kernel/objects.ts";
 import { type Configuration, cachedPerConfiguration, configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten } from "../../../model/cib/moment.ts";
@@ -31,7 +30,7 @@ const DISCOVERY = "resource-discovery";
  * Keeps each node's list up to date. A service stays on it until a later incarnation of the node has a result for it.
  */
 export function recordKeptServices(context: ControllerContext): void {
-  if (!context.primary || isBugInjected(context.config, "kept-services-not-probed")) return;
+  if (!context.primary) return;
   const configuration = configurationOf(context);
   for (const node of context.config.nodes) {
     const cib = context.writer.working;

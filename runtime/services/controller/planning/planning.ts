@@ -2,10 +2,8 @@
 // engine.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import { isBugInjected } from "../../../kernel/injected-bug.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { Properties } from "../../../model/cib/properties.ts";
-import { withoutStandstill } from "../../../model/standstill.ts";
 import { nodeState } from "../../attributes/edits.ts";
 import type { DisturbingPlan, Plan } from "../../messages.ts";
 import { admittedNodes } from "../../roster/admission.ts";
@@ -217,7 +215,7 @@ export class Planning {
   /** Unseen nodes may run resources, so they get time to appear before any decision about them. */
   #missesUnseenNodes({ config, writer, nowMs, incarnationOf }: ControllerContext): boolean {
     if (nowMs >= this.#deps.startupUntilMs()) return false;
-    const nodes = admittedNodes(writer.working, config);
+    const nodes = admittedNodes(writer.working, config.nodes);
     return nodes.some(({ id }) => incarnationOf(id) === undefined && nodeState(writer.working, `${id}`) === undefined);
   }
 
@@ -229,9 +227,7 @@ export class Planning {
     describeOrphans(context);
     recordFailedConnections(context);
     const { schedule, plansInBackground, md5Hex, timeZoneOffsetMinutes } = context.config;
-    const probed = withKeptServicesProbed(context);
-    const cib =
-      !context.primary && isBugInjected(context.config, "action-without-quorum") ? withoutStandstill(probed) : probed;
+    const cib = withKeptServicesProbed(context);
     const wanted = { cib, reason, sinceMs: context.nowMs, epochMs: context.epochMs };
     const nowEpochSeconds = Math.floor(context.epochMs / 1000);
     if (this.#background.isAllowed && plansInBackground?.(cib) === true) {

@@ -4,7 +4,6 @@
 // and fencing never waits. An identical pending operation is adopted. When the last old operation of a related set
 // ends, the plan is recomputed.
 
-import { isBugInjected } from "../../../kernel/injected-bug.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
 import type { NodeIncarnation } from "../../../kernel/messages.ts";
@@ -221,9 +220,9 @@ export class TransitionEngine {
     if (logsIn && this.#fences.isFencing) return false;
     if (this.#probes?.mayMakeNeedless(action) && !areStopsUrgent(context)) return false;
     if (this.#probes?.areCutOffBy(action)) return false;
-    const mayActivate = context.runsServices || isBugInjected(context.config, "action-without-quorum");
     if (ACTIVATING.has(action.operation)) {
-      if (!mayActivate || this.#probes?.arePendingFor(resource) || this.#runsElsewhere(action, context)) return false;
+      if (!context.runsServices || this.#probes?.arePendingFor(resource) || this.#runsElsewhere(action, context))
+        return false;
       if (this.#probes?.awaitConnection(action, context)) return false;
     }
     const operation = this.#operationOf(run, action, context);
@@ -404,7 +403,7 @@ export class TransitionEngine {
     if (pending === undefined) {
       context.replan(`${action} of ${resource.id} on ${nodeName(context.config, result.node)} reported a new result`);
     } else if (run !== undefined && pending.transition === run.number) {
-      if (failed && !isBugInjected(context.config, "failed-action-confirmed")) {
+      if (failed) {
         run.fail(pending.actionId, isNotifiedFailure(result));
         context.replan(formatReplanReason(result, nodeName(context.config, result.node)));
       } else {

@@ -1,6 +1,5 @@
 // The fences that a transition has requested, and the actions that wait for them.
 
-import { isBugInjected } from "../../../kernel/injected-bug.ts";
 import type { FenceRecord } from "../../fencer/fencer.ts";
 import type { GraphAction } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";
@@ -48,8 +47,7 @@ export class PlannedFences {
 
     run.start(action.id);
     const waiting = { id: action.id, isOn: wanted === "on" };
-    if (isBugInjected(context.config, "recovery-before-fence")) run.confirm(action.id);
-    else this.#waiting.set(target, [...(this.#waiting.get(target) ?? []), waiting]);
+    this.#waiting.set(target, [...(this.#waiting.get(target) ?? []), waiting]);
 
     if (this.retries.request(target, wanted))
       context.emit({ type: "fence", ...fenceOrderOf(action, run.graph.stonithTimeoutMs, context.writer.working) });

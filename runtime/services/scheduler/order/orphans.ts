@@ -1,6 +1,5 @@
 // The order between an orphan and the resources that may replace it, or may have depended on it.
 
-import { isBugInjected } from "../../../kernel/injected-bug.ts";
 import { append, groupBy, NONE } from "../../../kernel/objects.ts";
 import { factOn } from "../observe/queries.ts";
 import type { Node } from "../observe/state.ts";
@@ -14,10 +13,9 @@ export function orderOrphans(context: Context): void {
   const stops = agenda.roleSteps.filter(
     ({ operation, instance }) => operation === "stop" && !instance.primitive.isFenceDevice,
   );
-  const ofOrphans = stops.filter(({ instance }) => instance.service.orphan);
-  if (isBugInjected(agenda.cluster.definitions.options, "orphan-not-awaited")) return;
-
   orderTakeovers(context, stops);
+
+  const ofOrphans = stops.filter(({ instance }) => instance.service.orphan);
   if (ofOrphans.length === 0) return;
 
   orderReplacements(context, ofOrphans);

@@ -4,7 +4,6 @@
 // to be off.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import type { BugInjection } from "../../../kernel/injected-bug.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
@@ -16,7 +15,7 @@ import type { LeaseMessage } from "../../remote/messages.ts";
 import { waitMsFor } from "../wait-time.ts";
 import { watchFence } from "./records.ts";
 
-export interface RemoteWaitsConfig extends BugInjection {
+export interface RemoteWaitsConfig {
   readonly nodes: readonly { readonly id: NodeId }[];
 }
 
@@ -95,8 +94,7 @@ export class RemoteWaits {
       const isRunning = isQuorate && wait.unconfirmed.size === 0 && !this.#hasLostMember(cib, standing);
       const promise = promiseOfNode(cib, wait.node);
       wait.sinceMs = isRunning ? (wait.sinceMs ?? nowMs) : undefined;
-      wait.untilMs =
-        promise && wait.sinceMs !== undefined ? wait.sinceMs + waitMsFor(promise, this.#config) : undefined;
+      wait.untilMs = promise && wait.sinceMs !== undefined ? wait.sinceMs + waitMsFor(promise) : undefined;
 
       const isOff = wait.isFenced(cib) || (wait.untilMs !== undefined && wait.untilMs <= nowMs);
       if (isOff || promise === undefined) ended.push({ ...wait, isOff });

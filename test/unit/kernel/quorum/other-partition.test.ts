@@ -4,12 +4,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
-import type { InjectedBug } from "../../../../runtime/kernel/injected-bug.ts";
 import type { BackendVotes, NodeId, View } from "../../../../runtime/kernel/membership/view.ts";
 import type { QuorumConfig } from "../../../../runtime/kernel/quorum/types.ts";
 import { evaluateQuorum } from "../../../../runtime/kernel/quorum/votes.ts";
 import { WatchdogLease } from "../../../../runtime/kernel/watchdog/lease.ts";
 import { Watchdogs } from "../../../../runtime/services/watchdog/watchdogs.ts";
+import { importPatched } from "../../../sim/bugs/build.ts";
+import { withBug } from "../../../sim/bugs/switch.ts";
 
 const TOTAL_MS = 15_000;
 const CIB = parseXml(
@@ -31,9 +32,9 @@ function verdictOf(config: QuorumConfig, view: View) {
 }
 
 /** Whether n2 still counts as safe after the nodes in `silent` have not answered for the whole watchdog timeout. */
-function isHeld(config: QuorumConfig, view: View, silent: readonly NodeId[], injectedBug?: InjectedBug): boolean {
+function isHeld(config: QuorumConfig, view: View, silent: readonly NodeId[], Service = Watchdogs): boolean {
   const own = { self: SELF, name: "n2", incarnation: 1, nodes: config.nodes, runId: "run", detectionTimeoutMs: 1_000 };
-  const watchdogs = new Watchdogs({ ...own, quorum: () => config, injectedBug }, CIB);
+  const watchdogs = new Service({ ...own, quorum: () => config, nextLinkId: () => 1 }, CIB);
   const quorumState = { ...verdictOf(config, view), view, coordinator: 1, established: true, primaryNumber: 1 };
   const order = watchdogs
     .step({ type: "standing", standing: quorumState }, 0)
@@ -78,7 +79,7 @@ function* settings(): Iterable<QuorumConfig> {
 }
 
 /** Every partition in which the others have quorum and n2 stays fed. */
-function violations(injectedBug?: InjectedBug): string[] {
+function violations(Service = Watchdogs): string[] {
   const found: string[] = [];
   for (const config of settings()) {
     const all = config.nodes.map(({ id }) => id);
@@ -87,7 +88,7 @@ function violations(injectedBug?: InjectedBug): string[] {
     for (const [together, apart] of engines(all.length)) {
       for (const others of subsets.filter((set) => set.length > 0)) {
         if (!verdictOf(config, viewOf(others, apart)).quorate) continue;
-        if (isHeld(config, viewOf(all, together), others, injectedBug))
+        if (isHeld(config, viewOf(all, together), others, Service))
           found.push(JSON.stringify({ ...config, nodes: all.length, together, apart, others }));
       }
     }
@@ -97,7 +98,11 @@ function violations(injectedBug?: InjectedBug): string[] {
 
 test("no node stays fed while the silent ones could have quorum, under any quorum setting of Systole or the backend", () => {
   assert.deepEqual(violations(), []);
-  assert.notDeepEqual(violations("watchdog-ignores-backend-quorum"), []);
+});
+
+test("a watchdog that ignores the backend's quorum settings breaks that rule", async () => {
+  const patched = await importPatched<{ Watchdogs: typeof Watchdogs }>("runtime/services/watchdog/watchdogs.ts");
+  assert.notDeepEqual(await withBug("watchdog-ignores-backend-quorum", () => violations(patched.Watchdogs)), []);
 });
 
 test("a node stays fed while all others answer", () => {

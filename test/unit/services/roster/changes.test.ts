@@ -138,7 +138,7 @@ test("a node talks to the nodes of file, roster and announcement, and drops one 
 
 test("the controller plans nothing for a removed node, and nothing on a new one before the log says that it has started", () => {
   const roster = accepted(add(REMOVED, "n5", 5));
-  const known = { nodes: list(...ALL, 5) };
+  const known = list(...ALL, 5);
   const before = edited(cibOf(ALL, { 4: DOWN }), [rosterEdit(roster)]);
   assert.deepEqual(rosterOf(before), roster);
   assert.deepEqual(idsOf(admittedNodes(before, known)), [1, 2, 3]);
