@@ -171,11 +171,11 @@ function openAlerts(options: PluginHostOptions, plugins: Pick<PluginPool, "load"
  */
 function withProcess(plugins: Pick<PluginPool, "load">): Pick<PluginPool, "load"> {
   return {
-    async load(kind, name, lifetime) {
-      const plugin = await plugins.load(kind, name, lifetime);
+    async load(kind, name, signal) {
+      const plugin = await plugins.load(kind, name, signal);
       const { isIdle } = plugin.pluginProcess;
       const resumed = plugin.pluginProcess.resume();
-      await (isIdle && lifetime !== undefined ? unlessAborted(resumed, lifetime.signal) : resumed);
+      await (isIdle && signal !== undefined ? unlessAborted(resumed, signal) : resumed);
       return plugin;
     },
   };

@@ -3,4 +3,3 @@
 export { createInstance, type InstanceDeps, inProcessContextOf } from "./calls/instance.ts";
 export type { InProcessContext } from "./capabilities/in-process.ts";
 export { openLimits } from "./capabilities/limits.ts";
-export { Lifetime } from "./lifetime.ts";

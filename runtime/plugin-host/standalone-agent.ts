@@ -51,8 +51,8 @@ export interface StandaloneAgent {
 function sourceOf(running: RunningPlugin, interpose: StandaloneAgentOptions["interpose"]): AgentSource {
   if (interpose === undefined) return { load: async () => running };
 
-  const call: RunningPlugin["pluginProcess"]["call"] = (path, args, contextAt, { lifetime, contextOf }) =>
-    running.pluginProcess.call(path, args, contextAt, { lifetime, contextOf: (one) => interpose(contextOf(one)) });
+  const call: RunningPlugin["pluginProcess"]["call"] = (path, args, contextAt, { signal, contextOf }) =>
+    running.pluginProcess.call(path, args, contextAt, { signal, contextOf: (one) => interpose(contextOf(one)) });
   return { load: async () => ({ manifest: running.manifest, pluginProcess: { call } }) };
 }
 

@@ -1,13 +1,13 @@
 // Opens a node's transport in the network thread. Bundled transports are trusted, but still use a `ctx`.
 
 import { join } from "node:path";
+import { createController } from "../os/deadline.ts";
 import { createInstance, inProcessContextOf } from "./calls/instance.ts";
 import { openDaemons } from "./capabilities/daemons.ts";
 import { openLimits } from "./capabilities/limits.ts";
 import { openStateStore } from "./capabilities/state.ts";
 import { createLoader, importTransport, type Loader } from "./catalogue/loader.ts";
 import { openCorosync } from "./corosync/client.ts";
-import { Lifetime } from "./lifetime.ts";
 import type { OpenedTransport, OpenTransportOptions } from "./types.ts";
 
 export function transportLoader(
@@ -51,7 +51,7 @@ export async function openTransport(options: OpenTransportOptions): Promise<Open
   const { self, peers } = options;
   const placeholders = { self: self.addresses, peers: peers.flatMap((peer) => peer.addresses) };
   const instance = await createInstance(manifest, `transport-${options.name}`, options.parameters, deps, placeholders);
-  const context = inProcessContextOf(instance.caller(Lifetime.until(options.signal)));
+  const context = inProcessContextOf(instance.caller(createController(options.signal).signal));
   const corosync = manifest.permissions.corosync === true ? { corosync: openCorosync(context.log.warn) } : {};
   const ctx = { ...context, ...corosync, self, peers };
 

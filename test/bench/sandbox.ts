@@ -18,7 +18,6 @@ import type { Loader, PluginSource } from "../../runtime/plugin-host/catalogue/l
 import { createLoader } from "../../runtime/plugin-host/catalogue/loader.ts";
 import { checkManifest } from "../../runtime/plugin-host/catalogue/manifest.ts";
 import { summarize } from "../../runtime/plugin-host/catalogue/summary.ts";
-import { Lifetime } from "../../runtime/plugin-host/lifetime.ts";
 import { describeInSandbox } from "../../runtime/plugin-host/sandbox/describe.ts";
 import { PluginProcess } from "../../runtime/plugin-host/sandbox/plugin-process.ts";
 import { findDeno, guestProgram, NOBODY } from "../../runtime/plugin-host/sandbox/program.ts";
@@ -191,7 +190,7 @@ export async function benchSandbox(options: readonly string[]): Promise<void> {
       const { pluginProcess } = await startIn(source, directory, program, wall);
       const { pid } = pluginProcess;
       const monitor = async (resource: string) =>
-        pluginProcess.call("monitor", [], 0, (await instanceOf(resource)).caller(new Lifetime()));
+        pluginProcess.call("monitor", [], 0, (await instanceOf(resource)).caller(new AbortController().signal));
       await measure({ monitor, ...(pid === undefined ? {} : { pid }) }, seconds);
       await pluginProcess.close();
     }
@@ -199,7 +198,9 @@ export async function benchSandbox(options: readonly string[]): Promise<void> {
     await measure(
       {
         monitor: async (resource) =>
-          dummy.spec.monitor(inProcess(inProcessContextOf((await instanceOf(resource)).caller(new Lifetime())))),
+          dummy.spec.monitor(
+            inProcess(inProcessContextOf((await instanceOf(resource)).caller(new AbortController().signal))),
+          ),
       },
       seconds,
     );

@@ -13,7 +13,6 @@ import type { Attempt, Invocation } from "../../services/start-records/invocatio
 import { readingOf } from "../../services/start-records/readings.ts";
 import { agentName, type StartRecords } from "../../services/start-records/records.ts";
 import { type ResolvedParameters, ResourceSecrets } from "../catalogue/secret-references.ts";
-import type { Lifetime } from "../lifetime.ts";
 import type { CallPlan, PlanOptions } from "./calls.ts";
 import { type DescribeService, TimeoutDiagnosis, withCause } from "./failure-cause.ts";
 import type { InstanceDeps } from "./instance.ts";
@@ -26,7 +25,7 @@ import type { Watched, Watches } from "./watches.ts";
 export interface ScriptRunner {
   serves(resource: AgentCall["resource"]): boolean;
   /** Rejects with AgentError if the agent cannot run here. */
-  run(invocation: Invocation, resolved: ResolvedParameters<string>, lifetime: Lifetime): Promise<AgentOutcome>;
+  run(invocation: Invocation, resolved: ResolvedParameters<string>, signal: AbortSignal): Promise<AgentOutcome>;
   /** What the resource's script has printed last, while it runs. */
   describe(resource: string): string | undefined;
   watchesOf(resource: AgentCall["resource"]): readonly Watch[];
@@ -91,12 +90,12 @@ export class AgentCalls {
     return {
       subject: call.resource.id,
       plugin: agentName(call.resource),
-      perform: (lifetime) => {
+      perform: (signal) => {
         const { id } = call.resource;
         const describe: DescribeService = async () =>
           this.#scripts?.describe(id) ?? (await this.#deps.daemons.describe(id));
-        diagnosis.watch(call, lifetime, describe, (cause) => this.#deps.onDiagnosis?.(call.id, cause));
-        return this.#perform(call, dispatch, lifetime, isRepeatable);
+        diagnosis.watch(call, signal, describe, (cause) => this.#deps.onDiagnosis?.(call.id, cause));
+        return this.#perform(call, dispatch, signal, isRepeatable);
       },
       failed: failureOutcome,
       timedOut: (reason) => {
@@ -110,7 +109,7 @@ export class AgentCalls {
   async #perform(
     call: AgentCall,
     { steps }: Dispatch,
-    lifetime: Lifetime,
+    signal: AbortSignal,
     isRepeatable: boolean,
   ): Promise<AgentOutcome> {
     const { id } = call.resource;
@@ -122,9 +121,9 @@ export class AgentCalls {
     const { lostSpawners } = resourceStarts;
     let step = steps.next();
     while (step.done !== true) {
-      const attempt = await this.#attempt({ ...step.value, isRepeatable }, lifetime, endsMs);
+      const attempt = await this.#attempt({ ...step.value, isRepeatable }, signal, endsMs);
       // The next operation may have begun, and a late answer must not change its record.
-      if (lifetime.isOver) return attempt.outcome;
+      if (signal.aborted) return attempt.outcome;
       // Whatever its outcome: an agent may have taken a lost program for a negative answer.
       if (isRepeatable && resourceStarts.lostSpawners !== lostSpawners) return LOST_WITH_SPAWNER;
       step = steps.next(attempt);
@@ -149,21 +148,21 @@ export class AgentCalls {
     return daemons.has(id) ? await withCause(call, outcome, () => daemons.describe(id), endsMs) : outcome;
   }
 
-  async #attempt(invocation: Invocation, lifetime: Lifetime, endsMs: number): Promise<Attempt> {
+  async #attempt(invocation: Invocation, signal: AbortSignal, endsMs: number): Promise<Attempt> {
     const { resource, parameters } = invocation.call;
     if (isNative(resource)) this.#invoked.set(resource.id, resource.type);
     try {
       const { missing, ...resolved } = await this.#secrets.resolve(resource.id, parameters);
-      lifetime.throwIfOver();
+      signal.throwIfAborted();
       if (missing !== undefined && !invocation.isLenient)
         throw new AgentError("not-installed", `${resource.id}: ${missing}`);
       this.#warnOfSecret(resource.id, missing);
 
       const { listWatches, ...attempt } = isNative(resource)
-        ? await this.#plugins.run(invocation, resolved, lifetime, endsMs)
-        : await this.#runScript(invocation, resolved, lifetime);
+        ? await this.#plugins.run(invocation, resolved, signal, endsMs)
+        : await this.#runScript(invocation, resolved, signal);
       if (invocation.call.verb === "monitor" && readingOf(attempt.outcome) === "active")
-        await this.#watch(resource, listWatches, lifetime);
+        await this.#watch(resource, listWatches, signal);
       if (missing === undefined) return attempt;
 
       const isSecretOmitted = Object.keys(parameters).some((name) => !Object.hasOwn(resolved.given, name));
@@ -173,15 +172,15 @@ export class AgentCalls {
     }
   }
 
-  async #runScript(invocation: Invocation, resolved: ResolvedParameters<string>, lifetime: Lifetime) {
+  async #runScript(invocation: Invocation, resolved: ResolvedParameters<string>, signal: AbortSignal) {
     const { resource } = invocation.call;
     const scripts = this.#scriptsFor(resource);
-    const outcome = await scripts.run(invocation, resolved, lifetime);
+    const outcome = await scripts.run(invocation, resolved, signal);
     return { outcome, listWatches: async () => scripts.watchesOf(resource) };
   }
 
   /** Never rejects: without its watches, a service is still polled. */
-  async #watch(resource: AgentCall["resource"], list: (() => Promise<unknown>) | undefined, lifetime: Lifetime) {
+  async #watch(resource: AgentCall["resource"], list: (() => Promise<unknown>) | undefined, signal: AbortSignal) {
     const { id } = resource;
     const { daemons, onEvent } = this.#deps;
     if (this.#watches?.isDue(id, daemons.has(id)) !== true) return;
@@ -190,12 +189,12 @@ export class AgentCalls {
     let problem: string | undefined;
     try {
       if (daemons.has(id))
-        watched = { watches: [], daemon: (await daemons.of(id, lifetime).adopt()).identity ?? "ended" };
+        watched = { watches: [], daemon: (await daemons.of(id, signal).adopt()).identity ?? "ended" };
       if (list !== undefined) watched = { ...watched, watches: parseWatches(await list()) };
     } catch (error) {
       problem = oneLine(errorText(error));
     }
-    if (lifetime.isOver) return;
+    if (signal.aborted) return;
 
     this.#watches.follow(id, watched);
     if (problem === undefined) return;

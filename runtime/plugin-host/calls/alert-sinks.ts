@@ -14,7 +14,6 @@ import { readParameters } from "../catalogue/parameters.ts";
 import { redact } from "../catalogue/redact.ts";
 import { resolveSecrets } from "../catalogue/secret-references.ts";
 import { type AlertPrograms, runAlertProgram } from "../classes/alert-programs.ts";
-import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { PluginPool } from "../sandbox/plugin-pool.ts";
 import { GuestFailure } from "../sandbox/session.ts";
@@ -76,21 +75,20 @@ export class AlertCalls {
     return {
       subject: sink.id,
       plugin: sink.path,
-      perform: (lifetime) =>
-        sink.path.startsWith(PREFIX) ? this.#deliver(call, lifetime) : this.#run(call, lifetime.signal),
+      perform: (signal) => (sink.path.startsWith(PREFIX) ? this.#deliver(call, signal) : this.#run(call, signal)),
       failed: failure,
       timedOut: (reason) => ({ outcome: "timeout", reason }),
       aborted: (reason) => ({ outcome: "error", reason }),
     };
   }
 
-  async #deliver({ sink, alert, timeoutMs }: AlertCall, lifetime: Lifetime): Promise<AlertOutcome> {
+  async #deliver({ sink, alert, timeoutMs }: AlertCall, signal: AbortSignal): Promise<AlertOutcome> {
     const endsMs = performance.now() + timeoutMs;
-    const { manifest, pluginProcess } = await this.#plugins.load("alert", sink.path.slice(PREFIX.length), lifetime);
+    const { manifest, pluginProcess } = await this.#plugins.load("alert", sink.path.slice(PREFIX.length), signal);
     const instance = await this.#instance(sink, manifest);
     if (alert === undefined) return { outcome: "done" };
     try {
-      const response = await pluginProcess.call("deliver", [alert], 1, instance.caller(lifetime, endsMs));
+      const response = await pluginProcess.call("deliver", [alert], 1, instance.caller(signal, endsMs));
       return notDelivered(response, instance) ?? { outcome: "done" };
     } catch (error) {
       return failure(error, instance);

@@ -5,7 +5,6 @@ import type { ArbiterCall, ArbiterOutcome } from "../../kernel/messages.ts";
 import { given, isRecord } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { errorText } from "../../os/errors.ts";
-import type { Lifetime } from "../lifetime.ts";
 import type { PluginPool } from "../sandbox/plugin-pool.ts";
 import type { ArbiterSetting } from "../types.ts";
 import type { CallPlan } from "./calls.ts";
@@ -31,23 +30,23 @@ export class ArbiterCalls {
     return {
       subject: SUBJECT,
       plugin: this.#setting?.plugin ?? "",
-      perform: (lifetime) => this.#perform(call, lifetime),
+      perform: (signal) => this.#perform(call, signal),
       failed: (thrown) => error(oneLine(errorText(thrown))),
       timedOut: (reason) => ({ outcome: "timeout", reason }),
       aborted: error,
     };
   }
 
-  async #perform(call: ArbiterCall, lifetime: Lifetime): Promise<ArbiterOutcome> {
+  async #perform(call: ArbiterCall, signal: AbortSignal): Promise<ArbiterOutcome> {
     if (this.#setting === undefined) {
       const reason = `This node's configuration names no arbiter, although the cluster has one: add "arbiter" to its "quorum", as on the other nodes.`;
       return { outcome: "error", reason };
     }
     let instance: Instance | undefined;
     try {
-      const { manifest, pluginProcess } = await this.#plugins.load("arbiter", this.#setting.plugin, lifetime);
+      const { manifest, pluginProcess } = await this.#plugins.load("arbiter", this.#setting.plugin, signal);
       instance = await createInstance(manifest, SUBJECT, this.#setting.parameters, this.#deps);
-      const caller = instance.caller(lifetime);
+      const caller = instance.caller(signal);
       if (call.verb === "read") return readOutcome(await pluginProcess.call("read", [], 0, caller));
       const { text, expectedTag } = call;
       const wanted = { text, ...given({ expectedTag }) };

@@ -4,7 +4,7 @@
 // A more urgent call preempts a less urgent one, which is queued again: a fence never waits for a monitor, nor an "off"
 // for an "on". Monitors also avoid the BMCs that a fence on another node has reserved.
 
-import { Lifetime } from "../lifetime.ts";
+import { createController, whenAborted } from "../../os/deadline.ts";
 
 /** In the order of urgency. */
 const URGENCIES = ["monitor", "power-on", "fence"] as const;
@@ -25,7 +25,7 @@ export interface QueuedCall {
   readonly bmcs: readonly string[];
   readonly urgency: Urgency;
   readonly timeoutMs: number;
-  readonly lifetime: Lifetime;
+  readonly signal: AbortSignal;
 }
 
 export interface Reservation {
@@ -36,9 +36,9 @@ export interface Reservation {
 interface Entry {
   readonly call: QueuedCall;
   /** Present while it runs. */
-  attempt: Lifetime | undefined;
+  attempt: AbortController | undefined;
   /** Present while it waits. */
-  admit: ((attempt: Lifetime) => void) | undefined;
+  admit: ((attempt: AbortController) => void) | undefined;
 }
 
 const rank = ({ call }: Entry): number => URGENCIES.indexOf(call.urgency);
@@ -64,26 +64,29 @@ export class BmcQueue {
   }
 
   /** Runs `work` when its BMCs are free, and again if it was preempted. Rejects if the call ends while it waits. */
-  async run<Result>(call: QueuedCall, work: (attempt: Lifetime) => Promise<Result>): Promise<Result | typeof SKIPPED> {
+  async run<Result>(
+    call: QueuedCall,
+    work: (attempt: AbortSignal) => Promise<Result>,
+  ): Promise<Result | typeof SKIPPED> {
     const entry: Entry = { call, attempt: undefined, admit: undefined };
-    const wanted = call.lifetime.part();
+    const wanted = createController(call.signal);
     let hasWaited = false;
     const skip = (): void => {
-      if (hasWaited) wanted.end(new Error("The BMC is busy with other calls."));
+      if (hasWaited) wanted.abort(new Error("The BMC is busy with other calls."));
     };
     const timer = call.urgency === "monitor" ? setTimeout(skip, call.timeoutMs * MONITOR_SHARE) : undefined;
 
     this.#entries.add(entry);
     try {
-      while (!wanted.isOver) {
-        const admitted = this.#admission(entry, wanted);
+      while (!wanted.signal.aborted) {
+        const admitted = this.#admission(entry, wanted.signal);
         hasWaited ||= entry.attempt === undefined;
         const attempt = await admitted;
-        const finished = attempt.isOver ? undefined : await runAttempt(attempt, work);
+        const finished = attempt.aborted ? undefined : await runAttempt(attempt, work);
         if (finished !== undefined) return finished.result;
         hasWaited = true;
       }
-      call.lifetime.throwIfOver();
+      call.signal.throwIfAborted();
       return SKIPPED;
     } finally {
       clearTimeout(timer);
@@ -93,14 +96,14 @@ export class BmcQueue {
   }
 
   /** Resolves with an attempt that is over already if the call ends first. */
-  #admission(entry: Entry, wanted: Lifetime): Promise<Lifetime> {
+  #admission(entry: Entry, wanted: AbortSignal): Promise<AbortSignal> {
     return new Promise((resolve) => {
       entry.attempt = undefined;
       entry.admit = (attempt) => {
-        wanted.onEnd(() => attempt.end(wanted.reason));
-        resolve(attempt);
+        whenAborted(wanted, () => attempt.abort(wanted.reason));
+        resolve(attempt.signal);
       };
-      wanted.onEnd(() => resolve(wanted));
+      whenAborted(wanted, () => resolve(wanted));
       this.#schedule();
     });
   }
@@ -117,13 +120,13 @@ export class BmcQueue {
       const before = conflicting(entries.slice(0, at));
       if (entry.attempt !== undefined) {
         if (isKeptOff || before.some((other) => rank(other) > rank(entry)))
-          entry.attempt.end(new Error("A fence needs the BMC."));
+          entry.attempt.abort(new Error("A fence needs the BMC."));
       } else if (
         !isKeptOff &&
         before.length === 0 &&
         conflicting(entries).every(({ attempt }) => attempt === undefined)
       ) {
-        entry.attempt = new Lifetime();
+        entry.attempt = createController();
         entry.admit?.(entry.attempt);
       }
     }
@@ -132,21 +135,21 @@ export class BmcQueue {
 
 /** Resolves to undefined if the attempt was aborted, once the work has returned or the grace period is over. */
 async function runAttempt<Result>(
-  attempt: Lifetime,
-  work: (attempt: Lifetime) => Promise<Result>,
+  attempt: AbortSignal,
+  work: (attempt: AbortSignal) => Promise<Result>,
 ): Promise<{ readonly result: Result } | undefined> {
   let timer: NodeJS.Timeout | undefined;
   let hasReturned = false;
   const abandoned = new Promise<undefined>((resolve) => {
-    attempt.onEnd(() => {
+    whenAborted(attempt, () => {
       if (!hasReturned) timer = setTimeout(() => resolve(undefined), ABORT_GRACE_MS);
     });
   });
   try {
     const finished = await Promise.race([work(attempt).then((result) => ({ result })), abandoned]);
-    return attempt.isOver ? undefined : finished;
+    return attempt.aborted ? undefined : finished;
   } catch (error) {
-    if (attempt.isOver) return undefined;
+    if (attempt.aborted) return undefined;
     throw error;
   } finally {
     hasReturned = true;

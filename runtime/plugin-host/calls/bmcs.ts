@@ -8,7 +8,6 @@ import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
 import { deviceActionLimit } from "../../services/fencer/devices.ts";
 import type { DeviceUse } from "../../services/fencer/types.ts";
 import { splitArguments } from "../catalogue/parameters.ts";
-import type { Lifetime } from "../lifetime.ts";
 import type { PluginPool } from "../sandbox/plugin-pool.ts";
 import { BmcQueue, SKIPPED, type Urgency } from "./bmc-queue.ts";
 import type { CallPlan } from "./calls.ts";
@@ -60,11 +59,11 @@ export class Bmcs {
 
   /** Wraps a plan so that it waits for its BMCs. */
   enqueue(call: DeviceCall, plan: CallPlan<DeviceOutcome>): CallPlan<DeviceOutcome> {
-    const perform = async (lifetime: Lifetime): Promise<DeviceOutcome> => {
+    const perform = async (signal: AbortSignal): Promise<DeviceOutcome> => {
       const endsMs = performance.now() + call.timeoutMs;
-      const bmcs = await this.#bmcsOf(call, lifetime);
-      if (bmcs.length === 0) return await plan.perform(lifetime);
-      const queued = { bmcs, urgency: urgencyOf(call), timeoutMs: endsMs - performance.now(), lifetime };
+      const bmcs = await this.#bmcsOf(call, signal);
+      if (bmcs.length === 0) return await plan.perform(signal);
+      const queued = { bmcs, urgency: urgencyOf(call), timeoutMs: endsMs - performance.now(), signal };
       const outcome = await this.#queue.run(queued, plan.perform);
       return outcome === SKIPPED ? skipped(call) : outcome;
     };
@@ -81,11 +80,11 @@ export class Bmcs {
   }
 
   /** Empty if the plugin cannot be loaded: the call itself reports that. */
-  async #bmcsOf(call: Addressed, lifetime?: Lifetime): Promise<readonly string[]> {
+  async #bmcsOf(call: Addressed, signal?: AbortSignal): Promise<readonly string[]> {
     const { type } = call.device;
     if (isFenceAgent(type)) return bmcsOfAgent(call.device);
     if (!type.startsWith(PREFIX)) return [];
-    const loaded = await this.#plugins.load("fence-device", type.slice(PREFIX.length), lifetime).catch(() => undefined);
+    const loaded = await this.#plugins.load("fence-device", type.slice(PREFIX.length), signal).catch(() => undefined);
     const parameter = loaded?.manifest.device?.bmcParameter;
     if (loaded === undefined || parameter === undefined) return [];
 

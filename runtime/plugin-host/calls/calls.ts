@@ -4,10 +4,10 @@
 
 import { KINDS } from "../../model/plugin-kinds.ts";
 import { runClock } from "../../os/clock.ts";
+import { createController, whenAborted } from "../../os/deadline.ts";
 import { poll } from "../../os/poll.ts";
 import { resourceStarts } from "../../os/programs/spawner/start-queue.ts";
 import type { CalledKind, CallId, PluginCalls } from "../../services/calls.ts";
-import { Lifetime } from "../lifetime.ts";
 import type { CallInFlight } from "../types.ts";
 
 /** A plugin that has not returned this long after the outcome of its call is reported as hung. */
@@ -27,7 +27,7 @@ const ENDED = new Error("The call has ended.");
 export interface CallPlan<Outcome> {
   readonly subject: string;
   readonly plugin: string;
-  perform(lifetime: Lifetime): Promise<Outcome>;
+  perform(signal: AbortSignal): Promise<Outcome>;
   failed(error: unknown): Outcome;
   timedOut(reason: string): Outcome;
   /** The call was aborted, or could not be made. */
@@ -78,7 +78,7 @@ class Call<Outcome> {
   readonly startedMs = performance.now();
   readonly outcome: Promise<Outcome>;
   hasOutcome = false;
-  readonly #lifetime = new Lifetime();
+  readonly #controller = createController();
   readonly #hung: HungCalls;
   readonly #caller: { resolve(outcome: Outcome): void };
   #deadlineTimer: NodeJS.Timeout | undefined;
@@ -107,12 +107,12 @@ class Call<Outcome> {
     let outcome: Outcome;
     try {
       // Always yields, so that the work begins after the step that requested it.
-      await this.#hung.waitForRoom(plan.subject, this.#lifetime);
+      await this.#hung.waitForRoom(plan.subject, this.#controller.signal);
       // The executor has a deadline of its own, and may not have waited for the outcome of the call before.
       const starts = resourceStarts.abandonedStarts(plan.subject);
       if (starts !== undefined) await starts;
-      this.#lifetime.throwIfOver();
-      outcome = await plan.perform(this.#lifetime);
+      this.#controller.signal.throwIfAborted();
+      outcome = await plan.perform(this.#controller.signal);
     } catch (error) {
       outcome = plan.failed(error);
     }
@@ -152,7 +152,7 @@ class Call<Outcome> {
     if (this.hasOutcome) return;
     this.hasOutcome = true;
     clearTimeout(this.#deadlineTimer);
-    this.#lifetime.end(why);
+    this.#controller.abort(why);
     // No process may start after the outcome of its call: a stop that follows would miss it.
     const starts = resourceStarts.abandonedStarts(this.plan.subject);
     if (starts === undefined) this.#caller.resolve(outcome);
@@ -182,12 +182,12 @@ class HungCalls {
     for (const wake of this.#waiting.splice(0)) wake();
   }
 
-  /** Resolves when another call may begin, or the lifetime has ended. */
-  async waitForRoom(subject: string, lifetime: Lifetime): Promise<void> {
-    while (this.#countOf(subject) >= MAXIMUM_HUNG_CALLS && !lifetime.isOver) {
+  /** Resolves when another call may begin, or the signal has fired. */
+  async waitForRoom(subject: string, signal: AbortSignal): Promise<void> {
+    while (this.#countOf(subject) >= MAXIMUM_HUNG_CALLS && !signal.aborted) {
       await new Promise<void>((resolve) => {
         this.#waiting.push(resolve);
-        lifetime.onEnd(resolve);
+        whenAborted(signal, () => resolve());
       });
     }
   }

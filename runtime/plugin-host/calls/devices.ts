@@ -5,7 +5,6 @@ import { oneLine } from "../../model/one-line.ts";
 import { errorText } from "../../os/errors.ts";
 import type { DeviceCall, DeviceOutcome, OffTiming } from "../../services/calls.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
-import type { Lifetime } from "../lifetime.ts";
 import type { PluginPool } from "../sandbox/plugin-pool.ts";
 import { GuestFailure, GuestGone } from "../sandbox/session.ts";
 import type { CallPlan } from "./calls.ts";
@@ -21,13 +20,13 @@ export function planDeviceCall(
   deps: InstanceDeps,
 ): CallPlan<DeviceOutcome> {
   const endsMs = performance.now() + call.timeoutMs;
-  return devicePlan(call, (lifetime) => performDeviceCall(call, plugins, deps, lifetime, endsMs));
+  return devicePlan(call, (signal) => performDeviceCall(call, plugins, deps, signal, endsMs));
 }
 
 /** Outcomes of failed, timed-out and aborted device calls, for plugins and fence agents alike. */
 export function devicePlan(
   call: DeviceCall,
-  perform: (lifetime: Lifetime) => Promise<DeviceOutcome>,
+  perform: (signal: AbortSignal) => Promise<DeviceOutcome>,
 ): CallPlan<DeviceOutcome> {
   const error = (reason: string): DeviceOutcome => ({ outcome: "error", reason });
   const interrupted = (reason: string): DeviceOutcome => ({ outcome: "timeout", reason });
@@ -58,7 +57,7 @@ async function performDeviceCall(
   call: DeviceCall,
   plugins: Pick<PluginPool, "load">,
   deps: InstanceDeps,
-  lifetime: Lifetime,
+  signal: AbortSignal,
   endsMs: number,
 ): Promise<DeviceOutcome> {
   const { device } = call;
@@ -71,9 +70,9 @@ async function performDeviceCall(
 
   let instance: Instance | undefined;
   try {
-    const { manifest, pluginProcess } = await plugins.load("fence-device", device.type.slice(PREFIX.length), lifetime);
+    const { manifest, pluginProcess } = await plugins.load("fence-device", device.type.slice(PREFIX.length), signal);
     instance = await createInstance(manifest, device.id, device.parameters, deps);
-    const caller = instance.caller(lifetime, endsMs);
+    const caller = instance.caller(signal, endsMs);
 
     if (call.verb === "check") {
       if (manifest.functions.includes("check")) await pluginProcess.call("check", [], 0, caller);

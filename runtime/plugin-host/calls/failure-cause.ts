@@ -1,9 +1,8 @@
 // Adds to the failure of an agent's call what the host knows about its service, so that no agent needs code for that.
 
 import { oneLine } from "../../model/one-line.ts";
-import { unlessAborted, withDeadline } from "../../os/deadline.ts";
+import { unlessAborted, whenAborted, withDeadline } from "../../os/deadline.ts";
 import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
-import type { Lifetime } from "../lifetime.ts";
 
 /** Recovery does not wait longer for a cause, as from a log file that hangs. */
 const MAX_WAIT_MS = 100;
@@ -64,16 +63,16 @@ export async function withCause(
 export class TimeoutDiagnosis {
   #cause: string | undefined;
 
-  watch(call: AgentCall, lifetime: Lifetime, describe: DescribeService, onCause: (cause: string) => void): void {
+  watch(call: AgentCall, signal: AbortSignal, describe: DescribeService, onCause: (cause: string) => void): void {
     const leadMs = Math.min(DIAGNOSIS_LEAD_MS, call.timeoutMs / 2);
     if (!CHANGES_OR_READS_STATE.has(call.verb) || call.timeoutMs < DIAGNOSIS_LEAD_MS) return;
 
     const diagnose = async (): Promise<void> => {
       this.#cause = await causeWithin(leadMs, describe);
-      if (this.#cause !== undefined && !lifetime.isOver) onCause(this.#cause);
+      if (this.#cause !== undefined && !signal.aborted) onCause(this.#cause);
     };
     const timer = setTimeout(() => void diagnose(), Math.min(call.timeoutMs - leadMs, MAX_TIMER_MS)).unref();
-    lifetime.onEnd(() => clearTimeout(timer));
+    whenAborted(signal, () => clearTimeout(timer));
   }
 
   /** The reason of a timeout, with the cause if one was found. */

@@ -21,7 +21,6 @@ import type { Manifest } from "../catalogue/manifest.ts";
 import { readParameters } from "../catalogue/parameters.ts";
 import { redact } from "../catalogue/redact.ts";
 import { type ResolvedParameters, resolveSecrets } from "../catalogue/secret-references.ts";
-import type { Lifetime } from "../lifetime.ts";
 import type { PluginError } from "../plugin-error.ts";
 import type { ClusterReader, PluginEvent, PluginHostOptions, PluginLogLine } from "../types.ts";
 
@@ -52,15 +51,15 @@ export interface InstanceDeps
 export interface Instance {
   readonly params: Readonly<Record<string, unknown>>;
   /** `endsMs`: the deadline, by `performance.now()`. */
-  readonly caller: (lifetime: Lifetime, endsMs?: number, monitor?: MonitorParts) => Caller;
+  readonly caller: (signal: AbortSignal, endsMs?: number, monitor?: MonitorParts) => Caller;
   /** The number of allowed requests with side effects. At zero, the instance has started nothing. */
   readonly sideEffects: () => number;
   readonly redact: (text: string) => string;
 }
 
 /** The `ctx` of a plugin that runs in this process. */
-export function inProcessContextOf({ lifetime, contextOf }: Caller): InProcessContext {
-  return inProcessContext(contextOf(lifetime));
+export function inProcessContextOf({ signal, contextOf }: Caller): InProcessContext {
+  return inProcessContext(contextOf(signal));
 }
 
 /** `agents/process` */
@@ -218,10 +217,10 @@ export function bindInstance(
   const traceCall = onCapabilityCall && createTracer(resource, clean, onCapabilityCall);
   return {
     params: values,
-    caller: (lifetime, endsMs, monitor) => ({
-      lifetime,
+    caller: (signal, endsMs, monitor) => ({
+      signal,
       contextOf: (attempt) =>
-        createContext(parts, { ...monitor, lifetime: attempt, endsMs, traceCall: isTracing() ? traceCall : undefined }),
+        createContext(parts, { ...monitor, signal: attempt, endsMs, traceCall: isTracing() ? traceCall : undefined }),
     }),
     sideEffects: () => sideEffects,
     redact: clean,

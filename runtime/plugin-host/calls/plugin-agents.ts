@@ -13,7 +13,6 @@ import type { Attempt, Invocation } from "../../services/start-records/invocatio
 import type { Manifest } from "../catalogue/manifest.ts";
 import { readParameters, readUsableParameters } from "../catalogue/parameters.ts";
 import { type ResolvedParameters, resolveSecrets } from "../catalogue/secret-references.ts";
-import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { PluginProcess } from "../sandbox/plugin-process.ts";
 import { GuestFailure, GuestGone } from "../sandbox/session.ts";
@@ -26,7 +25,7 @@ export interface AgentSource {
   load(
     kind: "resource-agent",
     name: string,
-    lifetime?: Lifetime,
+    signal?: AbortSignal,
   ): Promise<{ readonly manifest: Manifest; readonly pluginProcess: Pick<PluginProcess, "call"> }>;
 }
 
@@ -109,7 +108,7 @@ export class PluginAgents {
   async run(
     invocation: Invocation,
     resolved: ResolvedParameters<string>,
-    lifetime: Lifetime,
+    signal: AbortSignal,
     endsMs: number,
   ): Promise<PluginAttempt> {
     const { call, configured, isRepeatable } = invocation;
@@ -119,8 +118,8 @@ export class PluginAgents {
     let restart: readonly string[] | undefined;
 
     try {
-      const { manifest, pluginProcess } = await this.#plugins.load("resource-agent", type, lifetime);
-      lifetime.throwIfOver();
+      const { manifest, pluginProcess } = await this.#plugins.load("resource-agent", type, signal);
+      signal.throwIfAborted();
       restart = restartParameters(manifest);
       const refusal = exclusiveRefusal(manifest, call);
       if (refusal !== undefined) return { outcome: refusal };
@@ -132,7 +131,7 @@ export class PluginAgents {
         defaultsAmong(manifest.parameters, instance.params, resolved.given),
       );
 
-      const caller = instance.caller(lifetime, endsMs, { intervalMs: call.intervalMs, isRepeatable });
+      const caller = instance.caller(signal, endsMs, { intervalMs: call.intervalMs, isRepeatable });
       const invoke = (path: string, args: readonly unknown[]) => pluginProcess.call(path, args, 0, caller);
       const listWatches = () =>
         invoke("watch", []).catch((error: unknown) => Promise.reject(new Error(instance.redact(errorText(error)))));

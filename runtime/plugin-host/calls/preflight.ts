@@ -17,7 +17,6 @@ import { readOnlyContext } from "../capabilities/read-only.ts";
 import { readParameters } from "../catalogue/parameters.ts";
 import { redact } from "../catalogue/redact.ts";
 import { type ResolvedParameters, ResourceSecrets } from "../catalogue/secret-references.ts";
-import { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
 import { GuestFailure } from "../sandbox/session.ts";
 import type { PreflightCall } from "../types.ts";
@@ -173,10 +172,9 @@ export class PreflightCalls {
     if ([...this.#hung.values()].includes(type))
       return { unknown: `An earlier preflight of the agent ${type} has not returned: it ignores ctx.signal.` };
 
-    const lifetime = Lifetime.until(signal);
     const timeoutMs = call.timeoutMs ?? (await this.#advisedTimeoutMs(call));
-    const { contextOf } = instance.caller(lifetime, performance.now() + timeoutMs);
-    const caller = { lifetime, contextOf: (attempt: Lifetime) => readOnlyContext(contextOf(attempt)) };
+    const { contextOf } = instance.caller(signal, performance.now() + timeoutMs);
+    const caller = { signal, contextOf: (attempt: AbortSignal) => readOnlyContext(contextOf(attempt)) };
     const answer = pluginProcess.call("preflight", [], 0, caller);
     const noteHung = (): void => void this.#hung.set(answer, type);
     signal.addEventListener("abort", noteHung, { once: true });

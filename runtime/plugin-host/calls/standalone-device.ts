@@ -43,10 +43,10 @@ export function standaloneDevice(running: RunningPlugin, deps: InstanceDeps, cal
       const call = { id: 1, device, verb: "check", timeoutMs } as const;
       const endsMs = performance.now() + timeoutMs;
       let targets: FenceTarget[] = [];
-      const plan = devicePlan(call, async (lifetime) => {
+      const plan = devicePlan(call, async (signal) => {
         const { caller, redact } = await createInstance(running.manifest, device.id, device.parameters, deps);
         try {
-          targets = parseTargets(await running.pluginProcess.call("list", [], 0, caller(lifetime, endsMs)), redact);
+          targets = parseTargets(await running.pluginProcess.call("list", [], 0, caller(signal, endsMs)), redact);
           return { outcome: "done" };
         } catch (error) {
           return { outcome: "error", reason: redact(errorText(error)) };

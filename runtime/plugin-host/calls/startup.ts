@@ -37,11 +37,11 @@ function deferred<Outcome>(
   if (timeoutMs < MIN_TIMEOUT_MS) return plan;
   return {
     ...plan,
-    async perform(lifetime) {
+    async perform(signal) {
       if (await isPendingAfter(load(), Math.min(MAX_WAIT_MS, timeoutMs * WAIT_SHARE)))
         return { outcome: "timeout", reason: `The sandbox of ${plan.plugin} is still starting.`, isStarting: true };
-      lifetime.throwIfOver();
-      return await plan.perform(lifetime);
+      signal.throwIfAborted();
+      return await plan.perform(signal);
     },
   };
 }

@@ -2,7 +2,6 @@
 
 import { isAgentError } from "../../../sdk/errors.ts";
 import { errorText } from "../../os/errors.ts";
-import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
 
 /** One use of `ctx`, redacted. */
@@ -33,7 +32,7 @@ function mapTexts(value: unknown, change: (text: string) => string): unknown {
 }
 
 /** Reports a capability call when it settles. `call`: the plugin call that made it. */
-export type TraceCall = (name: string, args: readonly unknown[], response: Promise<unknown>, call: Lifetime) => void;
+export type TraceCall = (name: string, args: readonly unknown[], response: Promise<unknown>, call: AbortSignal) => void;
 
 export function createTracer(
   resource: string,
@@ -59,7 +58,7 @@ export function createTracer(
         const denied = error instanceof PluginError || (isAgentError(error) && error.code === "privileges");
         notify({
           failure: { denied, text: redact(errorText(error)) },
-          ...(call.isOver && !denied ? { cutOff: true } : {}),
+          ...(call.aborted && !denied ? { cutOff: true } : {}),
         });
       },
     );

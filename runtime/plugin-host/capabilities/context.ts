@@ -27,7 +27,6 @@ import { withDeadline } from "../../os/deadline.ts";
 import { bootId, findProcesses, signalProcess } from "../../os/processes/find.ts";
 import { keepMemoryReader } from "../../os/processes/memory-files.ts";
 import { runCommand } from "../../os/programs/run.ts";
-import type { Lifetime } from "../lifetime.ts";
 import type { ClusterReader, PluginHostOptions } from "../types.ts";
 import { grantedAttributes } from "./attributes.ts";
 import type { TraceCall } from "./call-trace.ts";
@@ -36,7 +35,7 @@ import { checkDaemonStart } from "./daemon-check.ts";
 import type { Daemons } from "./daemons.ts";
 import { checkPath } from "./files/paths.ts";
 import { type Grants, type InstanceGrants, withResolvedNames } from "./grants.ts";
-import { grantedIo, type HostIo, lifetimeGuard } from "./io.ts";
+import { abortGuard, grantedIo, type HostIo } from "./io.ts";
 import type { InstanceLimits } from "./limits.ts";
 import { hostCrypto } from "./network/ciphers.ts";
 import { fetchBuffered } from "./network/fetch.ts";
@@ -47,8 +46,7 @@ import { stopSignal } from "./signals.ts";
 import { HOST_KEYS, type InstanceState } from "./state.ts";
 
 /** The host's side of `ctx`. The manifest decides which capabilities exist. */
-export interface HostContext extends Omit<BaseContext<Readonly<Record<string, unknown>>>, "signal"> {
-  readonly lifetime: Lifetime;
+export interface HostContext extends BaseContext<Readonly<Record<string, unknown>>> {
   readonly redact: (text: string) => string;
   readonly isStrict?: boolean | undefined;
   readonly run?: Run;
@@ -70,8 +68,8 @@ export interface HostContext extends Omit<BaseContext<Readonly<Record<string, un
 
 /** The origin of a plugin call. Each attempt gets its own context. */
 export interface Caller {
-  readonly lifetime: Lifetime;
-  readonly contextOf: (attempt: Lifetime) => HostContext;
+  readonly signal: AbortSignal;
+  readonly contextOf: (attempt: AbortSignal) => HostContext;
 }
 
 export interface MonitorParts {
@@ -82,7 +80,7 @@ export interface MonitorParts {
 }
 
 export interface CallParts extends MonitorParts {
-  readonly lifetime: Lifetime;
+  readonly signal: AbortSignal;
   /** The deadline, by `performance.now()`. */
   readonly endsMs?: number | undefined;
   readonly traceCall?: TraceCall | undefined;
@@ -121,32 +119,32 @@ export function createContext(shared: ContextParts, call: CallParts): HostContex
   const resolved = new ResolvedNames();
   const parts = { ...shared, grants: withResolvedNames(shared.grants, resolved), isRepeatable: call.isRepeatable };
   const { permissions, grants, limits, node, resource, cluster: view } = parts;
-  const { lifetime, endsMs = Number.POSITIVE_INFINITY } = call;
-  const guard = lifetimeGuard(lifetime);
+  const { signal, endsMs = Number.POSITIVE_INFINITY } = call;
+  const guard = abortGuard(signal);
 
   let io: HostIo | undefined;
   const context: { -readonly [Name in keyof HostContext]: HostContext[Name] } = {
     params: parts.params,
     node,
     resource,
-    lifetime,
+    signal,
     log: parts.log,
     redact: parts.redact,
     isStrict: parts.isStrict,
     traceCall: call.traceCall,
     refuseWithheld: (kind, example) => grants.checkKind(kind, example),
     remainingMs: () => Math.max(0, endsMs - performance.now()),
-    sleep: guard((ms: number) => wait(ms, undefined, { signal: lifetime.signal })),
+    sleep: guard((ms: number) => wait(ms, undefined, { signal })),
     state: ownState(parts.state, limits, guard),
     crypto: hostCrypto,
-    io: () => (io ??= grantedIo(parts, lifetime, resolved)),
+    io: () => (io ??= grantedIo(parts, signal, resolved)),
   };
 
-  if (permissions.run !== undefined || permissions.shell === true) context.run = guard(grantedRun(parts, lifetime));
+  if (permissions.run !== undefined || permissions.shell === true) context.run = guard(grantedRun(parts, signal));
   if (permissions.daemon !== undefined) context.daemon = grantedDaemon(parts, call, guard);
   if (permissions.net !== undefined) {
-    context.fetch = guard(grantedFetch(parts, lifetime));
-    context.udp = grantedUdp(grants, lifetime.signal, parts.log.warn);
+    context.fetch = guard(grantedFetch(parts, signal));
+    context.udp = grantedUdp(grants, signal, parts.log.warn);
   }
   if (permissions.processes !== undefined) context.processes = grantedProcesses(grants, limits, guard);
   if (permissions.attributes !== undefined)
@@ -170,7 +168,7 @@ function grantedSchedule({ resource, limits, onRecheck }: ContextParts, call: Ca
   };
 }
 
-function grantedRun(parts: ContextParts & Pick<CallParts, "isRepeatable">, lifetime: Lifetime): Run {
+function grantedRun(parts: ContextParts & Pick<CallParts, "isRepeatable">, callSignal: AbortSignal): Run {
   const { grants, limits, childEnvironment, forResource, isRepeatable } = parts;
   return async (program, args = [], options = {}) => {
     grants.check({ kind: "run", program, args });
@@ -181,21 +179,21 @@ function grantedRun(parts: ContextParts & Pick<CallParts, "isRepeatable">, lifet
       limits.during("run", () =>
         runCommand(program, args, options, { signal, childEnvironment, forResource, isRepeatable }),
       );
-    if (timeoutMs === undefined) return await run(lifetime.signal);
+    if (timeoutMs === undefined) return await run(callSignal);
 
     const runInTime = (signal: AbortSignal) =>
       run(signal).catch((error: unknown) => {
-        lifetime.throwIfOver();
+        callSignal.throwIfAborted();
         throw signal.aborted ? commandTimeout(program, timeoutMs) : error;
       });
-    return await withDeadline(timeoutMs, runInTime, lifetime.signal);
+    return await withDeadline(timeoutMs, runInTime, callSignal);
   };
 }
 
-function grantedFetch({ grants, limits }: ContextParts, lifetime: Lifetime): Fetch {
+function grantedFetch({ grants, limits }: ContextParts, signal: AbortSignal): Fetch {
   return async (url, options = {}) => {
     for (const request of httpRequests(url, Object.entries(options.headers ?? {}), options.tls)) grants.check(request);
-    return await limits.during("fetch", () => fetchBuffered(url, options, lifetime.signal, grants));
+    return await limits.during("fetch", () => fetchBuffered(url, options, signal, grants));
   };
 }
 
@@ -230,9 +228,9 @@ function checkScore(score: number | undefined): number | null {
   return score;
 }
 
-function grantedDaemon(parts: ContextParts, { lifetime, endsMs }: CallParts, guard: Guard): Required<Daemon> {
+function grantedDaemon(parts: ContextParts, { signal, endsMs }: CallParts, guard: Guard): Required<Daemon> {
   const { grants, log } = parts;
-  const daemon = parts.daemons.of(parts.resource, lifetime, parts.redact, parts.forResource);
+  const daemon = parts.daemons.of(parts.resource, signal, parts.redact, parts.forResource);
   const permitted = async (program: string, args: readonly string[], options: DaemonOptions) => {
     grants.check({ kind: "daemon", program, args });
     for (const request of daemonRequests(options.group, options.limits)) grants.check(request);
@@ -247,13 +245,13 @@ function grantedDaemon(parts: ContextParts, { lifetime, endsMs }: CallParts, gua
     ),
     check: guard(async (program, args = [], options = {}) =>
       checkDaemonStart(program, await permitted(program, args, options), {
-        signal: lifetime.signal,
+        signal,
         childEnvironment: parts.childEnvironment,
         forResource: parts.forResource,
       }),
     ),
     adopt: guard(() => daemon.adopt()),
-    signal: guard((signal) => daemon.signal(signal)),
+    signal: guard((name) => daemon.signal(name)),
     stop: guard((options = {}) =>
       daemon.stop(withSignal(options, log), endsMs === undefined ? undefined : { endsMs, log }),
     ),

@@ -39,7 +39,6 @@ import { environmentFor } from "../../os/programs/environment.ts";
 import { startChild } from "../../os/programs/run.ts";
 import { SpawnerLostError } from "../../os/programs/spawner/start-queue.ts";
 import { startWith } from "../../os/programs/user.ts";
-import type { Lifetime } from "../lifetime.ts";
 import { closeOutput, type LogFile, OutputGuard } from "./daemon-output.ts";
 import { beginGracePeriod, type StopCall } from "./grace-period.ts";
 import { expireOutput, lastLogFile, managedOutput, numberedInstances, prepareOutput } from "./output-directory.ts";
@@ -79,7 +78,7 @@ type Redact = (text: string) => string;
 /** The call that starts a daemon. */
 interface StartCall {
   readonly instance: string;
-  readonly lifetime: Lifetime;
+  readonly signal: AbortSignal;
   readonly redact: Redact;
   readonly forResource: string | undefined;
 }
@@ -97,8 +96,8 @@ export interface DaemonOutput {
 }
 
 export interface Daemons {
-  /** `lifetime`: of the current call. `redact` is applied to quoted output. `forResource`: see `RunContext`. */
-  of(instance: string, lifetime: Lifetime, redact?: Redact, forResource?: string): HostDaemon;
+  /** `signal`: of the current call. `redact` is applied to quoted output. `forResource`: see `RunContext`. */
+  of(instance: string, signal: AbortSignal, redact?: Redact, forResource?: string): HostDaemon;
   /** Whether this instance has a daemon that was started and not stopped. */
   has(instance: string): boolean;
   /**
@@ -270,7 +269,7 @@ async function launch(
   args: readonly string[],
   options: DaemonOptions,
   deps: DaemonDeps,
-  { instance, lifetime: { signal }, forResource }: StartCall,
+  { instance, signal, forResource }: StartCall,
 ): Promise<{ child: Child; identity: ProcessIdentity }> {
   const boot = bootId();
   if (boot === undefined) throw new AgentError("unimplemented", "Daemons need Linux: there is no /proc here.");
@@ -404,10 +403,10 @@ export function openDaemons(deps: DaemonDeps): Daemons {
     options: DaemonOptions,
     call: StartCall,
   ): Promise<ProcessIdentity> => {
-    const { instance, lifetime, redact } = call;
+    const { instance, signal, redact } = call;
     const state = states.of(instance);
     const before = await adopt(instance, deps, exits, redact);
-    lifetime.throwIfOver();
+    signal.throwIfAborted();
     if (before.identity !== undefined) return before.identity;
     if (before.leftBehind.length > 0) {
       throw new AgentError(
@@ -417,7 +416,7 @@ export function openDaemons(deps: DaemonDeps): Daemons {
     }
 
     if (call.forResource !== undefined) await yieldToEventLoop();
-    lifetime.throwIfOver();
+    signal.throwIfAborted();
     if (launches.has(state)) return await start(program, args, options, call);
 
     const launched = launch(program, args, options, deps, call)
@@ -454,15 +453,15 @@ export function openDaemons(deps: DaemonDeps): Daemons {
   };
 
   return {
-    of(instance, lifetime, ofCall, forResource) {
+    of(instance, signal, ofCall, forResource) {
       if (ofCall !== undefined && has(instance)) redactors.set(instance, ofCall);
       const redact = ofCall ?? ((text) => text);
       return {
         start: (program, args = [], options = {}) =>
-          start(program, args, options, { instance, lifetime, redact, forResource }),
+          start(program, args, options, { instance, signal, redact, forResource }),
         adopt: () => adopt(instance, deps, exits, redact),
         signal: async (name) => signalLeader(name, await adopt(instance, deps, exits, redact)),
-        stop: (options = {}, call = undefined) => stop(instance, options, lifetime.signal, call),
+        stop: (options = {}, call = undefined) => stop(instance, options, signal, call),
       };
     },
     has,

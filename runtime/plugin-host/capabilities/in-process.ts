@@ -7,7 +7,7 @@ import type { Guard } from "./cluster.ts";
 import type { HostContext } from "./context.ts";
 import { guardedIo, type HostIo } from "./io.ts";
 
-export type InProcessContext = HostContext & HostIo & { readonly signal: AbortSignal };
+export type InProcessContext = HostContext & HostIo;
 
 /** The error of a capability as a plugin gets it: the host's refusals are AgentErrors too. */
 export function forPlugin(error: unknown): unknown {
@@ -29,6 +29,5 @@ export function inProcessContext(context: HostContext): InProcessContext {
     ...guardedIo(context.io(), withAgentErrors),
     ...(run && { run: withAgentErrors(run) }),
     ...(fetch && { fetch: withAgentErrors(fetch) }),
-    signal: context.lifetime.signal,
   };
 }

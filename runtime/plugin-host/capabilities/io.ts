@@ -2,7 +2,6 @@
 
 import type { Dns, ResolvedNames } from "../../../sdk/grants/names.ts";
 import type { FileReader, FileWriter, Http, Shell, Spawn, TcpClient, TcpServer, UnixClient } from "../../../sdk/mod.ts";
-import type { Lifetime } from "../lifetime.ts";
 import { CallScope } from "./call-scope.ts";
 import type { Guard } from "./cluster.ts";
 import { grantedFiles } from "./files/files.ts";
@@ -23,12 +22,12 @@ export interface HostIo {
 }
 
 /** After the deadline, a capability neither starts nor returns a result. */
-export function lifetimeGuard(lifetime: Lifetime): Guard {
+export function abortGuard(signal: AbortSignal): Guard {
   return (perform) =>
     async (...args) => {
-      lifetime.throwIfOver();
+      signal.throwIfAborted();
       const result = await perform(...args);
-      lifetime.throwIfOver();
+      signal.throwIfAborted();
       return result;
     };
 }
@@ -61,11 +60,11 @@ export function guardedIo({ fs, spawn, shell, http, tcp, unix, dns }: HostIo, gu
 
 export function grantedIo(
   parts: ProgramDeps & { readonly limits: InstanceLimits },
-  lifetime: Lifetime,
+  signal: AbortSignal,
   resolved: ResolvedNames,
 ): HostIo {
   const { grants } = parts;
-  const scope = new CallScope(lifetime, parts.limits);
+  const scope = new CallScope(signal, parts.limits);
   const { spawn, shell } = grantedPrograms(parts, scope);
   // Loaded lazily, to keep the HTTP client out of memory where no plugin uses it.
   const http: Http = {
@@ -75,5 +74,5 @@ export function grantedIo(
   const tcp = grantedTcp(grants, scope);
   const unix = grantedUnix(grants, scope);
   const dns = grantedDns(grants, scope, resolved);
-  return guardedIo({ fs: grantedFiles(grants), spawn, shell, http, tcp, unix, dns }, lifetimeGuard(lifetime));
+  return guardedIo({ fs: grantedFiles(grants), spawn, shell, http, tcp, unix, dns }, abortGuard(signal));
 }

@@ -85,7 +85,7 @@ function watch(
     stderr: { read: stderr.read },
     async wait() {
       const status = await child.exited;
-      scope.lifetime.throwIfOver();
+      scope.signal.throwIfAborted();
       if (status === undefined) throw lostError(program);
       return status;
     },
@@ -146,9 +146,9 @@ async function start(
   };
   const release = scope.add("run", close);
 
-  const { lifetime } = scope;
+  const { signal } = scope;
   try {
-    const context = { signal: lifetime.signal, forResource: parts.forResource, isRepeatable: parts.isRepeatable };
+    const context = { signal, forResource: parts.forResource, isRepeatable: parts.isRepeatable };
     child = await startChild(found, { role: "program", ...started, directory, hasInput: true, awaitedOutput }, context);
   } catch (error) {
     release();
@@ -156,8 +156,8 @@ async function start(
   }
 
   const subprocess = watch(child, program, { stdout, stderr, release }, scope);
-  if (lifetime.isOver) close(lifetime.reason);
-  lifetime.throwIfOver();
+  if (signal.aborted) close(signal.reason);
+  signal.throwIfAborted();
   return subprocess;
 }
 

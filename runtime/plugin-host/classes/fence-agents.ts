@@ -50,7 +50,7 @@ export class FenceAgents {
     childEnvironment: RunContext["childEnvironment"],
     readSecret?: ReadSecret,
   ): CallPlan<DeviceOutcome> {
-    return devicePlan(call, ({ signal }) => this.#perform(call, { signal, childEnvironment }, readSecret));
+    return devicePlan(call, (signal) => this.#perform(call, { signal, childEnvironment }, readSecret));
   }
 
   async #perform(call: DeviceCall, deps: RunContext, readSecret?: ReadSecret): Promise<DeviceOutcome> {

@@ -17,7 +17,6 @@ import type { ScriptRunner } from "../calls/agents.ts";
 import type { InstanceDeps } from "../calls/instance.ts";
 import { redact } from "../catalogue/redact.ts";
 import type { ResolvedParameters } from "../catalogue/secret-references.ts";
-import type { Lifetime } from "../lifetime.ts";
 import type { PreflightCall } from "../types.ts";
 
 export interface ScriptCommand {
@@ -99,7 +98,7 @@ export class ScriptAgents implements ScriptRunner {
     return this.#running.get(resource)?.();
   }
 
-  async run(invocation: Invocation, resolved: ResolvedParameters<string>, lifetime: Lifetime): Promise<AgentOutcome> {
+  async run(invocation: Invocation, resolved: ResolvedParameters<string>, signal: AbortSignal): Promise<AgentOutcome> {
     const { given: parameters, secrets } = resolved;
     const call = { ...invocation.call, parameters };
     const { resource, verb } = call;
@@ -111,7 +110,7 @@ export class ScriptAgents implements ScriptRunner {
 
     const { childEnvironment } = this.#deps;
     const { isRepeatable } = invocation;
-    const deps = { signal: lifetime.signal, childEnvironment, isAgent: true, forResource: resource.id, isRepeatable };
+    const deps = { signal, childEnvironment, isAgent: true, forResource: resource.id, isRepeatable };
     const command = await kind.command(
       call,
       (program, args) => runCommand(program, args, { allowFailure: true }, deps),
@@ -119,7 +118,7 @@ export class ScriptAgents implements ScriptRunner {
     );
     if ("code" in command) return { outcome: "exit", ...command };
 
-    lifetime.throwIfOver();
+    signal.throwIfAborted();
     invocation.begin({});
     const { path, notes } = command;
     const hidden = [...secrets, ...secretValues(parameters, notes)];

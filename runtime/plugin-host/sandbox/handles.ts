@@ -9,7 +9,7 @@ import {
   type Listener,
   type Subprocess,
 } from "../../../sdk/mod.ts";
-import type { Lifetime } from "../lifetime.ts";
+import { whenAborted } from "../../os/deadline.ts";
 
 /** Above the sum of an instance's limits, because finished streams count until they are closed. */
 const MAXIMUM_HANDLES = 512;
@@ -28,18 +28,18 @@ export interface Handle {
   readonly close?: () => Promise<void>;
 }
 
-const tables = new WeakMap<Lifetime, Handles>();
+const tables = new WeakMap<AbortSignal, Handles>();
 
 export class Handles {
   readonly #open = new Map<number, Handle>();
 
   /** The table of a call. Its handles are closed when the call ends. */
-  static of(call: Lifetime): Handles {
+  static of(call: AbortSignal): Handles {
     const known = tables.get(call);
     if (known !== undefined) return known;
     const table = new Handles();
     tables.set(call, table);
-    call.onEnd(() => {
+    whenAborted(call, () => {
       for (const id of table.#open.keys()) void table.close(id);
     });
     return table;

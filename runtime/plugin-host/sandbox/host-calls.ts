@@ -210,7 +210,7 @@ export function handleRequest(
       name,
       trace.args?.(args) ?? args,
       trace.result ? response.then(trace.result) : response,
-      context.lifetime,
+      context.signal,
     );
   return response;
 }

@@ -18,7 +18,6 @@ import {
   type PluginSource,
 } from "../catalogue/loader.ts";
 import { checkManifest, type Manifest } from "../catalogue/manifest.ts";
-import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
 import { Drain } from "../trust/drain.ts";
 import type { PluginEvent, PluginLogLine, PluginReference, SandboxPolicy, UsedPlugin } from "../types.ts";
@@ -39,10 +38,10 @@ export interface RunningPlugin {
 
 export interface PluginPool {
   /**
-   * Throws PluginError: `plugin-not-found`, or the plugin's own problem. With a lifetime, a start on a busy machine is
+   * Throws PluginError: `plugin-not-found`, or the plugin's own problem. With a signal, a start on a busy machine is
    * retried until that ends.
    */
-  load(kind: SandboxedKind, name: string, lifetime?: Lifetime): Promise<RunningPlugin>;
+  load(kind: SandboxedKind, name: string, signal?: AbortSignal): Promise<RunningPlugin>;
   /** Starts these plugins in the background. A failure is reported when the plugin is called. */
   keepReady(used: readonly PluginReference[]): void;
   /** Every plugin, usable or refused, by kind and name. */
@@ -268,8 +267,7 @@ export function openPluginPool(options: PluginPoolOptions): PluginPool {
   };
 
   return {
-    load: (kind, name, lifetime) =>
-      ready({ kind, name }) ?? retryLateStart(() => loadOnce(kind, name), lifetime?.signal),
+    load: (kind, name, signal) => ready({ kind, name }) ?? retryLateStart(() => loadOnce(kind, name), signal),
     keepReady(used) {
       inUse = new Set(used.map(nameOf));
       for (const [key, { state }] of wanted) if (state === "refused" && !inUse.has(key)) wanted.delete(key);

@@ -9,7 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { given, isRecord } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { PLUGIN_KINDS } from "../../model/plugin-kinds.ts";
-import { unlessAborted } from "../../os/deadline.ts";
+import { createController, unlessAborted } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import { setBounded } from "../bounded-map.ts";
 import type { Caller } from "../capabilities/context.ts";
@@ -198,21 +198,22 @@ export class PluginProcess {
    * a new one where that is safe.
    */
   async call(member: string, args: readonly unknown[], contextAt: number, caller: Caller): Promise<unknown> {
-    const { lifetime } = caller;
+    const { signal } = caller;
     const announce = !IDEMPOTENT.has(member);
     const keepMs = member === "preflight" ? KEEP_BRIEFLY_MS : KEEP_MS;
 
     this.#calls += 1;
     try {
-      if (this.#isIdle) await unlessAborted(this.resume(keepMs), lifetime.signal);
+      if (this.#isIdle) await unlessAborted(this.resume(keepMs), signal);
       for (let attempts = 1; ; ) {
         if (this.#session?.busy === true && CRITICAL.has(member)) this.#session.ping();
-        const session = this.#session?.isAvailable === true ? this.#session : await this.#available(lifetime.signal);
-        lifetime.throwIfOver();
+        const session = this.#session?.isAvailable === true ? this.#session : await this.#available(signal);
+        signal.throwIfAborted();
         this.#watch?.pollSoon();
 
         // Everything that an attempt has started ends with it.
-        const context = caller.contextOf(lifetime.part());
+        const attempt = createController(signal);
+        const context = caller.contextOf(attempt.signal);
         const { params, node, resource } = context;
         const leftMs = context.remainingMs();
         const remainingMs = Number.isFinite(leftMs) ? leftMs : undefined;
@@ -224,10 +225,10 @@ export class PluginProcess {
         } catch (error) {
           if (!(error instanceof GuestGone)) throw error;
           const again = !error.begun || (!announce && attempts < MAXIMUM_ATTEMPTS);
-          if (lifetime.isOver || !again) throw this.#gone(error.message, attempts);
+          if (signal.aborted || !again) throw this.#gone(error.message, attempts);
           if (error.begun) attempts += 1;
         } finally {
-          context.lifetime.end(ATTEMPT_ENDED);
+          attempt.abort(ATTEMPT_ENDED);
         }
       }
     } finally {

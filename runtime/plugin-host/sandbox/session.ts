@@ -7,6 +7,7 @@
 import { isAgentError, type UdpSocket } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
+import { whenAborted } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import type { HostContext } from "../capabilities/context.ts";
 import { forPlugin } from "../capabilities/in-process.ts";
@@ -172,8 +173,8 @@ export class GuestSession {
   async call(request: CallRequest, context: HostContext): Promise<unknown> {
     const { id, response } = this.#request("call", request, context);
     this.#watchLongCalls();
-    const { lifetime } = context;
-    lifetime.onEnd(() => this.#cancel(id, lifetime.reason));
+    const { signal } = context;
+    whenAborted(signal, () => this.#cancel(id, signal.reason));
     try {
       return await response;
     } finally {

@@ -106,8 +106,8 @@ const FILE_METHODS: readonly HostMethod[] = [
   method(
     "fs.upload",
     Form({ id, path, bytes: Text(), isFirst: Flag() }),
-    async ({ lifetime }, { id, path, bytes, isFirst }) => {
-      const handles = Handles.of(lifetime);
+    async ({ signal }, { id, path, bytes, isFirst }) => {
+      const handles = Handles.of(signal);
       if (isFirst) handles.add(id, { upload: [] });
       const pieces = handles.get(id, "upload");
       const whole = Buffer.concat([...pieces.splice(0), fromBase64(bytes)]);
@@ -120,12 +120,12 @@ const FILE_METHODS: readonly HostMethod[] = [
   method(
     "fs.writeBytes",
     Form({ path, bytes: Text(), options: writeOptions, upload: Optional(id) }),
-    async ({ io, lifetime }, { path, bytes, options, upload }) => {
-      const before = upload === undefined ? [] : Handles.of(lifetime).get(upload, "upload");
+    async ({ io, signal }, { path, bytes, options, upload }) => {
+      const before = upload === undefined ? [] : Handles.of(signal).get(upload, "upload");
       try {
         await io().fs.writeBytes(path, Buffer.concat([...before, fromBase64(bytes)]), options);
       } finally {
-        if (upload !== undefined) await Handles.of(lifetime).close(upload);
+        if (upload !== undefined) await Handles.of(signal).close(upload);
       }
     },
     { args: ([path, bytes, options, upload]) => [path, upload ? "many bytes" : size(bytes), options] },
@@ -151,8 +151,8 @@ const PROGRAM_METHODS: readonly HostMethod[] = [
   method(
     "spawn",
     Form({ id, program: Text(), args: Optional(List(Text())), options: Optional(spawnOptions) }),
-    async ({ io, lifetime }, { id, program, args, options }) => {
-      const { pid } = await Handles.of(lifetime).open(id, () => io().spawn(program, args, options), subprocessHandle);
+    async ({ io, signal }, { id, program, args, options }) => {
+      const { pid } = await Handles.of(signal).open(id, () => io().spawn(program, args, options), subprocessHandle);
       return { pid };
     },
     OPENS,
@@ -160,8 +160,8 @@ const PROGRAM_METHODS: readonly HostMethod[] = [
   method(
     "shell",
     Form({ id, script: Text(), options: Optional(shellOptions) }),
-    async ({ io, lifetime }, { id, script, options }) => {
-      const { pid } = await Handles.of(lifetime).open(id, () => io().shell(script, options), subprocessHandle);
+    async ({ io, signal }, { id, script, options }) => {
+      const { pid } = await Handles.of(signal).open(id, () => io().shell(script, options), subprocessHandle);
       return { pid };
     },
     OPENS,
@@ -170,13 +170,13 @@ const PROGRAM_METHODS: readonly HostMethod[] = [
   method(
     "subprocess.wait",
     Form({ id, pid: Integer() }),
-    ({ lifetime }, { id }) => Handles.of(lifetime).get(id, "subprocess").wait(),
+    ({ signal }, { id }) => Handles.of(signal).get(id, "subprocess").wait(),
     OPENS,
   ),
   method(
     "subprocess.kill",
     Form({ id, pid: Integer(), signal: Optional(Text()) }),
-    ({ lifetime }, { id, signal }) => Handles.of(lifetime).get(id, "subprocess").kill(signal),
+    (context, { id, signal }) => Handles.of(context.signal).get(id, "subprocess").kill(signal),
     OPENS,
   ),
 ];
@@ -185,27 +185,27 @@ const NETWORK_METHODS: readonly HostMethod[] = [
   method(
     "tcp.connect",
     Form({ id, peer }),
-    ({ io, lifetime }, { id, peer }) => openConnection(Handles.of(lifetime), id, () => io().tcp.connect(peer)),
+    ({ io, signal }, { id, peer }) => openConnection(Handles.of(signal), id, () => io().tcp.connect(peer)),
     OPENS,
   ),
   method(
     "unix.connect",
     Form({ id, path }),
-    ({ io, lifetime }, { id, path }) => openConnection(Handles.of(lifetime), id, () => io().unix.connect(path)),
+    ({ io, signal }, { id, path }) => openConnection(Handles.of(signal), id, () => io().unix.connect(path)),
     OPENS,
   ),
   method(
     "connection.startTls",
     Form({ id, tls }),
-    ({ lifetime }, { id, tls }) => Handles.of(lifetime).get(id, "connection").startTls(tls),
+    ({ signal }, { id, tls }) => Handles.of(signal).get(id, "connection").startTls(tls),
     OPENS,
   ),
   method(
     "tcp.listen",
     Form({ id, local }),
-    async ({ io, lifetime }, { id, local }) => {
+    async ({ io, signal }, { id, local }) => {
       const asHandle = (listener: Listener): Handle => ({ listener, close: listener.close });
-      const { address, port } = await Handles.of(lifetime).open(id, () => io().tcp.listen(local), asHandle);
+      const { address, port } = await Handles.of(signal).open(id, () => io().tcp.listen(local), asHandle);
       return { address, port };
     },
     OPENS,
@@ -213,8 +213,8 @@ const NETWORK_METHODS: readonly HostMethod[] = [
   method(
     "listener.accept",
     Form({ id, listener: id }),
-    ({ lifetime }, { id, listener }) =>
-      openConnection(Handles.of(lifetime), id, Handles.of(lifetime).get(listener, "listener").accept),
+    ({ signal }, { id, listener }) =>
+      openConnection(Handles.of(signal), id, Handles.of(signal).get(listener, "listener").accept),
     { args: () => [] },
   ),
   // A short body comes with the request. Any other is `true` here, and is written to the handle while the request is
@@ -222,8 +222,8 @@ const NETWORK_METHODS: readonly HostMethod[] = [
   method(
     "http.request",
     Form({ id, url: Text(), options: httpOptions, body: Optional(Type.Union([Text(), Type.Literal(true)])) }),
-    async ({ io, lifetime }, { id, url, options, body }) => {
-      const handles = Handles.of(lifetime);
+    async ({ io, signal }, { id, url, options, body }) => {
+      const handles = Handles.of(signal);
       const input = new RequestBody();
       const closing = new AbortController();
       const close = async (): Promise<void> => {
@@ -274,8 +274,8 @@ const STREAM_METHODS: readonly HostMethod[] = [
   method(
     "stream.read",
     Form({ id, part: Type.Enum(["output", "errors"]) }),
-    async ({ lifetime }, { id, part }) => {
-      const bytes = await Handles.of(lifetime).get(id, part).read();
+    async ({ signal }, { id, part }) => {
+      const bytes = await Handles.of(signal).get(id, part).read();
       return bytes && toBase64(bytes);
     },
     "hidden",
@@ -283,11 +283,11 @@ const STREAM_METHODS: readonly HostMethod[] = [
   method(
     "stream.write",
     Form({ id, bytes: Text() }),
-    ({ lifetime }, { id, bytes }) => Handles.of(lifetime).get(id, "input").write(fromBase64(bytes)),
+    ({ signal }, { id, bytes }) => Handles.of(signal).get(id, "input").write(fromBase64(bytes)),
     "hidden",
   ),
-  method("stream.end", Form({ id }), ({ lifetime }, { id }) => Handles.of(lifetime).get(id, "input").end(), "hidden"),
-  method("stream.close", Form({ id }), ({ lifetime }, { id }) => Handles.of(lifetime).close(id), "hidden"),
+  method("stream.end", Form({ id }), ({ signal }, { id }) => Handles.of(signal).get(id, "input").end(), "hidden"),
+  method("stream.close", Form({ id }), ({ signal }, { id }) => Handles.of(signal).close(id), "hidden"),
 ];
 
 /**

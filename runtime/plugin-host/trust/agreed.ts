@@ -22,7 +22,6 @@ import { apiProblem, isRunnableApi } from "../catalogue/api-version.ts";
 import type { FoundPlugin, PluginFilter, PluginSource } from "../catalogue/loader.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { resourcesOf, usedPlugins } from "../catalogue/used.ts";
-import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
 import { retryLateStart } from "../sandbox/late-start.ts";
 import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
@@ -163,12 +162,12 @@ export class AgreedPlugins implements PluginTrust {
   }
 
   /** Undefined if the lock has no such plugin, or it yields. Throws PluginError. */
-  load(kind: PluginKind, name: string, lifetime?: Lifetime): Promise<RunningPlugin | undefined> {
+  load(kind: PluginKind, name: string, signal?: AbortSignal): Promise<RunningPlugin | undefined> {
     const agreed = this.#plugins.get(keyOf(kind, name));
     if (agreed === undefined) return Promise.resolve(undefined);
     // A running plugin needs no retries, and so no signal.
-    const signal = agreed.present?.pluginProcess === undefined ? lifetime?.signal : undefined;
-    return retryLateStart(() => this.#loadOnce(kind, name), signal);
+    const isRunning = agreed.present?.pluginProcess !== undefined;
+    return retryLateStart(() => this.#loadOnce(kind, name), isRunning ? undefined : signal);
   }
 
   async #loadOnce(kind: PluginKind, name: string): Promise<RunningPlugin | undefined> {

@@ -21,7 +21,6 @@ import { openLimits } from "../capabilities/limits.ts";
 import { privateRecords } from "../capabilities/record.ts";
 import type { InstanceState, StateStore } from "../capabilities/state.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
-import { Lifetime } from "../lifetime.ts";
 import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
 import type { ArbiterSetting } from "../types.ts";
 import { configuredUses, nodeNames, parameterMismatch, type Use } from "./parameter-fit.ts";
@@ -212,7 +211,7 @@ export class Probes {
         if (signal.aborted) resolve(late);
         signal.addEventListener("abort", () => resolve(late), { once: true });
       });
-      const response = this.#plan(probe, running, isCandidate).perform(Lifetime.until(signal));
+      const response = this.#plan(probe, running, isCandidate).perform(signal);
       return Promise.race([
         aborted,
         response.then(observationOf, (error: unknown) => ({ result: "error", reason: String(error) })),

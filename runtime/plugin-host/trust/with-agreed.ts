@@ -35,8 +35,8 @@ export function withAgreed(
   agreed: AgreedPlugins,
 ): Pick<PluginPool, "load" | "all" | "keepReady" | "configured" | "status"> {
   return {
-    load: async (kind, name, lifetime) =>
-      (await agreed.load(kind, name, lifetime)) ?? (await pool.load(kind, name, lifetime)),
+    load: async (kind, name, signal) =>
+      (await agreed.load(kind, name, signal)) ?? (await pool.load(kind, name, signal)),
     keepReady: (used) => pool.keepReady(used.filter((one) => !agreed.has(one))),
     configured: () => pool.configured(),
 

@@ -4,15 +4,10 @@
 import { setTimeout as wait } from "node:timers/promises";
 import { AgentError } from "../../../sdk/mod.ts";
 import { MAX_CREDENTIAL_BYTES, readStreamBounded } from "../../os/bounded-read.ts";
+import { createController } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import type { InProcessContext } from "../../plugin-host/in-process.ts";
-import {
-  createInstance,
-  type InstanceDeps,
-  inProcessContextOf,
-  Lifetime,
-  openLimits,
-} from "../../plugin-host/in-process.ts";
+import { createInstance, type InstanceDeps, inProcessContextOf, openLimits } from "../../plugin-host/in-process.ts";
 import type { Manifest } from "../../plugin-host/manifests.ts";
 import { type AgentAdapter, allOptions, genericAdapter } from "./adapter.ts";
 import { ADAPTERS } from "./adapters/all.ts";
@@ -106,11 +101,11 @@ async function withDevice(task: Task, plugin: LoadedDevice["plugin"], manifest: 
     signal: AbortSignal,
     perform: (context: InProcessContext) => Promise<Result> | Result,
   ) => {
-    const lifetime = Lifetime.until(signal);
+    const controller = createController(signal);
     try {
-      return await perform(inProcessContextOf(instance.caller(lifetime)));
+      return await perform(inProcessContextOf(instance.caller(controller.signal)));
     } finally {
-      lifetime.end(new Error("The call has ended."));
+      controller.abort(new Error("The call has ended."));
     }
   };
 

@@ -12,7 +12,7 @@ import { withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import { AgentCalls, openDaemons, openStateStore, runOperation } from "../../plugin-host/agent-operations.ts";
 import type { InstanceDeps } from "../../plugin-host/in-process.ts";
-import { Lifetime, openLimits } from "../../plugin-host/in-process.ts";
+import { openLimits } from "../../plugin-host/in-process.ts";
 import { readParameters } from "../../plugin-host/manifests.ts";
 import { verbOf } from "../../services/executor/ocf.ts";
 import type { Operation } from "../../services/operation.ts";
@@ -83,8 +83,8 @@ async function perform({ name, agent }: Exported, wanted: string): Promise<numbe
   // The agent reports its role with each monitor.
   const ending = await runOperation(operation, false, async (call) => {
     const plan = calls.plan(call);
-    return await withDeadline(call.timeoutMs, (signal) => plan.perform(Lifetime.until(signal))).catch(
-      (error: unknown) => plan.failed(error),
+    return await withDeadline(call.timeoutMs, (signal) => plan.perform(signal)).catch((error: unknown) =>
+      plan.failed(error),
     );
   });
 

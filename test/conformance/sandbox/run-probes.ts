@@ -6,7 +6,6 @@ import { PLUGIN_KINDS } from "../../../runtime/model/plugin-kinds.ts";
 import type { HostContext } from "../../../runtime/plugin-host/capabilities/context.ts";
 import { hostCrypto } from "../../../runtime/plugin-host/capabilities/network/ciphers.ts";
 import { API_VERSIONS } from "../../../runtime/plugin-host/catalogue/api-version.ts";
-import { Lifetime } from "../../../runtime/plugin-host/lifetime.ts";
 import { GuestChild } from "../../../runtime/plugin-host/sandbox/child.ts";
 import { type GuestProgram, guestProgram, NOBODY } from "../../../runtime/plugin-host/sandbox/program.ts";
 import { GuestSession } from "../../../runtime/plugin-host/sandbox/session.ts";
@@ -117,7 +116,7 @@ export function quietContext(params: Readonly<Record<string, unknown>>, signal: 
     params,
     node: "n",
     resource: "r",
-    lifetime: Lifetime.until(signal),
+    signal,
     crypto: hostCrypto,
     redact: (text: string) => text,
     refuseWithheld: () => undefined,

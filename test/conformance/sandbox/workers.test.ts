@@ -8,7 +8,6 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { Lifetime } from "../../../runtime/plugin-host/lifetime.ts";
 import { PluginProcess } from "../../../runtime/plugin-host/sandbox/plugin-process.ts";
 import { findDeno } from "../../../runtime/plugin-host/sandbox/program.ts";
 import { quietContext, sandboxProgram } from "./run-probes.ts";
@@ -71,12 +70,9 @@ test("memory allocated by many workers terminates their process", { skip, timeou
   });
   try {
     await pluginProcess.describe();
-    const lifetime = Lifetime.until(AbortSignal.timeout(30_000));
-    const contextOf = ({ signal }: Lifetime) => quietContext({}, signal);
-    await assert.rejects(
-      pluginProcess.call("monitor", [], 0, { lifetime, contextOf }),
-      /The process of Plugin workers/,
-    );
+    const signal = AbortSignal.timeout(30_000);
+    const contextOf = (attempt: AbortSignal) => quietContext({}, attempt);
+    await assert.rejects(pluginProcess.call("monitor", [], 0, { signal, contextOf }), /The process of Plugin workers/);
     t.diagnostic(`process: ${ends.join(" ")}`);
     assert.match(ends.join(" "), /memory|SIGKILL|SIGTRAP|SIGABRT/);
   } finally {

@@ -100,7 +100,7 @@ export class HostConnection {
   }
 
   async #send(perform: (socket: Socket) => Promise<void>): Promise<void> {
-    this.#scope.lifetime.throwIfOver();
+    this.#scope.signal.throwIfAborted();
     if (this.#handshake !== undefined) await this.#handshake;
     try {
       if (this.#socket !== undefined) await perform(this.#socket);

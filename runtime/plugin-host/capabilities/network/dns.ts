@@ -44,13 +44,13 @@ function query(resolver: Resolver, name: string, type: RecordType): Promise<unkn
 
 /** `resolved` receives the addresses that the grant of their name covers. */
 export function grantedDns(grants: Grants, scope: CallScope, resolved: ResolvedNames): Dns {
-  const { signal } = scope.lifetime;
+  const { signal } = scope;
   const perform = async <Result>(name: string, work: () => Promise<Result>, cancel = (): void => undefined) => {
     const release = scope.add("queries", cancel);
     try {
       return await unlessAborted(work(), signal);
     } catch (error) {
-      scope.lifetime.throwIfOver();
+      scope.signal.throwIfAborted();
       throw error instanceof AgentError ? error : unresolved(name, error);
     } finally {
       release();

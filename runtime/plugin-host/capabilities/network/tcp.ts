@@ -60,7 +60,7 @@ async function listen(grants: Grants, scope: CallScope, host: string, port: numb
   try {
     // A grant for :: does not include the IPv4 addresses.
     await once(server.listen({ host, port, ipv6Only: isIP(host) === 6 }), "listening", {
-      signal: scope.lifetime.signal,
+      signal: scope.signal,
     });
   } catch (error) {
     await close();
@@ -93,7 +93,7 @@ export function grantedTcp(grants: Grants, scope: CallScope): TcpClient & TcpSer
       try {
         return await listen(grants, scope, await localAddress(grants, { address, port }), port);
       } catch (error) {
-        scope.lifetime.throwIfOver();
+        scope.signal.throwIfAborted();
         throw networkFailure(`${address}:${port}`, error, "cannot be listened on");
       }
     },

@@ -18,7 +18,6 @@ import { createCalls } from "../../../../runtime/plugin-host/calls/calls.ts";
 import { openDaemons } from "../../../../runtime/plugin-host/capabilities/daemons.ts";
 import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
 import { StreamReader } from "../../../../runtime/plugin-host/capabilities/stream-reader.ts";
-import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import { eventually } from "../../../eventually.ts";
 import { freshSpawner, PATIENCE, startedBy } from "./spawner-fixture.ts";
 
@@ -46,7 +45,7 @@ function daemonsIn(t: TestContext, directory = mkdtempSync(join(root, "node-")))
     await daemons.stopAll(never);
     daemons.close();
   });
-  const of = (name: string, lifetime = new Lifetime()) => daemons.of(name, lifetime, undefined, name);
+  const of = (name: string, signal = new AbortController().signal) => daemons.of(name, signal, undefined, name);
   return { directory, states, has: daemons.has, of };
 }
 
@@ -137,14 +136,14 @@ test("a fence agent overtakes the queue, and a start that is aborted in the queu
   const { spawner, daemons } = await setUp(t);
   await spawner.stop();
   const ahead = Array.from({ length: 10 }, () => sh("true"));
-  const [lifetime, file] = [new Lifetime(), join(daemons.directory, "started")];
+  const [controller, file] = [new AbortController(), join(daemons.directory, "started")];
   const aborted = Promise.allSettled([
-    sh(`touch ${file}`, { signal: lifetime.signal }),
-    daemons.of("a", lifetime).start("touch", [file]),
+    sh(`touch ${file}`, { signal: controller.signal }),
+    daemons.of("a", controller.signal).start("touch", [file]),
   ]);
   await until(() => daemons.has("a"), "the intent is recorded");
   assert.equal((await sh("echo off", { forResource: undefined })).stdout, "off\n");
-  lifetime.end("aborted");
+  controller.abort("aborted");
   assert.deepEqual(await aborted, Array(2).fill({ status: "rejected", reason: "aborted" }));
   spawner.resume();
   await Promise.all([...ahead, sh("true")]);
@@ -175,9 +174,9 @@ test(
     const plan = { subject: "a", plugin: "test", failed: unknown, timedOut: unknown, aborted: unknown };
     const outcome = calls.make("resource-agent", call, {
       ...plan,
-      async perform(lifetime) {
-        program = runCommand("sleep", [seconds], {}, { ...forResource, forResource: "a", signal: lifetime.signal });
-        await Promise.all([program, daemons.of("a", lifetime).start("sleep", [seconds])]);
+      async perform(signal) {
+        program = runCommand("sleep", [seconds], {}, { ...forResource, forResource: "a", signal });
+        await Promise.all([program, daemons.of("a", signal).start("sleep", [seconds])]);
         return { outcome: "done" };
       },
     });

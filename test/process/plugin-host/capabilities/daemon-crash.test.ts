@@ -11,7 +11,6 @@ import { describe, test } from "node:test";
 import { lives } from "../../../../runtime/os/processes/find.ts";
 import { openDaemons } from "../../../../runtime/plugin-host/capabilities/daemons.ts";
 import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
-import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import { eventually } from "../../../eventually.ts";
 
 const HOST = join(import.meta.dirname, "dying-host.ts");
@@ -40,7 +39,7 @@ describe("a node that dies", { skip: process.platform === "linux" ? false : "mis
       await eventually(() => sleepers(seconds) === expected, "the daemon has settled");
       const states = openStateStore(join(directory, "state"));
       const daemons = openDaemons({ states, outputFolder: join(directory, "output"), childEnvironment: {} });
-      const daemon = daemons.of("a", Lifetime.until(never));
+      const daemon = daemons.of("a", never);
       try {
         const before = await daemon.adopt();
         assert.equal(before.identity !== undefined, expected === 1);

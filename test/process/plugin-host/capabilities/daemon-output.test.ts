@@ -21,7 +21,6 @@ import { after, describe, test } from "node:test";
 import { openOutput, truncateOutput } from "../../../../runtime/plugin-host/capabilities/daemon-output.ts";
 import { openDaemons } from "../../../../runtime/plugin-host/capabilities/daemons.ts";
 import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
-import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import { eventually } from "../../../eventually.ts";
 
 const MEBIBYTE = 1024 * 1024;
@@ -78,7 +77,7 @@ describe("a daemon that prints endlessly", {
     const states = openStateStore(join(directory, "state"));
     const outputFolder = join(directory, "output");
     const daemons = openDaemons({ states, outputFolder, childEnvironment: {} });
-    const daemon = daemons.of("chatty", new Lifetime());
+    const daemon = daemons.of("chatty", new AbortController().signal);
     const path = join(outputFolder, "chatty.log");
     const wasCut = (file: string) => readFileSync(file, "latin1").startsWith("[Systole cut this file");
     try {
@@ -115,7 +114,7 @@ test("old output expires, unless its resource exists, its daemon runs, or an ope
   const fileOf = (name: string) => join(outputFolder, `${name}.log`);
 
   for (const name of names) {
-    const daemon = daemons.of(name, new Lifetime());
+    const daemon = daemons.of(name, new AbortController().signal);
     await daemon.start("sleep", ["600"], name === "named" ? { logFile: fileOf(name) } : {});
     if (name !== "running") await daemon.stop({ graceMs: 0 });
     const written = new Date(Date.now() - (name === "recent" ? 6 : 8) * 24 * 60 * 60_000);

@@ -10,11 +10,10 @@ import { after, describe, test } from "node:test";
 import { lives, processFacts } from "../../../../runtime/os/processes/find.ts";
 import { openDaemons } from "../../../../runtime/plugin-host/capabilities/daemons.ts";
 import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
-import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import { eventually } from "../../../eventually.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-daemons-"));
-const never = new Lifetime();
+const never = new AbortController().signal;
 const outputFolder = join(directory, "output");
 
 /** Opens the daemons as a freshly started node would. */
@@ -25,7 +24,7 @@ function open() {
 
 describe("daemons", { skip: process.platform === "linux" ? false : "missing: Linux (/proc)" }, () => {
   after(async () => {
-    await open().stopAll(never.signal);
+    await open().stopAll(never);
     rmSync(directory, { recursive: true, force: true });
   });
 
@@ -153,7 +152,7 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
       .of("g", never)
       .start("sh", ["-c", "trap '' TERM; echo deaf; while :; do sleep 1000; done"]);
     await eventually(() => readFileSync(join(outputFolder, "g.log"), "utf8") === "deaf\n", "the trap is set");
-    await assert.rejects(node.of("g", Lifetime.until(AbortSignal.timeout(20))).stop({ graceMs: 10_000 }));
+    await assert.rejects(node.of("g", AbortSignal.timeout(20)).stop({ graceMs: 10_000 }));
     assert.ok(lives(identity));
     await node.of("g", never).stop({ graceMs: 0 });
   });

@@ -5,7 +5,6 @@
 import { join } from "node:path";
 import { openDaemons } from "../../../../runtime/plugin-host/capabilities/daemons.ts";
 import { openStateStore, type StateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
-import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 
 const [directory = "", count = "0", seconds = "1"] = process.argv.slice(2);
 let written = 0;
@@ -28,5 +27,5 @@ const states: StateStore = {
   },
 };
 const daemons = openDaemons({ states, outputFolder: join(directory, "output"), childEnvironment: {} });
-await daemons.of("a", new Lifetime()).start("env", ["-i", "sleep", seconds]);
+await daemons.of("a", new AbortController().signal).start("env", ["-i", "sleep", seconds]);
 die();

@@ -6,10 +6,9 @@ import { createContext } from "../../../../runtime/plugin-host/capabilities/cont
 import { createGrants } from "../../../../runtime/plugin-host/capabilities/grants.ts";
 import { inProcessContext } from "../../../../runtime/plugin-host/capabilities/in-process.ts";
 import { openLimits } from "../../../../runtime/plugin-host/capabilities/limits.ts";
-import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import type { Permissions } from "../../../../sdk/mod.ts";
 
-function open(permissions: Permissions, lifetime: Lifetime) {
+function open(permissions: Permissions, signal: AbortSignal) {
   const quiet = (): void => undefined;
   const parts = {
     node: "n1",
@@ -32,11 +31,11 @@ function open(permissions: Permissions, lifetime: Lifetime) {
     onAttribute: quiet,
     onPromotionScore: quiet,
   };
-  return inProcessContext(createContext(parts, { lifetime }));
+  return inProcessContext(createContext(parts, { signal }));
 }
 
 test("an undeclared capability exists, and denies with the manifest line", async () => {
-  const { spawn, fs, unix } = open({}, new Lifetime());
+  const { spawn, fs, unix } = open({}, new AbortController().signal);
   const denial = (message: RegExp) => ({ name: "AgentError", code: "privileges", denied: true, message });
   await assert.rejects(spawn("true"), denial(/run: \["true"\]/));
   await assert.rejects(fs.stat("/x"), denial(/read: \["\/x"\]/));
@@ -44,8 +43,8 @@ test("an undeclared capability exists, and denies with the manifest line", async
 });
 
 test("closed connections count against no limit, and open ones close with the context", async () => {
-  const lifetime = new Lifetime();
-  const { tcp } = open({ listen: ["{self}:0/tcp"], net: ["{peers}:*/tcp"] }, lifetime);
+  const controller = new AbortController();
+  const { tcp } = open({ listen: ["{self}:0/tcp"], net: ["{peers}:*/tcp"] }, controller.signal);
   const listener = await tcp.listen({ address: "127.0.0.1", port: 0 });
   const peer = { host: "127.0.0.1", port: listener.port };
   for (let count = 0; count < 140; count += 1) {
@@ -54,17 +53,17 @@ test("closed connections count against no limit, and open ones close with the co
   }
   const reading = (await tcp.connect(peer)).read();
   const reason = new Error("The node stops.");
-  lifetime.end(reason);
+  controller.abort(reason);
   await assert.rejects(reading, reason);
   assert.equal(await listener.accept(), undefined);
-  await assert.rejects(open({ net: ["{peers}:*/tcp"] }, new Lifetime()).tcp.connect(peer), {
+  await assert.rejects(open({ net: ["{peers}:*/tcp"] }, new AbortController().signal).tcp.connect(peer), {
     systemCode: "ECONNREFUSED",
   });
 });
 
 test("a program whose output is not read gets backpressure", async () => {
-  const lifetime = new Lifetime();
-  const { spawn } = open({ run: ["head"] }, lifetime);
+  const controller = new AbortController();
+  const { spawn } = open({ run: ["head"] }, controller.signal);
   const flood = await spawn("head", ["-c", "20000000", "/dev/zero"]);
   await flood.stdout.read();
   // By now the first program would have had enough time.
@@ -72,12 +71,12 @@ test("a program whose output is not read gets backpressure", async () => {
   while ((await other.stdout.read()) !== undefined);
   await flood.kill();
   assert.equal((await flood.wait()).signal, "SIGTERM");
-  lifetime.end(new Error("over"));
+  controller.abort(new Error("over"));
 });
 
 test("a command ends at its own timeout, and the call goes on", async () => {
-  const lifetime = new Lifetime();
-  const { run } = open({ run: ["sleep"] }, lifetime);
+  const controller = new AbortController();
+  const { run } = open({ run: ["sleep"] }, controller.signal);
   assert.ok(run);
 
   await assert.rejects(run("sleep", ["1000"], { timeoutMs: 20, allowFailure: true }), { systemCode: "ETIMEDOUT" });
@@ -85,6 +84,6 @@ test("a command ends at its own timeout, and the call goes on", async () => {
 
   const reason = new Error("The node stops.");
   const running = run("sleep", ["1000"], { timeoutMs: 600_000 });
-  lifetime.end(reason);
+  controller.abort(reason);
   await assert.rejects(running, reason);
 });

@@ -11,7 +11,6 @@ import { openDaemons } from "../../../../runtime/plugin-host/capabilities/daemon
 import { type PageRequest, readPage } from "../../../../runtime/plugin-host/capabilities/output-reader.ts";
 import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
 import { redact } from "../../../../runtime/plugin-host/catalogue/redact.ts";
-import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import type { DaemonOptions } from "../../../../sdk/mod.ts";
 import { eventually } from "../../../eventually.ts";
 
@@ -37,7 +36,7 @@ const TAIL: PageRequest = {
 
 /** Resolves to how it has ended. */
 async function runOnce(instance: string, script: string, options: DaemonOptions = {}, clean = same): Promise<string> {
-  const daemon = daemons.of(instance, new Lifetime(), clean);
+  const daemon = daemons.of(instance, new AbortController().signal, clean);
   await daemon.start("sh", ["-c", script], options);
   const ended = await eventually(async () => (await daemon.adopt()).ended, "it ends");
   await daemon.stop();
@@ -102,7 +101,9 @@ test("a logFile is read after the stop, but no other file under its name", async
 
 test("a logFile that is renamed while its daemon runs is still read", async () => {
   const logFile = join(directory, "rotated.log");
-  await daemons.of("rotated", new Lifetime()).start("sh", ["-c", "echo mine; exec sleep 600"], { logFile });
+  await daemons
+    .of("rotated", new AbortController().signal)
+    .start("sh", ["-c", "echo mine; exec sleep 600"], { logFile });
   await eventually(async () => `${await linesOf("rotated")}` === "mine", "it has printed");
 
   renameSync(logFile, `${logFile}.1`);

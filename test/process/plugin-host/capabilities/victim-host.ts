@@ -6,13 +6,12 @@ import { join } from "node:path";
 import { runCommand } from "../../../../runtime/os/programs/run.ts";
 import { openDaemons } from "../../../../runtime/plugin-host/capabilities/daemons.ts";
 import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
-import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 
 const [directory = "", program = "", ...args] = process.argv.slice(2);
 const { signal } = new AbortController();
 const states = openStateStore(join(directory, "state"));
 const daemons = openDaemons({ states, outputFolder: join(directory, "output"), childEnvironment: {} });
-await daemons.of("service", Lifetime.until(signal)).start(program, args);
+await daemons.of("service", signal).start(program, args);
 const hidden = "(setsid env -i sleep 100000 >/dev/null 2>&1 &)";
 await runCommand("sh", ["-c", hidden], {}, { signal, childEnvironment: {} });
 process.stdout.write("up\n");

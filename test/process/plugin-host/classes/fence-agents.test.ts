@@ -7,7 +7,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { FenceAgents } from "../../../../runtime/plugin-host/classes/fence-agents.ts";
-import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import type { DeviceCall } from "../../../../runtime/services/calls.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-fence-"));
@@ -38,7 +37,7 @@ function call(
 ) {
   const device = { id: "power", type, parameters };
   const about = verb === "check" ? {} : { target: "plug 3", want };
-  return agents.plan({ id: 1, device, verb, timeoutMs: 10_000, ...about }, {}).perform(Lifetime.until(signal));
+  return agents.plan({ id: 1, device, verb, timeoutMs: 10_000, ...about }, {}).perform(signal);
 }
 
 const receivedInput = (): string[] => readFileSync(inputFile, "utf8").trim().split("\n").sort();

@@ -18,7 +18,6 @@ import { after, test } from "node:test";
 import type { AgentCalls } from "../../../../runtime/plugin-host/calls/agents.ts";
 import { OcfAgents } from "../../../../runtime/plugin-host/classes/installed-ocf-agents.ts";
 import { ocfScripts } from "../../../../runtime/plugin-host/classes/ocf-scripts.ts";
-import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import type { PluginLogLine } from "../../../../runtime/plugin-host/types.ts";
 import type { AgentCall, AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { eventually } from "../../../eventually.ts";
@@ -63,7 +62,7 @@ function callOf(type: string, verb: AgentCall["verb"], more: Partial<AgentCall> 
 
 async function call(on: AgentCalls, wanted: AgentCall, signal = new AbortController().signal): Promise<AgentOutcome> {
   const plan = on.plan(wanted);
-  return await plan.perform(Lifetime.until(signal)).catch((error: unknown) => plan.failed(error));
+  return await plan.perform(signal).catch((error: unknown) => plan.failed(error));
 }
 
 test("an agent receives the action, the named parameters and the operation's metadata", async () => {

@@ -6,7 +6,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { systemServices } from "../../../../runtime/plugin-host/classes/system-services.ts";
-import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import type { AgentCall, AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { scriptCalls } from "./script-calls.ts";
 
@@ -31,7 +30,7 @@ async function callService(kind: string, type: string, verb: AgentCall["verb"]):
   calls += 1;
   const call = { id: calls, resource: { id: `${kind}-${type}`, class: kind, type }, verb, parameters: {}, meta: {} };
   const plan = agents.plan({ ...call, timeoutMs: 10_000, intervalMs: 0 });
-  return await plan.perform(new Lifetime()).catch((error: unknown) => plan.failed(error));
+  return await plan.perform(new AbortController().signal).catch((error: unknown) => plan.failed(error));
 }
 
 const exit = (code: number, reason = "") => ({ outcome: "exit", code, reason });

@@ -10,7 +10,6 @@ import { createInstance } from "../../../../runtime/plugin-host/calls/instance.t
 import type { PluginUse } from "../../../../runtime/plugin-host/capabilities/audit.ts";
 import type { CapabilityCall } from "../../../../runtime/plugin-host/capabilities/call-trace.ts";
 import { openInstanceDeps } from "../../../../runtime/plugin-host/host.ts";
-import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import { openPluginPool } from "../../../../runtime/plugin-host/sandbox/plugin-pool.ts";
 import type { ByteReader, Context, Permissions } from "../../../../sdk/mod.ts";
 
@@ -103,10 +102,10 @@ export function sandboxedPlugin(permissions: Permissions) {
     add<Result>(scenario: Scenario<Result>) {
       assert.equal(pool, undefined);
       const index = scenarios.push(scenario) - 1;
-      return async (parameters: Partial<Parameters> = {}, lifetime = new Lifetime()): Promise<unknown> => {
+      return async (parameters: Partial<Parameters> = {}, signal = new AbortController().signal): Promise<unknown> => {
         const { manifest, pluginProcess } = await load();
         const instance = await createInstance(manifest, "r", { directory, port: 1, input: [], ...parameters }, heard);
-        return await pluginProcess.call("monitor", [index], 0, instance.caller(lifetime));
+        return await pluginProcess.call("monitor", [index], 0, instance.caller(signal));
       };
     },
   };

@@ -7,7 +7,6 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import type { HostContext } from "../../../../runtime/plugin-host/capabilities/context.ts";
 import { hostCrypto } from "../../../../runtime/plugin-host/capabilities/network/ciphers.ts";
-import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import type { GuestProgram } from "../../../../runtime/plugin-host/sandbox/program.ts";
 import { GuestFailure, GuestGone, GuestSession } from "../../../../runtime/plugin-host/sandbox/session.ts";
 
@@ -54,7 +53,7 @@ function context(signal: AbortSignal, lines: string[] = []): HostContext {
     params: {},
     node: "n",
     resource: "r",
-    lifetime: Lifetime.until(signal),
+    signal,
     log: { debug: log, info: log, warn: log, error: log },
     state: { get: async () => "value", set: async () => undefined, remove: async () => undefined },
     crypto: hostCrypto,

@@ -12,7 +12,6 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { createServer as createTls, TLSSocket } from "node:tls";
 import { listenForGroups } from "../../../../runtime/api/listen.ts";
-import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import { eventually } from "../../../eventually.ts";
 import { sandboxedPlugin } from "./scenarios.ts";
 
@@ -209,9 +208,9 @@ test("a listener accepts until it is closed, on granted addresses only", LIMIT, 
 const waits = plugin.add(async ({ tcp, params: { port } }) => (await tcp.connect({ host: "127.0.0.1", port })).read());
 
 test("a cancelled call loses its connection", LIMIT, async () => {
-  const lifetime = new Lifetime();
-  const server = echo().on("connection", () => lifetime.end(new Error("The deadline has passed.")));
-  await assert.rejects(waits({ port: await serve(server) }, lifetime), /deadline/);
+  const controller = new AbortController();
+  const server = echo().on("connection", () => controller.abort(new Error("The deadline has passed.")));
+  await assert.rejects(waits({ port: await serve(server) }, controller.signal), /deadline/);
   await allClosed();
 });
 

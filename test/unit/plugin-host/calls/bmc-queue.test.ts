@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { whenAborted } from "../../../../runtime/os/deadline.ts";
 import { ABORT_GRACE_MS, BmcQueue, SKIPPED, type Urgency } from "../../../../runtime/plugin-host/calls/bmc-queue.ts";
-import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 
 const TIMEOUT_MS = 20_000;
 
@@ -19,9 +19,9 @@ class Harness {
     this.#t = t;
   }
 
-  call(name: string, urgency: Urgency, bmcs = ["a"], obeysAbort = true): Lifetime {
-    const lifetime = new Lifetime();
-    const work = (attempt: Lifetime) =>
+  call(name: string, urgency: Urgency, bmcs = ["a"], obeysAbort = true): AbortController {
+    const controller = new AbortController();
+    const work = (attempt: AbortSignal) =>
       new Promise<string>((resolve) => {
         const end = (result: string) => {
           if (this.#running.get(name) === finish) this.#running.delete(name);
@@ -29,13 +29,13 @@ class Harness {
         };
         const finish = () => end("done");
         this.#running.set(name, finish);
-        if (obeysAbort) attempt.onEnd(() => end("aborted"));
+        if (obeysAbort) whenAborted(attempt, () => end("aborted"));
       });
-    this.queue.run({ bmcs, urgency, timeoutMs: TIMEOUT_MS, lifetime }, work).then(
+    this.queue.run({ bmcs, urgency, timeoutMs: TIMEOUT_MS, signal: controller.signal }, work).then(
       (result) => this.results.set(name, result),
       () => this.results.set(name, "rejected"),
     );
-    return lifetime;
+    return controller;
   }
 
   finish(name: string): void {
@@ -114,7 +114,7 @@ test("a reservation aborts monitors and blocks them until it is released or expi
 test("a call that is aborted while queued never runs", async (t) => {
   const harness = new Harness(t);
   harness.call("off", "fence");
-  harness.call("on", "power-on").end(new Error("cancelled"));
+  harness.call("on", "power-on").abort(new Error("cancelled"));
   harness.finish("off");
   await harness.running();
   harness.finish("off");

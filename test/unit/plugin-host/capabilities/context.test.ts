@@ -7,7 +7,6 @@ import type { HostDaemon } from "../../../../runtime/plugin-host/capabilities/da
 import { createGrants } from "../../../../runtime/plugin-host/capabilities/grants.ts";
 import { openLimits } from "../../../../runtime/plugin-host/capabilities/limits.ts";
 import { readParameters, readUsableParameters } from "../../../../runtime/plugin-host/catalogue/parameters.ts";
-import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import type { DaemonStop } from "../../../../sdk/mod.ts";
 import { Signal, Type } from "../../../../sdk/mod.ts";
 
@@ -49,7 +48,7 @@ async function effectiveStop(options: DaemonStop, endsMs: number | undefined) {
       onAttribute: quiet,
       onPromotionScore: quiet,
     },
-    { lifetime: new Lifetime(), endsMs },
+    { signal: new AbortController().signal, endsMs },
   );
   await context.daemon?.stop(options);
   return { told: received, warnings, deadlineMs };

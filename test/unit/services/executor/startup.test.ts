@@ -5,7 +5,6 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { CallPlan, Planners } from "../../../../runtime/plugin-host/calls/calls.ts";
 import { deferringStartup } from "../../../../runtime/plugin-host/calls/startup.ts";
-import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import type { AgentCall, AgentOutcome, DeviceCall } from "../../../../runtime/services/calls.ts";
 import { agentCall, MAX_STARTUP_MS, OperationRun } from "../../../../runtime/services/executor/run.ts";
 
@@ -53,7 +52,7 @@ async function outcomeOf<Outcome>(
   untilMs: number,
 ): Promise<Outcome | undefined> {
   let outcome: Outcome | undefined;
-  plan.perform(new Lifetime()).then((answer) => {
+  plan.perform(new AbortController().signal).then((answer) => {
     outcome = answer;
   });
   for (; Date.now() < untilMs; t.mock.timers.tick(STEP_MS)) {
