@@ -40,7 +40,7 @@ import type { NetworkMessage } from "./network/worker-link.ts";
 import type { NodeEnd, NodeHostDeps } from "./node-host-deps.ts";
 import { OwnResources } from "./own-resources.ts";
 import { PlanCauses } from "./planner/causes.ts";
-import { Readiness } from "./planner/readiness.ts";
+import { Housekeeping } from "./planner/housekeeping.ts";
 import { PluginDemand } from "./plugin-demand.ts";
 import { serveActivity } from "./rpc/activity.ts";
 import { bundleFetcher } from "./rpc/bundles.ts";
@@ -63,7 +63,7 @@ export class NodeHost {
   readonly #unfencing: UnfencingDevices;
   readonly #demand: PluginDemand;
   readonly #causes: PlanCauses;
-  readonly #readiness: Readiness;
+  readonly #housekeeping: Housekeeping;
   readonly #recorder: NodeEvents;
   readonly #keepalive: MainThreadKeepalive;
   readonly #changes = new Waiters<ChangeOutcome>();
@@ -119,7 +119,7 @@ export class NodeHost {
     });
     this.#demand = new PluginDemand(deps.plugins);
     this.#causes = new PlanCauses({ planner, emit: (event) => this.#recorder.add(event), onBug });
-    this.#readiness = new Readiness({ self, machine, planner, timers: realTimers, onBug });
+    this.#housekeeping = new Housekeeping({ self, machine, planner, timers: realTimers, onBug });
 
     this.#driver = new NodeDriver({
       machine,
@@ -344,7 +344,7 @@ export class NodeHost {
 
   #cibChanged(cib: Element): void {
     this.#keepPluginsReady();
-    this.#readiness.changed();
+    this.#housekeeping.changed();
     this.#deps.plugins.trust.lockChanged(cib);
     this.events.changed();
   }
@@ -479,7 +479,7 @@ export class NodeHost {
     this.#keepalive.stop();
     this.#powerMonitor.stop();
     this.#causes.stop();
-    this.#readiness.stop();
+    this.#housekeeping.stop();
     this.#deps.onEnd(end);
   }
 }

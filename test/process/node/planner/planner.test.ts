@@ -1,4 +1,4 @@
-// Tests the planner thread, its copy of the CIB, and a node's preparation for failover.
+// Tests the planner thread, its copy of the CIB, and the housekeeping after changes.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -11,12 +11,11 @@ import { undigested } from "../../../../runtime/kernel/cib/digest.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { type Element, element, withAttributes } from "../../../../runtime/kernel/cib/element.ts";
 import { initialQuorumState } from "../../../../runtime/kernel/cib/formation.ts";
-import { statusOf } from "../../../../runtime/kernel/cib/version.ts";
 import { Copy, copySteps } from "../../../../runtime/node/planner/copy.ts";
 import { sha256Hex } from "../../../../runtime/node/planner/digests.ts";
+import { Housekeeping } from "../../../../runtime/node/planner/housekeeping.ts";
 import { Planner, REPLY_TIMEOUT_MS, RESTART_DELAY_MS } from "../../../../runtime/node/planner/planner.ts";
 import { BUILD, optionsAt, reasonsOf } from "../../../../runtime/node/planner/plans.ts";
-import { Readiness } from "../../../../runtime/node/planner/readiness.ts";
 import { startWorker } from "../../../../runtime/os/threads.ts";
 import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
 import { scaleCib } from "../../../bench/scale-cib.ts";
@@ -109,33 +108,28 @@ test("an unresponsive thread is terminated, and a new one is tried later", async
   assert.equal(planner.usesThread(LARGE), true);
 });
 
-test("an idle node has its digests; the coordinator and its successor have each planned once for the other's failure", async () => {
+test("an idle node has its digests, and only the coordinator keeps its planner thread", async () => {
   const members = [1, 2, 3].map((id) => ({ id, incarnation: 1, featureLevel: 4, primaryNumber: 1, seniority: 1 }));
   const quorumState = {
     ...initialQuorumState({ id: { number: 1, proposer: 1 }, members, departures: [] }, 1),
     established: true,
   };
   for (const [self, wanted] of [
-    [1, ["2"]],
-    [2, ["1"]],
-    [3, ["rest", "rest"]],
+    [1, []],
+    [2, ["rest", "rest"]],
   ] as const) {
     const machine = { cib: parseXml(scaleCib(3, 3)), standing: quorumState };
     const done: unknown[] = [];
     const due: (() => void)[] = [];
-    const lostIn = (cib: Element) => statusOf(cib).children.find(({ attributes }) => attributes["in_ccm"] === "false");
-    const planner = {
-      plan: async (cib: Element) => void done.push(lostIn(cib)?.attributes["id"]),
-      stopThread: async () => void done.push("rest"),
-    };
+    const planner = { stopThread: async () => void done.push("rest") };
     const after = (_: number, call: () => void) => {
       due.push(call);
       return () => {};
     };
-    const readiness = new Readiness({ self, machine, planner, timers: { after }, onBug: assert.ifError });
+    const housekeeping = new Housekeeping({ self, machine, planner, timers: { after }, onBug: assert.ifError });
     const change = (epoch: string): void => {
       machine.cib = withAttributes(machine.cib, { epoch });
-      readiness.changed();
+      housekeeping.changed();
     };
     const check = async (): Promise<void> => {
       due.shift()?.();
@@ -144,8 +138,7 @@ test("an idle node has its digests; the coordinator and its successor have each 
     change("1");
     change("2");
     await check();
-    assert.deepEqual([done, [...undigested(sha256Hex, machine.cib)]], [[], []], "it is not quiet yet");
-    await check();
+    assert.deepEqual([...undigested(sha256Hex, machine.cib)], []);
     change("3");
     await check();
     assert.deepEqual([done, due], [wanted, []]);
