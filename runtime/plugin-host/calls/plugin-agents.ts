@@ -1,24 +1,25 @@
 // Runs the functions of resource agent plugins, and maps their results to executor outcomes.
 
 import { isDeepStrictEqual } from "node:util";
+import type { TObject } from "typebox";
 import { restartParameters } from "../../../sdk/agent-traits.ts";
 import { type AgentErrorCode, isAgentError, OCF_EXIT_CODES } from "../../../sdk/mod.ts";
-import { renamesOf } from "../../../sdk/parameters.ts";
+import { renamesOf, withFormerNames } from "../../../sdk/parameters.ts";
 import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
+import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import { errorText } from "../../os/errors.ts";
 import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
 import { isStarting } from "../../services/start-records/dispatcher.ts";
 import type { Attempt, Invocation } from "../../services/start-records/invocation.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
-import { readParameters, readUsableParameters } from "../catalogue/parameters.ts";
+import { readParameters, readUsableParameters, usableParameters } from "../catalogue/parameters.ts";
 import { type ResolvedParameters, resolveSecrets } from "../catalogue/secret-references.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { PluginProcess } from "../sandbox/plugin-process.ts";
 import { GuestFailure, GuestGone } from "../sandbox/session.ts";
 import { exclusiveRefusal, performVerb } from "./agent-verbs.ts";
 import { bindInstance, type Instance, type InstanceDeps, promotionAttribute } from "./instance.ts";
-import { defaultsAmong, withRecordedDefaults } from "./recorded-defaults.ts";
 
 /** Loads agents. On a node, each has its own process. */
 export interface AgentSource {
@@ -89,6 +90,26 @@ function withPermissions(manifest: Manifest, permissions: Invocation["permission
 
 function withNotes(outcome: AgentOutcome, restart: readonly string[] | undefined): AgentOutcome {
   return restart === undefined ? outcome : { notes: { restart }, ...outcome };
+}
+
+type Values = Readonly<Record<string, unknown>>;
+
+function withoutWritten(schema: TObject, values: Values, written: Values): Values {
+  const current = withCurrentNames(written, renamesOf(schema));
+  return Object.fromEntries(Object.entries(values).filter(([name]) => !Object.hasOwn(current, name)));
+}
+
+/** The values that were not written. Their former names are included, for a rollback. */
+function defaultsAmong(schema: TObject, values: Values, written: Values): Values {
+  return withFormerNames(schema, withoutWritten(schema, values, written));
+}
+
+/**
+ * A service is monitored and stopped with the defaults of its start, also by a version of its agent that has others. A
+ * recorded default that this version does not accept gives way to its own.
+ */
+function withRecordedDefaults(schema: TObject, written: Values, recorded: Values = {}): Values {
+  return { ...withoutWritten(schema, usableParameters(schema, recorded), written), ...written };
 }
 
 export class PluginAgents {

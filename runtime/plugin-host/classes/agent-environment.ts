@@ -2,8 +2,9 @@
 // with its variables. Source: the environment of agents under Pacemaker 2.1.5; test/interop/agent-environment.test.ts
 // compares the two.
 
+import { delimiter } from "node:path";
 import { environmentFor } from "../../os/programs/environment.ts";
-import { toolVariables } from "./cluster-tools.ts";
+import { releaseFile } from "../package/release-file.ts";
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -40,6 +41,16 @@ const CALLER_VARIABLES = {
   // the cluster.
   fence: { PCMK_service: "pacemaker-fenced", OCF_OUTPUT_FORMAT: "log" },
 };
+
+/** Systole's crm_attribute, crm_node and similar tools. When run from source, those of the last build. */
+const TOOLS_DIRECTORY = releaseFile("dist/cluster-tools", "cluster-tools");
+
+/** Variables by which agents find the tools, and the tools find this node and, without Perl, their interpreter. */
+function toolVariables(socket: string | undefined, searchPath: string | undefined): Readonly<Record<string, string>> {
+  if (socket === undefined) return {};
+  const path = `${TOOLS_DIRECTORY}${delimiter}${searchPath}`;
+  return { PATH: path, HA_SBIN_DIR: TOOLS_DIRECTORY, SYSTOLE_SOCKET: socket, SYSTOLE_JAVASCRIPT: process.execPath };
+}
 
 export function agentEnvironment(
   kind: keyof typeof CALLER_VARIABLES,

@@ -4,21 +4,20 @@
 //
 // The directory is polled: inotify misses the targets of links and network file systems, and its limits may be used up.
 
-import { isLockable, type LockedPlugin } from "../../model/records/plugin-lock.ts";
+import { isLockable, type LockedPlugin, type PluginVersion } from "../../model/records/plugin-lock.ts";
 import type { DropIn } from "../../model/status/schema.ts";
 import { errorText } from "../../os/errors.ts";
 import { bundledFiles } from "../catalogue/bundled.ts";
 import type { PluginSource } from "../catalogue/loader.ts";
-import { strayTimeout } from "../catalogue/manifest.ts";
+import { type Manifest, strayTimeout } from "../catalogue/manifest.ts";
 import { digestOf } from "../package/bundler.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
 import type { OwnPlugins } from "../trust/own-plugins.ts";
 import { type SignatureRules, verifySignatures } from "../trust/signature.ts";
 import type { PluginEvent } from "../types.ts";
-import { bundleDropIn, DropInRefusal } from "./bundle.ts";
+import { bundleDropIn, type DropInBundle, DropInRefusal } from "./bundle.ts";
 import { type DropInEntry, scanDirectory } from "./scan.ts";
-import { type EvaluatedDropIn, refusedDropIn, stateOf } from "./state.ts";
 
 const POLL_INTERVAL_MS = 3_000;
 /** Delay before a transient failure is retried. */
@@ -37,6 +36,40 @@ export interface DropInOptions {
   readonly locked: (kind: string, name: string) => LockedPlugin | undefined;
   readonly own: Pick<OwnPlugins, "objection">;
   readonly onEvent: (event: PluginEvent) => void;
+}
+
+/** A drop-in that was bundled, and loaded once in the sandbox without any grant. */
+interface EvaluatedDropIn extends DropInBundle {
+  readonly sha512: string;
+  readonly manifest: Pick<Manifest, "kind" | "name" | "summary">;
+}
+
+function refusedDropIn(file: string, why: string): DropIn {
+  return { file, state: "refused", text: `${file} is not offered. ${why}` };
+}
+
+/**
+ * Derives a drop-in's state from its files and `locked`, the cluster's plugin of the same kind and name. Nothing is
+ * stored, so nodes cannot disagree for long.
+ */
+export function stateOf(
+  file: string,
+  { manifest, sha512, source }: EvaluatedDropIn,
+  locked: LockedPlugin | undefined,
+): DropIn {
+  const { kind, name, summary } = manifest;
+  const common = { file, kind, name, summary };
+  const isSame = (version: PluginVersion | undefined): boolean =>
+    version?.sha512 === sha512 || version?.source === source;
+  const approve = `systole plugin approve ${name}`;
+  if (locked === undefined || (isSame(locked.current) && locked.current.grants === undefined))
+    return { ...common, state: "pending", text: `The ${kind} ${name} (${file}) is waiting for approval: ${approve}` };
+  if (isSame(locked.current))
+    return { ...common, state: "approved", text: `${file} is the approved version of ${name}.` };
+  if (isSame(locked.previous))
+    return { ...common, state: "superseded", text: `${file} is the version of ${name} that the cluster used before.` };
+  const text = `${file} differs from the cluster's version of ${name}, which stays in use. To update it: ${approve} --update`;
+  return { ...common, state: "changed", text };
 }
 
 type Outcome = EvaluatedDropIn | { readonly problem: string; readonly retryAtMs?: number };

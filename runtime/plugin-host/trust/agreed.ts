@@ -17,6 +17,7 @@ import {
   type PluginVersion,
   readPluginLock,
 } from "../../model/records/plugin-lock.ts";
+import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { errorText } from "../../os/errors.ts";
 import { apiProblem, isRunnableApi } from "../catalogue/api-version.ts";
 import type { FoundPlugin, PluginFilter, PluginSource } from "../catalogue/loader.ts";
@@ -31,7 +32,6 @@ import { type Baseline, type CandidateOptions, Candidates } from "./candidates.t
 import { Drain } from "./drain.ts";
 import { asPluginError, checkManifestMatches, displayName, formatUpdate, granted, versionLabel } from "./entry.ts";
 import { KnownVersions } from "./known-versions.ts";
-import { writeLockFile } from "./lock-file.ts";
 import type { OwnPlugins } from "./own-plugins.ts";
 import { verifySignatures } from "./signature.ts";
 import type { PluginOffer, PluginProof, PluginTrust, PluginVerification, ProofRequest } from "./types.ts";
@@ -72,6 +72,16 @@ interface LockedState {
   /** It has never run here, so resources may have been started by a plugin of the node's own file. */
   isNew: boolean;
   retry?: NodeJS.Timeout;
+}
+
+/** Writes a copy of the plugin lock for operators. It is never read, so a failure is only logged. */
+function writeLockFile(file: string, text: string, log: (line: PluginLogLine) => void): void {
+  try {
+    writeFileAtomic(file, text, { mode: 0o600 });
+  } catch (error) {
+    const why = `${file} could not be written: ${errorText(error)}. It is only a copy of the lock in the CIB.`;
+    log({ level: "warn", text: why });
+  }
 }
 
 export class AgreedPlugins implements PluginTrust {

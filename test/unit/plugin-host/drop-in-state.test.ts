@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { stateOf } from "../../../runtime/plugin-host/drop-ins/state.ts";
+import { stateOf } from "../../../runtime/plugin-host/drop-ins/drop-ins.ts";
 
 const manifest = { kind: "fence-device", name: "switch", summary: "" } as const;
 const inspected = { manifest, bytes: new Uint8Array(), signatures: [], sha512: "new", source: "switch.ts (drop-in 1)" };

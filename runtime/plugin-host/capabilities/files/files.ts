@@ -7,6 +7,7 @@ import type { FileOwner, FileReader, FileWriter, WriteOptions } from "../../../.
 import { systemCode } from "../../../os/errors.ts";
 import { fileCall, readOwnFile } from "../../../os/files/resource-files.ts";
 import { findAccount, findGroupId } from "../../../os/programs/user.ts";
+import { setBounded } from "../../bounded-map.ts";
 import { PluginError } from "../../plugin-error.ts";
 import type { PathGrants } from "../grants.ts";
 import { listDirectory, makeDirectory, removeDirectory, statPath } from "./directories.ts";
@@ -24,7 +25,6 @@ import {
   withHeldPath,
   withPinnedFile,
 } from "./paths.ts";
-import { WriteSeries } from "./write-series.ts";
 
 export const FILE_LIMIT_BYTES = 1024 * 1024;
 /** For chown(2). */
@@ -111,6 +111,37 @@ async function writeThroughLink(
     const target = await linkTarget(grants, { kind: "write", path }, held);
     await withWritablePath(grants, "write", target, true, writeTarget);
   });
+}
+
+/** A transport's call does not end. Beyond this, the series with the oldest write is forgotten. */
+const MAX_SERIES = 1024;
+
+async function identityOf({ file }: HeldPath): Promise<string | undefined> {
+  return (await fileCall("lstat", file).catch(ifMissing))?.identity;
+}
+
+/**
+ * Tells whether the writes of a call that belong together still go to one file. No file is held open between them, so a
+ * rename would split them without notice.
+ */
+class WriteSeries {
+  readonly #identities = new Map<string, string | undefined>();
+
+  /** Runs `write`, unless the file is no longer that of the previous write of the series. */
+  async add(series: string, held: HeldPath, path: string, write: () => Promise<void>): Promise<void> {
+    const isFirst = !this.#identities.has(series);
+    const previous = this.#identities.get(series);
+    if (!isFirst && previous !== (await identityOf(held)))
+      throw new AgentError(
+        "unimplemented",
+        `${path} was renamed, replaced or removed between two writes. Writing on to the earlier file is not available to plugins. End the stream first.`,
+      );
+
+    await write();
+    const identity = isFirst ? await identityOf(held) : previous;
+
+    setBounded(this.#identities, series, identity, MAX_SERIES);
+  }
 }
 
 async function writeFile(

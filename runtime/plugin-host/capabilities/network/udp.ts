@@ -6,7 +6,6 @@ import { AgentError } from "../../../../sdk/errors.ts";
 import type { Udp, UdpSocket } from "../../../../sdk/mod.ts";
 import { systemCode } from "../../../os/errors.ts";
 import type { Grants } from "../grants.ts";
-import { plainBytes } from "../plain-bytes.ts";
 import { resolveGranted } from "./names.ts";
 import { type MulticastRoute, setUpMulticast } from "./udp-multicast.ts";
 
@@ -116,6 +115,11 @@ interface SocketParts {
   readonly signal: AbortSignal;
   readonly warn: (text: string) => void;
   readonly reach: MulticastRoute;
+}
+
+/** A plain view of the same bytes. Sandboxed plugins never get a Buffer, whose `slice` does not copy. */
+function plainBytes(bytes: Uint8Array): Uint8Array {
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
 function openSocket(

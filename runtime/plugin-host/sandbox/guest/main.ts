@@ -21,7 +21,6 @@ import { createConsole, formattersFor, type Level } from "./console.ts";
 import { guestContext, type HostLink, type Receive } from "./context.ts";
 import { ErrorLog } from "./error-log.ts";
 import { hasFullTrust } from "./full-trust.ts";
-import { hostError } from "./host-error.ts";
 import { lockDownGlobals } from "./lockdown.ts";
 import { openPipe } from "./pipe.ts";
 import { fromBase64 } from "./requests.ts";
@@ -212,6 +211,16 @@ function handleResponse(id: number, message: Record<string, unknown>): void {
   waiting.delete(id);
   const { error } = message;
   pending.resolve(isRecord(error) ? rejectWithStack(error) : message["result"]);
+}
+
+/** Decodes a WireError of the plugin host. */
+function hostError(error: Readonly<Record<string, unknown>>): AgentError {
+  const { code, systemCode, denied } = isRecord(error["data"]) ? error["data"] : {};
+  const failure = new AgentError("generic", String(error["message"]), {
+    systemCode: typeof systemCode === "string" ? systemCode : undefined,
+    denied: denied === true,
+  });
+  return typeof code === "string" ? Object.assign(failure, { code }) : failure;
 }
 
 /**

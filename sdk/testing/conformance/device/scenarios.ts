@@ -6,9 +6,9 @@ import { type CapabilityCall, channelOf, formatCall, hasReplyCode } from "../cap
 import { Advice, Violation } from "../finding.ts";
 import { injectIntoEachCall, messageOf } from "../harness.ts";
 import type { Fault } from "../recorded-context.ts";
-import type { DeviceRule, Scenario } from "./harness.ts";
+import { checkVariation, type LifeCycle } from "../variations.ts";
+import { type DeviceFactory, type DeviceRule, MAXIMUM_READS, type Scenario } from "./harness.ts";
 import { READING_SCENARIOS } from "./readings.ts";
-import { REPLY_SCENARIOS } from "./replies.ts";
 import { REQUEST_SCENARIOS } from "./requests.ts";
 
 export type { DeviceFactory as Enter } from "./harness.ts";
@@ -225,6 +225,32 @@ const OPTIONAL_FEATURES = {
         });
     }
   },
+} satisfies Partial<Record<DeviceRule, Scenario>>;
+
+function lifeCycleOf(enter: DeviceFactory): LifeCycle {
+  return async (fault) => {
+    const device = enter();
+    const { spec, victim } = device;
+    const options = { fault, isTrial: true };
+
+    const before = await device.readPower(victim, options);
+    if (before.power !== "on") return { seen: `\`power\` ${before.message} of a machine that is on`, work: spec.power };
+
+    const { outcome } = await device.callSetPower(victim, "off", options);
+    if ("error" in outcome) return { seen: `\`setPower\` failed: ${messageOf(outcome.error)}`, work: spec.setPower };
+
+    let after = await device.readPower(victim, options);
+    for (let read = 1; read < MAXIMUM_READS && after.power !== "off"; read += 1)
+      after = await device.readPower(victim, options);
+    if (after.power === "off") return undefined;
+    return { seen: `\`power\` ${after.message} after \`setPower\` off`, work: spec.power };
+  };
+}
+
+/** The replies that a real device gives and a script does not: warnings and pieces. */
+const REPLY_SCENARIOS = {
+  "ignores-warnings": (enter) => checkVariation("ignores-warnings", lifeCycleOf(enter)),
+  "reads-whole-replies": (enter) => checkVariation("reads-whole-replies", lifeCycleOf(enter)),
 } satisfies Partial<Record<DeviceRule, Scenario>>;
 
 /** In the order in which an author should fix failures. */
