@@ -9,6 +9,7 @@ import { agentAuthor } from "../../kernel/cib/authors.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element, sameElement, sameElements } from "../../kernel/cib/element.ts";
 import { runsServices } from "../../kernel/quorum/unfenced.ts";
+import { spreadsSecretReference } from "../../model/acl/secret-references.ts";
 import { configuredNode, configuredNodes, mapChildren } from "../../model/cib/sections.ts";
 import type { EditResult } from "../../model/edits/plan.ts";
 import type { NodeConfig } from "../../node/config/config.ts";
@@ -193,6 +194,10 @@ export function requireOwnAttributes(cib: Element, result: EditResult, node: str
   const after = configuredNode(applied.cib, node);
   const isOwnEntry = after === before || (after?.attributes["type"] === "remote" && after.attributes["uname"] === node);
   if (!isOwnEntry || !sameElements(allBut(node, cib), allBut(node, applied.cib))) throw foreignChange(node);
+  if (spreadsSecretReference(cib, applied.cib)) {
+    const text = `The remote node ${node} may not write a secret reference. Nothing was changed. Run this on a member.`;
+    throw new ToolError("insufficientPrivileges", text);
+  }
 
   const old = pairsOf(before);
   const now = pairsOf(after);

@@ -17,6 +17,7 @@ import { withHiddenParts } from "./hidden.ts";
 import { markedPartial } from "./partial.ts";
 import { type Rights, rightsIn } from "./rights.ts";
 import type { Rule } from "./rules.ts";
+import { spreadsSecretReference } from "./secret-references.ts";
 import { withSecrets } from "./secrets.ts";
 import { type Denial, deniedWrite } from "./writes.ts";
 
@@ -152,6 +153,11 @@ export class Privileges {
 
     const denial = deniedWrite(this.cib, edited.cib, this.rules);
     if (denial !== undefined) return judgementOf(denial);
+    // The refusal names no element, because the reference may be hidden from the user.
+    if (!this.writesAll && spreadsSecretReference(this.cib, edited.cib))
+      return {
+        denied: "add a secret reference, or change one or what receives it: that needs write access to the whole CIB",
+      };
     return { edits: [...whole.edits, ...ofStatus] };
   }
 
