@@ -8,71 +8,9 @@ import { SystoleError } from "../os/errors.ts";
 import { type PeerCredentials, socketPeer } from "../os/native.ts";
 import { markOf } from "../os/processes/marks.ts";
 import { findUserName, type Group, type User } from "../os/system-names.ts";
+import type { MethodAccess, Role } from "../protocol/control/method.ts";
 import { validateParams } from "../protocol/control/request-line.ts";
-import type { ApiMethod } from "../protocol/control/schema.ts";
-
-/** `readOnly` may read everything but secrets and the output of services. `change` may do everything. */
-export type Role = "readOnly" | "change";
-
-/** The role that each method requires. Responses to read-only callers are redacted (redactor.ts). */
-export const ROLES: Readonly<Record<ApiMethod, Role>> = {
-  status: "readOnly",
-  overview: "readOnly",
-  membership: "readOnly",
-  "cib-query": "readOnly",
-  "cib-history": "readOnly",
-  "cib-document": "readOnly",
-  "cib-check": "readOnly",
-  "acl-check": "readOnly",
-  "plugin-list": "readOnly",
-  "plugin-describe": "readOnly",
-  "plugin-verify": "readOnly",
-  "plugin-drop-ins": "readOnly",
-  why: "readOnly",
-  events: "readOnly",
-  availability: "readOnly",
-  fencing: "readOnly",
-  observations: "readOnly",
-  links: "readOnly",
-  activity: "readOnly",
-  checkup: "readOnly",
-  accounts: "readOnly",
-  "look-only": "readOnly",
-  "act-as": "readOnly",
-  subscribe: "readOnly",
-  "member-list": "readOnly",
-  /** A joining node receives the cluster key. */
-  invite: "change",
-  "member-add": "change",
-  "member-address": "change",
-  "member-replace": "change",
-  "member-remove": "change",
-  "key-change": "change",
-  "remote-invite": "change",
-  "remote-revoke": "change",
-  /** A backup contains secrets. */
-  backup: "change",
-  /** The output of a service may contain secrets and personal data. */
-  "resource-output": "change",
-  "web-tokens": "change",
-  "secret-set": "change",
-  "secret-get": "change",
-  "secret-delete": "change",
-  "secret-list": "change",
-  "cib-change": "change",
-  "alert-test": "change",
-  "cluster-tool": "change",
-  request: "change",
-  "agent-request": "change",
-  "plugin-drop-in": "change",
-  "plugin-reload": "change",
-  "plugin-offer": "change",
-  "plugin-prove": "change",
-  "plugin-version": "change",
-  "plugin-calls": "change",
-  "start-override": "change",
-  shutdown: "change",
-};
+import { API, type ApiMethod } from "../protocol/control/schema.ts";
 
 /** The group of each role, if that group exists. `booth` may read, and call crm_ticket (booth-access.ts). */
 export type Access = { readonly [Name in Role]?: Group } & { readonly booth?: User };
@@ -174,22 +112,15 @@ function isQuickTicketCall(method: ApiMethod, params: unknown): boolean {
   return name === "crm_ticket" && quick === true;
 }
 
-const REVEALS: Partial<Record<ApiMethod, string>> = {
-  backup: "would show its secrets",
-  "resource-output": "would show the output of a service",
-  "secret-get": "would show a secret",
-  "secret-list": "would show which secrets the nodes store",
-  "web-tokens": "would show the tokens of the web console",
-};
-
 /** @throws SystoleError `not-allowed` */
 export function authorize({ role, uid, user }: Caller, method: ApiMethod, params: unknown, access: Access): void {
   const { change, booth } = access;
-  if (role === "change" || ROLES[method] === "readOnly") return;
+  const { role: neededRole, reveals }: MethodAccess = API[method].access;
+  if (role === "change" || neededRole === "readOnly") return;
   if (uid === booth?.uid && isQuickTicketCall(method, params)) return;
 
   const [name = ""] = user.split("@");
-  const what = REVEALS[method] ?? "changes something";
+  const what = reveals === undefined ? "changes something" : `would show ${reveals}`;
   const next =
     change === undefined
       ? "Run it as root."

@@ -2,7 +2,6 @@
 // recorded as events.
 
 import { given } from "../kernel/objects.ts";
-import { FEATURES } from "../kernel/release.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import type { PeerRpc } from "../node/rpc/peer-rpc.ts";
 import type { RemoteRoute } from "../node/rpc/remote-nodes.ts";
@@ -13,9 +12,7 @@ import { operatorEvent } from "./operator-actions.ts";
 
 export interface AgentRequestDeps {
   readonly host: Pick<NodeHost, "emit"> & {
-    readonly standing:
-      | { readonly view: { readonly members: readonly { readonly id: number; readonly featureLevel: number }[] } }
-      | undefined;
+    readonly standing: { readonly view: { readonly members: readonly { readonly id: number }[] } } | undefined;
     readonly rpc: Pick<PeerRpc, "call">;
   };
   /** Undefined for a member. */
@@ -51,14 +48,6 @@ async function forward(
   const id = remote?.owner ?? config.nodes.find(({ name }) => name.toLowerCase() === node.toLowerCase())?.id;
   const member = host.standing?.view.members.find((one) => one.id === id);
   if (member === undefined) return { outcome: "refused", code: "not-member", reason: `${node} is not online.` };
-  if (member.featureLevel < FEATURES.agentRequests) {
-    const reason = `${node} runs an older release of Systole, which has neither actions nor vetoes. Upgrade it first.`;
-    return { outcome: "refused", code: "node-too-old", reason };
-  }
-  if (question.call.verb === "veto-stop" && member.featureLevel < FEATURES.stopVeto) {
-    const reason = `${node} runs an older release of Systole, which cannot veto a stop.`;
-    return { outcome: "refused", code: "node-too-old", reason };
-  }
 
   // Never retried: an action need not be idempotent.
   const result = await host.rpc.call(

@@ -10,9 +10,11 @@ import { epochMs } from "../os/clock.ts";
 import { SystoleError } from "../os/errors.ts";
 import { localZone } from "../os/time-zone.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
-import type { AlertTestResult } from "../protocol/control/alert-test.ts";
+import type { ApiResult } from "../protocol/control/schema.ts";
 import { alertsSection, readSinks, type Sink } from "../services/alerts/sinks.ts";
 import { formatTimestamp } from "../services/alerts/timestamp.ts";
+
+type AlertTestResult = ApiResult<"alert-test">["sent"][number];
 
 interface AlertTestDeps {
   readonly host: Pick<NodeHost, "cib">;

@@ -5,7 +5,6 @@ import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeId } from "../kernel/membership/view.ts";
 import { given } from "../kernel/objects.ts";
-import { FEATURES } from "../kernel/release.ts";
 import { didYouMean } from "../model/nearest.ts";
 import {
   endpointsOf,
@@ -38,7 +37,6 @@ import type { SettingsStep } from "../protocol/peer/settings.ts";
 import { committedVoters } from "../services/controller/voters.ts";
 import { strandedNodes, whyUnusable } from "../services/roster/address-changes.ts";
 import type { RosterCommand } from "../services/roster/contract.ts";
-import { levelFor, olderRelease } from "../services/roster/coordinator.ts";
 
 export interface MembersDeps {
   readonly host: NodeHost;
@@ -58,20 +56,17 @@ function refused(text: string): SystoleError {
   return new SystoleError("members-refused", text);
 }
 
-/** Fails fast where waiting cannot help. A coordinator of an older release would not even respond. */
-function refuseUnready(deps: MembersDeps, level: number): void {
+/** Fails fast where waiting cannot help. */
+function refuseWithoutQuorum(deps: MembersDeps): void {
   const { standing } = deps.host;
   if (standing?.established !== true) return;
   if (!standing.primary)
     throw refused(`This node has no quorum now, so nothing was changed. "systole status" says why.`);
-  const older = standing.view.members.filter(({ featureLevel }) => featureLevel < level);
-  if (older.length > 0)
-    throw refused(`${olderRelease(older.map(({ id }) => nameOf(deps, id))).refused} Nothing was changed.`);
 }
 
 /** Resolves when the command is committed, with the coordinator's text. */
 export async function commit(deps: MembersDeps, who: string, command: RosterCommand): Promise<string | undefined> {
-  refuseUnready(deps, levelFor(command));
+  refuseWithoutQuorum(deps);
   const untilMs = nowMs() + STAGE_TIMEOUT_MS;
   let mayBeDone = false;
   for (;;) {
@@ -121,7 +116,7 @@ export function existingNode(deps: MembersDeps, name: string): NodeEntry {
 /** Runs a step on all members. Returns their failures as text, or undefined if all succeeded. */
 async function runOnMembers(deps: MembersDeps, step: SettingsStep): Promise<string | undefined> {
   const failures = (await deps.host.rpc.callAll("settings", { step })).flatMap(({ from, result }) => {
-    const { problem } = result ?? { problem: "does not answer. It is busy, or runs an earlier release" };
+    const { problem } = result ?? { problem: "does not answer. It may be busy" };
     return problem === undefined ? [] : [`${nameOf(deps, from)}: ${problem.replace(/\.$/, "")}.`];
   });
   return failures.length === 0 ? undefined : failures.join(" ");
@@ -132,8 +127,7 @@ async function runOnMembers(deps: MembersDeps, step: SettingsStep): Promise<stri
  * reason.
  */
 async function checkList(deps: MembersDeps, nodes: NodeList): Promise<void> {
-  const outgrowsPair = deps.config.quorum.twoNode && nodes.length > 2;
-  refuseUnready(deps, outgrowsPair ? FEATURES.liveRosterChanges : FEATURES.roster);
+  refuseWithoutQuorum(deps);
   if (nodes.length > MAX_NODES) return;
   const problem = await runOnMembers(deps, { what: "nodes", step: "check", nodes });
   if (problem !== undefined) throw refused(`${problem} Nothing was changed.`);
@@ -272,7 +266,7 @@ export async function changeAddresses(
 /** Refuses at once what needs no datagram to be found wrong. */
 async function checkAddresses(deps: MembersDeps, wanted: NodeList): Promise<void> {
   refuseOtherBackend(deps.config);
-  refuseUnready(deps, FEATURES.liveRosterChanges);
+  refuseWithoutQuorum(deps);
   const twice = wanted.find((node) => entryOf(wanted, node.id) !== node);
   if (twice !== undefined) throw refused(`${twice.name} is named twice, so nothing was changed.`);
 

@@ -8,13 +8,10 @@ import { stepsOfReport } from "../client/status-of-report.ts";
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import { given } from "../kernel/objects.ts";
-import { effectiveQuorum } from "../kernel/quorum/effective.ts";
-import { FEATURES } from "../kernel/release.ts";
 import { recordSince } from "../model/availability/totals.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { isUnfenced } from "../model/cib/unfenced-mode.ts";
 import { webTokens } from "../model/records/web-tokens.ts";
-import { leftBehind } from "../model/status/left-behind.ts";
 import { twoNodesProblems, UNFENCED_COMMAND, UNFENCED_PAIR } from "../model/two-nodes.ts";
 import { expandedSize } from "../model/validate/expansion.ts";
 import type { Problem } from "../model/validate/problem.ts";
@@ -23,8 +20,6 @@ import type { NodeConfig } from "../node/config/config.ts";
 import { foreignManagerProblems } from "../node/diagnostics/foreign-cluster-manager.ts";
 import type { Redactor } from "../node/diagnostics/redactor.ts";
 import { eventFilter } from "../node/events/event-history.ts";
-import { detectionAdvice } from "../node/network/silence-history.ts";
-import type { NetworkLink } from "../node/network/worker-link.ts";
 import type { TransportReport } from "../node/network/worker-protocol.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import { collectActivity } from "../node/rpc/activity.ts";
@@ -37,84 +32,64 @@ import { collectTrials } from "../node/rpc/plugin-trial.ts";
 import { collectPowers } from "../node/rpc/power-status.ts";
 import { collectRemoteOutput, collectRemoteTrials, findRemoteRoute } from "../node/rpc/remote-nodes.ts";
 import type { SecretReplica } from "../node/secrets/replica.ts";
-import { changedAt, documentAt, historyOf } from "../node/store/history.ts";
-import { epochMs, nowMs, runClock } from "../os/clock.ts";
+import { documentAt, historyOf } from "../node/store/history.ts";
 import { runInSlices } from "../os/concurrency.ts";
 import { SystoleError } from "../os/errors.ts";
-import { grantedPriority } from "../os/scheduling-priority.ts";
-import { localZone, momentNow } from "../os/time-zone.ts";
+import { momentNow } from "../os/time-zone.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { PluginError } from "../plugin-host/plugin-error.ts";
-import { API_LIMITS, type ApiParams, type ApiResult, type StatusReport } from "../protocol/control/schema.ts";
-import type { ArbiterStatus } from "../services/arbiter/monitor.ts";
-import { quorumUnder, recountVotes } from "../services/validation.ts";
+import type { MethodAccess } from "../protocol/control/method.ts";
+import { API, API_LIMITS, type ApiParams, type ApiResult, type StatusReport } from "../protocol/control/schema.ts";
+import { quorumUnder } from "../services/validation.ts";
 import type { Caller } from "./access.ts";
+import type { HandledMethod } from "./acl/limited.ts";
 import { AgentChanges } from "./agent-changes.ts";
 import { handleAgentRequest } from "./agent-requests.ts";
 import { testAlert } from "./alert-test.ts";
 import { withBoothAsAgent } from "./booth-access.ts";
 import { ChangeCheck } from "./change-check.ts";
 import { runClusterTool } from "./cluster-tool.ts";
-import { withDroppedPeers } from "./dropped-peers.ts";
 import { fencingBoard } from "./fencing-board.ts";
 import type { Invitations } from "./invitations.ts";
 import type { RemoteInvitations } from "./joining/remote-invitations.ts";
-import { memberHandlers } from "./member-handlers.ts";
-import { operatorHandlers } from "./operator-actions.ts";
+import { addMember, changeAddresses, changeKey, listMembers, removeMember } from "./members.ts";
+import { operatorHandlers, refuseWhenStopping } from "./operator-actions.ts";
 import type { PlacementExplainer } from "./placement-reasons.ts";
 import type { ReadinessService } from "./readiness/service.ts";
 import { redactedFile } from "./redacted.ts";
 import { secretHandlers, unknownSecretProblems } from "./secrets.ts";
 import type { ApiHandlers } from "./server.ts";
+import { type StatusDeps, statusOf } from "./status-report.ts";
 import type { ViewFormation } from "./view-formation.ts";
 
-export interface NodeApiDeps {
-  readonly host: NodeHost;
+export interface NodeApiDeps extends StatusDeps {
   readonly recorder: Pick<Recorder, "record">;
-  readonly plugins: PluginHost;
   readonly redactor: Redactor;
   readonly replica: Pick<SecretReplica, "value">;
-  readonly network: NetworkLink;
-  readonly config: NodeConfig;
-  readonly identity: StatusReport["node"];
   readonly invitations: Invitations;
-  readonly remoteInvitations: Pick<RemoteInvitations, "handlers">;
+  readonly remoteInvitations: Pick<RemoteInvitations, "invite" | "revoke">;
   readonly placements: PlacementExplainer;
   readonly formation: ViewFormation;
   readonly readiness: ReadinessService;
 }
 
 export function nodeApi(deps: NodeApiDeps): ApiHandlers {
-  const { host, plugins } = deps;
-  const refuseWhenStopping = (): void => {
-    if (host.stopping)
-      throw new SystoleError("stopping", "This node is stopping and accepts no new requests. Use another node.");
-  };
-
+  const { host, config, invitations, remoteInvitations } = deps;
   const check = new ChangeCheck({ host, findProblems: (configuration) => findProblems(deps, configuration) });
   const agentChanges = new AgentChanges(host);
-  const read = readHandlers(deps);
-  const operator = operatorHandlers(host, deps.config.self.name, check, refuseWhenStopping);
-  const pluginList = { "plugin-list": async () => ({ plugins: await plugins.list() }) };
 
-  return {
-    ...read,
-    ...operator,
-    ...pluginList,
-    "agent-request": (request, { user }) => {
-      if (request.call.verb === "action") refuseWhenStopping();
-      return handleAgentRequest(
-        { ...deps, findRemote: (node) => findRemoteRoute(host, node) },
-        { ...request, who: recordedWho(request.who, user) },
-      );
+  const handlers: ApiHandlers = withAdmission(host, {
+    ...readHandlers(deps),
+    ...operatorHandlers(host, config.self.name, check),
+    ...pluginHandlers(deps),
+    ...secretHandlers(deps),
+    "agent-request": (request) => {
+      if (request.call.verb === "action") refuseWhenStopping(host);
+      return handleAgentRequest({ ...deps, findRemote: (node) => findRemoteRoute(host, node) }, request);
     },
-    backup: () => ({
-      cluster: deps.config.cluster,
-      primary: host.standing?.primary === true,
-      snapshot: host.stored,
-    }),
+    backup: () => ({ cluster: config.cluster, primary: host.standing?.primary === true, snapshot: host.stored }),
     availability: ({ sinceEpochMs }, caller) => availabilityFor(deps, sinceEpochMs, caller),
-    membership: async (_, caller) => membershipOf(await read.status({}, caller)),
+    membership: async (_, caller) => membershipOf(await handlers.status({}, caller)),
     // Where ACLs apply to the caller, their gate answers.
     "acl-check": () => ({}),
     "cib-check": async ({ configuration, plugins: candidates }, caller) => ({
@@ -124,52 +99,67 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
         ...quorumProblems(deps, withChildren(deps.host.cib, [configuration])),
       ],
     }),
-    // Allowed while the node stops, because agents call these tools in their stop operation.
     "cluster-tool": (query, caller) =>
-      runClusterTool(withBoothAsAgent(query, caller), caller, {
-        ...deps,
-        ...pluginList,
-        agentChanges,
-        status: read.status,
-        request: operator.request,
-      }),
+      runClusterTool(withBoothAsAgent(query, caller), caller, { ...handlers, ...deps, agentChanges }),
+    links: async () => ({ transport: config.transport.name, nodes: await collectLinks(host.rpc, config.nodes) }),
+    "resource-output": async (query) =>
+      (await collectRemoteOutput(host, query)) ?? (await collectOutput(host.rpc, config.nodes, query)),
+    "web-tokens": () => ({ ...webTokens(host.cib), hasQuorum: host.standing?.quorate === true }),
+    "alert-test": async ({ id }) => ({ sent: await testAlert(deps, id) }),
+    "member-list": () => ({ nodes: listMembers(deps) }),
+    "member-add": (request) => addMember(deps, request),
+    "member-remove": (request) => removeMember(deps, request),
+    "member-address": (request) => changeAddresses(deps, request),
+    "member-replace": (request) => invitations.replace(request),
+    "key-change": (request) => changeKey(deps, request),
+    invite: (request) => invitations.invite(request),
+    "remote-invite": (request) => remoteInvitations.invite(request),
+    "remote-revoke": (request) => remoteInvitations.revoke(request),
+  });
+  return handlers;
+}
+
+/** Adds to each handler what the table of methods demands: the refusal while the node stops, and the verified `who`. */
+export function withAdmission(host: Pick<NodeHost, "stopping">, handlers: ApiHandlers): ApiHandlers {
+  const admitting =
+    <Method extends HandledMethod>(method: Method) =>
+    (params: ApiParams<Method>, caller: Caller) => {
+      const { isRefusedWhileStopping }: MethodAccess = API[method].access;
+      if (isRefusedWhileStopping) refuseWhenStopping(host);
+
+      const claimed: unknown = Reflect.get(params, "who");
+      const verified = typeof claimed === "string" ? { who: recordedWho(claimed, caller.user) } : {};
+      return handlers[method]({ ...params, ...verified }, caller);
+    };
+
+  const methods = Object.keys(API).filter((method): method is HandledMethod => method in handlers);
+  return { ...handlers, ...Object.fromEntries(methods.map((method) => [method, admitting(method)])) };
+}
+
+function pluginHandlers(deps: NodeApiDeps) {
+  const { plugins } = deps;
+  return {
+    "plugin-list": async () => ({ plugins: await plugins.list() }),
     "plugin-describe": async ({ name }) => {
       const found = await plugins.describe(name);
       if (found.length > 0) return { plugins: found };
       throw new SystoleError("not-found", `There is no plugin "${name}" on this node.${await plugins.hintFor(name)}`);
     },
-    links: async () => ({
-      transport: deps.config.transport.name,
-      nodes: await collectLinks(host.rpc, deps.config.nodes, host.standing?.view.members ?? []),
-    }),
-    "resource-output": async (query) =>
-      (await collectRemoteOutput(host, query)) ??
-      (await collectOutput(host.rpc, deps.config.nodes, host.standing?.view.members ?? [], query)),
     "plugin-drop-ins": async () => ({ dropIns: await plugins.dropIns.list() }),
     "plugin-drop-in": ({ file }) => dropInBundle(plugins, file),
     "plugin-reload": ({ path }) => withPluginErrors(plugins.reloadTrusted(path)),
-    "plugin-offer": async ({ bytes, signatures }) => {
-      refuseWhenStopping();
-      return withPluginErrors(plugins.trust.offer(Uint8Array.from(Buffer.from(bytes, "base64")), signatures));
-    },
+    "plugin-offer": ({ bytes, signatures }) =>
+      withPluginErrors(plugins.trust.offer(Uint8Array.from(Buffer.from(bytes, "base64")), signatures)),
     "plugin-version": async ({ sha512 }) => ({
       plugins: [await withPluginErrors(plugins.trust.versions.describe(sha512))],
     }),
     "plugin-verify": async () => ({ plugins: await withPluginErrors(plugins.trust.verify()) }),
-    "plugin-prove": async (trial) => {
-      refuseWhenStopping();
-      return withPluginErrors(trialOnAllMembers(deps, trial));
-    },
+    "plugin-prove": (trial) => withPluginErrors(trialOnAllMembers(deps, trial)),
     "plugin-calls": async ({ kind, name, after }) => {
       const { calls, last } = await plugins.callsAfter(kind, name, after);
       return { calls: [...calls], last };
     },
-    "web-tokens": () => ({ ...webTokens(host.cib), hasQuorum: host.standing?.quorate === true }),
-    "alert-test": async ({ id }) => ({ sent: await testAlert(deps, id) }),
-    ...memberHandlers(deps, deps.invitations),
-    ...deps.remoteInvitations.handlers,
-    ...secretHandlers(deps, refuseWhenStopping),
-  };
+  } satisfies Partial<ApiHandlers>;
 }
 
 /** Handlers whose responses are redacted for read-only callers. */
@@ -211,7 +201,7 @@ function readHandlers(deps: NodeApiDeps) {
     events: async (query, caller) => {
       const redact = caller.role === "change" ? undefined : await redactorFor(caller).historyRedactor(host.cib);
       const found = await collectEvents(host.rpc, query, (id) => nameOf(config, id));
-      // An older node searches its unredacted texts, so filter again after redaction.
+      // A match in a part that only this redaction removes would reveal that part, so filter again.
       const { events } = redact === undefined ? found : withRedactedTexts(found, redact);
       return { events: events.filter(eventFilter(query)), silent: found.silent };
     },
@@ -299,10 +289,6 @@ async function withPluginErrors<Result>(work: Promise<Result>): Promise<Result> 
   }
 }
 
-function withoutProgress({ isChecking: _isChecking, checkedMs: _checkedMs, ...status }: ArbiterStatus): ArbiterStatus {
-  return status;
-}
-
 async function healthChecks(deps: NodeApiDeps): Promise<ApiResult<"checkup">["nodes"]> {
   const { host, config } = deps;
   const ofQuorum = quorumProblems(deps).map(({ text }) => ({
@@ -327,19 +313,14 @@ async function trialOnAllMembers(
   { host, plugins, config }: NodeApiDeps,
   trial: ApiParams<"plugin-prove">,
 ): Promise<ApiResult<"plugin-prove">> {
-  const members = trial.purpose === undefined ? [] : (host.standing?.view.members ?? []);
-  const level = trial.purpose === "active" ? FEATURES.pluginLifecycle : FEATURES.trialPurpose;
-  const older = members.filter(({ featureLevel }) => featureLevel < level).map(({ id }) => id);
-  const others = collectTrials(host.rpc, trial, older);
+  const others = collectTrials(host.rpc, trial);
   const remotes = collectRemoteTrials(host, trial);
   const own = await plugins.trust.prove(trial);
   const results = await others;
   const ofMembers = config.nodes
     .filter(({ id }) => id !== config.self.id)
     .map(({ id, name }) => {
-      const text = older.includes(id)
-        ? "it runs an older release, and was not asked."
-        : "it is not in the cluster now. When it joins, it tests the new version before it uses it.";
+      const text = "it is not in the cluster now. When it joins, it tests the new version before it uses it.";
       const { state = "absent" as const, text: result = text } = results.find((one) => one.id === id) ?? {};
       return { node: name, state, text: result };
     });
@@ -361,64 +342,4 @@ function queryCib(cib: Element, section: "configuration" | "status" | undefined)
     );
   }
   return { version: versionOf(cib), element };
-}
-
-export function statusOf(
-  deps: Pick<NodeApiDeps, "host" | "plugins" | "config" | "identity" | "network">,
-  report: TransportReport,
-): StatusReport {
-  const { host, plugins, config, identity } = deps;
-  const { standing, transition, heldSinceMs } = host;
-  const atMs = nowMs();
-  const runMs = runClock.nowMs();
-  const silences = report.peers.map((peer) => peer.longestSilenceMs);
-  // A backend with its own membership has its own timeouts.
-  const advice = deps.network.takesPeers ? detectionAdvice(silences, config.detectionTimeoutMs) : undefined;
-  const links = config.self.links.map(({ address, port }) => `${address} port ${port}`);
-  const downLinks = links.filter((_, link) => report.downLinks?.includes(link));
-  const precedenceProblem = config.warnWithoutPriority ? grantedPriority()?.problem : undefined;
-  const rules = effectiveQuorum(quorumUnder(host.cib, config.quorum), standing?.view);
-  const { quorumVotes, twoNode, waitForAll, tieBreaker } = rules;
-
-  return {
-    cluster: config.cluster,
-    node: identity,
-    epochMs: epochMs(),
-    nodes: config.nodes.map(({ id, name, votes }) => ({ id, name, votes })),
-    ...given({ standing: standing && withDroppedPeers(recountVotes(standing, host.cib, config.quorum), report.peers) }),
-    quorum: { neededVotes: quorumVotes, twoNode, waitForAll, autoTieBreaker: tieBreaker !== undefined },
-    ...(deps.network.takesPeers ? { detectionTimeoutMs: config.detectionTimeoutMs } : {}),
-    cib: host.cib,
-    changedAt: changedAt(
-      host,
-      leftBehind(host.cib, epochMs(), localZone).flatMap(({ element }) => element ?? []),
-    ),
-    transport: {
-      name: config.transport.name,
-      links,
-      ...(downLinks.length === 0 ? {} : { downLinks }),
-      peers: report.peers.map(({ number, name, links, sent, received, dropped, lastDrop }) => ({
-        id: number,
-        name,
-        links: links.map(({ address, silenceMs }) => ({ address, ...given({ silenceMs }) })),
-        sent,
-        received,
-        dropped,
-        ...given({ lastDrop }),
-      })),
-    },
-    inFlight: plugins.inFlight(),
-    plugins: plugins.status(),
-    operations: host.operations.map(({ what, sinceMs }) => ({ what, sinceMs: Math.max(0, runMs - sinceMs) })),
-    ...given({ transition }),
-    fencingHistory: host.fencingHistory,
-    acceptsLoss: config.quorum.acceptLoss,
-    alertProblems: host.alertProblems,
-    fencingProblems: host.fencingProblems,
-    ...given({ arbiter: host.arbiter && withoutProgress(host.arbiter), precedenceProblem, advice }),
-    ...(heldSinceMs === undefined ? {} : { heldSinceMs: Math.max(0, atMs - heldSinceMs) }),
-    longestLagMs: Math.max(0, host.longestLagMs),
-    stateDirectory: config.stateDirectory,
-    stopping: host.stopping,
-  };
 }

@@ -4,16 +4,17 @@ import { recordedWho } from "../client/caller.ts";
 import { applyEdits } from "../kernel/cib/edits.ts";
 import { changesOnlyDrbdFences } from "../model/records/drbd-fences.ts";
 import type { NodeHost } from "../node/node-host.ts";
+import { SystoleError } from "../os/errors.ts";
 import type { ApiParams } from "../protocol/control/schema.ts";
 import type { UntimedEvent } from "../services/node-events.ts";
 import type { ChangeCheck } from "./change-check.ts";
 import type { ApiHandlers } from "./server.ts";
 
 /** `node` is this node's name. */
-export function operatorHandlers(host: NodeHost, node: string, check: ChangeCheck, refuseWhenStopping: () => void) {
+export function operatorHandlers(host: NodeHost, node: string, check: ChangeCheck) {
   return {
     "cib-change": async ({ change, force }, { user, isLegacy }) => {
-      const admit = () => host.stopping && !isDrbdFencing(host, change) && refuseWhenStopping();
+      const admit = () => host.stopping && !isDrbdFencing(host, change) && refuseWhenStopping(host);
       admit();
       const refusal = (force ?? isLegacy) ? undefined : await check.refusal(change);
       if (refusal !== undefined) return refusal;
@@ -26,22 +27,27 @@ export function operatorHandlers(host: NodeHost, node: string, check: ChangeChec
       return outcome;
     },
     request: async ({ request }, { user }) => {
-      refuseWhenStopping();
       const who = recordedWho(request.who, user);
       host.emit(operatorEvent(`${who} requested ${formatRequest(request)}`));
       return await host.request({ ...request, who });
     },
-    "start-override": ({ who }, { user }) => {
-      host.startOverride(recordedWho(who, user));
+    "start-override": ({ who }) => {
+      host.startOverride(who);
       return { accepted: true };
     },
-    shutdown: ({ who }, { user }) => {
-      host.emit(operatorEvent(`${recordedWho(who, user)} stops ${node}`));
+    shutdown: ({ who }) => {
+      host.emit(operatorEvent(`${who} stops ${node}`));
       // A node with nothing to stop exits at once, so send the response first.
       setImmediate(() => host.shutdown());
       return { accepted: true };
     },
   } satisfies Partial<ApiHandlers>;
+}
+
+/** @throws SystoleError `stopping` */
+export function refuseWhenStopping({ stopping }: Pick<NodeHost, "stopping">): void {
+  if (stopping)
+    throw new SystoleError("stopping", "This node is stopping and accepts no new requests. Use another node.");
 }
 
 /** DRBD also calls its handlers while the node stops its resources. */

@@ -1,4 +1,4 @@
-// Redacts the files of a node report once more, because nodes of older releases send some text unredacted.
+// Redacts the files of a node report once more, with the secrets that the collecting node knows.
 
 import type { NodeReportFile } from "../protocol/peer/node-report.ts";
 

@@ -1,6 +1,5 @@
 // Control API handlers for the cluster's secrets, and the check of references to them.
 
-import { recordedWho } from "../client/caller.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import { secretRecords, secretReference, secretUses, setCommand } from "../model/records/cluster-secrets.ts";
 import { type Place, type Problem, Problems } from "../model/validate/problem.ts";
@@ -14,19 +13,16 @@ import type { ApiHandlers } from "./server.ts";
 
 export function secretHandlers(
   deps: OperationsDeps & { readonly host: Pick<NodeHost, "emit">; readonly replica: Pick<SecretReplica, "value"> },
-  refuseWhenStopping: () => void,
 ): Pick<ApiHandlers, keyof typeof SECRET_METHODS> {
   const operations = new SecretOperations(deps);
   return {
     "secret-list": () => operations.list(),
-    "secret-set": async (request, { user }) => {
-      refuseWhenStopping();
-      const who = recordedWho(request.who, user);
-      const result = await operations.set({ ...request, who });
-      deps.host.emit(operatorEvent(`${who} has set the secret ${request.name}`));
+    "secret-set": async (request) => {
+      const result = await operations.set(request);
+      deps.host.emit(operatorEvent(`${request.who} has set the secret ${request.name}`));
       return result;
     },
-    "secret-get": async ({ name, who }, { user }) => {
+    "secret-get": async ({ name, who }) => {
       if (!secretRecords(deps.host.cib).has(name)) throw new SystoleError("not-found", `There is no secret ${name}.`);
       const value = await deps.replica.value(name);
       if (value === undefined) {
@@ -34,14 +30,12 @@ export function secretHandlers(
         throw new SystoleError("not-found", text);
       }
 
-      deps.host.emit(operatorEvent(`${recordedWho(who, user)} has read the secret ${name}`));
+      deps.host.emit(operatorEvent(`${who} has read the secret ${name}`));
       return { value };
     },
-    "secret-delete": async (request, { user }) => {
-      refuseWhenStopping();
-      const who = recordedWho(request.who, user);
-      const result = await operations.delete({ ...request, who });
-      deps.host.emit(operatorEvent(`${who} has deleted the secret ${request.name}`));
+    "secret-delete": async (request) => {
+      const result = await operations.delete(request);
+      deps.host.emit(operatorEvent(`${request.who} has deleted the secret ${request.name}`));
       return result;
     },
   };

@@ -30,7 +30,6 @@ import {
   type Peer,
   type Pool,
   peerCredentials,
-  ROLES,
   socketGroups,
   withoutSecrets,
 } from "./access.ts";
@@ -400,7 +399,7 @@ class Client implements EventListener, SlotHolder {
   #toSystoleError(error: unknown, method: string): SystoleError {
     if (error instanceof SystoleError) return error;
     this.#options.onError(error, method);
-    const mayHaveChanged = isMethod(method) && ROLES[method] === "change";
+    const mayHaveChanged = isMethod(method) && API[method].access.role === "change";
     const effect = mayHaveChanged ? `Check with "systole status" whether it took effect.` : "Nothing was changed.";
     const text = `The request "${method}" failed with an unexpected error. ${effect} The node keeps running; please report this with its log.`;
     return new SystoleError("internal-error", text);

@@ -21,11 +21,11 @@ import type { Role, SessionInfo } from "./contract.ts";
 import type { DemoControls } from "./demo-controls.ts";
 import { demoRoutes } from "./demo-routes.ts";
 import { failureHandler } from "./failures.ts";
+import { eventStream } from "./feed/event-stream.ts";
 import { Feeds } from "./feed.ts";
 import { jsonBody } from "./json-body.ts";
 import { logRoutes } from "./log-routes.ts";
 import { pageRoutes } from "./page-routes.ts";
-import { readRoutes } from "./read-routes.ts";
 import { traceRoutes } from "./trace-routes.ts";
 
 const MAX_BODY_BYTES = 1024 * 1024;
@@ -56,6 +56,27 @@ export interface WebServer {
   /** A link that logs browsers in. Its token is not stored, so it ends with the server at the latest. */
   loginLink(name: string, role: Role): string;
   close(): Promise<void>;
+}
+
+const STREAM_HEADERS = {
+  "content-type": "text/event-stream",
+  "transfer-encoding": "chunked",
+  "cache-control": "no-store",
+  // nginx would hold the events back until its buffer is full.
+  "x-accel-buffering": "no",
+};
+
+/** The routes that every viewer may use: the feed and the queries. */
+function readRoutes(): Hono<ApiEnv> {
+  return new Hono<ApiEnv>()
+    .get("/feed", (c) => {
+      const stream = eventStream((listener) => c.get("feed").subscribe(listener));
+      return c.body(stream, 200, STREAM_HEADERS);
+    })
+    .post("/query/:name", async (c) => {
+      const keepOutput = c.get("viewer").role === "administrator";
+      return Response.json(await c.get("feed").query(c.req.param("name"), await c.req.json(), keepOutput));
+    });
 }
 
 /** The routes below /api. They run behind the guards, which admit a reader only to those of `readRoutes`. */

@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROLES } from "../../runtime/api/access.ts";
 import { isRecord } from "../../runtime/kernel/objects.ts";
 import { API, API_LIMITS, helloSchema, pushSchema } from "../../runtime/protocol/control/schema.ts";
 import { GENERATED, ROOT } from "./pages.ts";
@@ -114,7 +113,7 @@ function descriptions(): ReadonlyMap<string, string> {
 
 export function controlApiPage(): string {
   const described = descriptions();
-  const roles = new Map(Object.entries(ROLES));
+  const roles = new Map(Object.entries(API).map(([method, { access }]) => [method, access.role]));
   const access = (method: string): string => (roles.get(method) === "change" ? "full" : "read-only");
   const methods = Object.entries(API).sort(([one], [other]) => (one < other ? -1 : 1));
   const index = ["read-only", "full"].map((role) => {

@@ -7,7 +7,6 @@
 
 import { randomBytes, randomUUID } from "node:crypto";
 import { Compile } from "typebox/schema";
-import { recordedWho } from "../../client/caller.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { lastWritten } from "../../model/cib/moment.ts";
@@ -23,7 +22,6 @@ import type { RemoteKeys } from "../../node/remote/keys.ts";
 import { epochMs } from "../../os/clock.ts";
 import { hasCode, orThrow, refused, SystoleError } from "../../os/errors.ts";
 import { poll } from "../../os/poll.ts";
-import type { REMOTE_METHODS } from "../../protocol/control/remote-nodes.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
 import {
   type RemoteJoinResponse,
@@ -34,7 +32,6 @@ import {
 import { activeResources } from "../../services/controller/status/history.ts";
 import { isConnected, isUnseen, ownerOf, remoteState } from "../../services/remote/node-state.ts";
 import { operatorEvent } from "../operator-actions.ts";
-import type { ApiHandlers } from "../server.ts";
 import type { JoinServer, Offer } from "./server.ts";
 
 /** The connection is probed on every member before it starts. */
@@ -68,13 +65,6 @@ export class RemoteInvitations {
 
   constructor(deps: RemoteInvitationsDeps) {
     this.#deps = deps;
-  }
-
-  get handlers(): Pick<ApiHandlers, keyof typeof REMOTE_METHODS> {
-    return {
-      "remote-invite": (request, { user }) => this.invite({ ...request, who: recordedWho(request.who, user) }),
-      "remote-revoke": (request, { user }) => this.revoke({ ...request, who: recordedWho(request.who, user) }),
-    };
   }
 
   async invite({ who, node, forMs }: ApiParams<"remote-invite">): Promise<ApiResult<"remote-invite">> {

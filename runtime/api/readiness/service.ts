@@ -7,7 +7,7 @@ import { MAX_READINESS_CHARACTERS, type Readiness } from "../../model/status/rea
 import type { NodeConfig } from "../../node/config/config.ts";
 import type { Redactor } from "../../node/diagnostics/redactor.ts";
 import type { NodeHost } from "../../node/node-host.ts";
-import { assessingMembers, collectObservations, type MemberObservation } from "../../node/rpc/observations.ts";
+import { collectObservations, type MemberObservation } from "../../node/rpc/observations.ts";
 import { errorText } from "../../os/errors.ts";
 import type { Log } from "../../os/log.ts";
 import { realTimers } from "../../os/timers.ts";
@@ -87,12 +87,9 @@ export class ReadinessService {
     this.#assessor.stop();
   }
 
-  /** The coordinator, unless its release is too old. */
   #responsibleNode(): NodeId | undefined {
     const { standing } = this.#deps.host;
-    if (standing?.established !== true) return undefined;
-    const members = assessingMembers(standing.view);
-    return members.includes(standing.coordinator) ? standing.coordinator : members[0];
+    return standing?.established === true ? standing.coordinator : undefined;
   }
 
   async #snapshot(): Promise<Snapshot | undefined> {
@@ -118,8 +115,8 @@ export class ReadinessService {
 
   #publish(publication: Publication, { report, observations = [] }: Snapshot): void {
     const { host } = this.#deps;
-    const members = assessingMembers(report.standing.view);
-    for (const member of members) void host.rpc.call(member, "readiness", publication);
+    const { members } = report.standing.view;
+    for (const member of members) void host.rpc.call(member.id, "readiness", publication);
 
     const isComplete = observations.length === members.length && publication.readiness.verdict !== "unknown";
     const change = this.#announcements.next(publication.readiness, isComplete);

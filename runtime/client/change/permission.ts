@@ -23,7 +23,7 @@ export async function aclRefusal(connection: Connection, { before, edits }: Draf
 export function aclWarnings(before: Element, after: Element): string[] {
   if (!isEnforced(after) || isEnforced(before)) return [];
   return [
-    'Users without a role lose their access, except root and hacluster. An agent that calls Pacemaker\'s commands other than crm_node as another user fails until that user has a role ("systole docs acls").',
+    "Users without a role lose their access, except root and hacluster. An agent that calls Pacemaker's commands other than crm_node as another user fails until that user has a role. See docs/acls.md.",
   ];
 }
 

@@ -2,7 +2,6 @@
 
 import type { QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { runClock } from "../../os/clock.ts";
 import { MAX_ACTIVITY_ITEMS } from "../../protocol/peer/activity.ts";
 import type { RpcResult } from "../../protocol/peer/rpc.ts";
@@ -22,12 +21,10 @@ export function serveActivity(rpc: PeerRpc, machine: NodeMachine): void {
   });
 }
 
-/** Undefined if there is no coordinator, or it is silent or of an older release. */
+/** Undefined if there is no coordinator, or it is silent. */
 export async function collectActivity(
   rpc: Pick<PeerRpc, "call">,
   standing: QuorumState | undefined,
 ): Promise<RpcResult<"activity"> | undefined> {
-  const coordinator = standing?.view.members.find(({ id }) => id === standing.coordinator);
-  if (coordinator === undefined || coordinator.featureLevel < FEATURES.activity) return undefined;
-  return await rpc.call(coordinator.id, "activity", {});
+  return standing && (await rpc.call(standing.coordinator, "activity", {}));
 }

@@ -24,7 +24,7 @@ export function serveEvents(rpc: PeerRpc, find: (query: EventQuery) => Promise<r
   });
 }
 
-/** Older nodes drop a response that has an unknown member, so a list travels in `resource`. Ids have no spaces. */
+/** In the released format, a list travels in `resource`. Ids have no spaces. */
 function packed({ resources, ...event }: ClusterEvent): ClusterEvent {
   return resources === undefined ? event : { ...event, resource: resources.join(" ") };
 }

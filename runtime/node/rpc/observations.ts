@@ -2,7 +2,6 @@
 
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { epochMs, nowMs } from "../../os/clock.ts";
 import { thisMachine } from "../../os/machine-identity.ts";
@@ -42,19 +41,13 @@ export function serveObservations(rpc: PeerRpc, { machine, powers, monitor, pref
   });
 }
 
-/** The members that take part in the assessment, sorted by id. */
-export function assessingMembers(view: View | undefined): NodeId[] {
-  const members = view?.members.filter(({ featureLevel }) => featureLevel >= FEATURES.readiness) ?? [];
-  return members.map(({ id }) => id).sort((a, b) => a - b);
-}
-
 export interface MemberObservation {
   readonly observation: Observation;
   /** Its latest readings. */
   readonly powers: PowerView;
 }
 
-/** Leaves out the members that are silent or too old. */
+/** Leaves out the members that are silent. */
 export async function collectObservations(
   rpc: PeerRpc,
   view: View | undefined,
@@ -70,5 +63,6 @@ export async function collectObservations(
     const clockAheadMs = from === rpc.self ? 0 : clockOffsetMs(sentMs, times, epochMs());
     return [{ observation: { node: nameOf(from), ...own, clockAheadMs }, powers: powerViewOf(from, result) }];
   };
-  return (await Promise.all(assessingMembers(view).map(observe))).flat();
+  const members = view?.members.map(({ id }) => id).sort((a, b) => a - b) ?? [];
+  return (await Promise.all(members.map(observe))).flat();
 }

@@ -2,8 +2,6 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Element } from "../../kernel/cib/element.ts";
-import type { View } from "../../kernel/membership/view.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { epochMs } from "../../os/clock.ts";
@@ -65,15 +63,12 @@ async function readOutputs(query: Query, { plugins: { output }, nodeName, cib, r
 }
 
 export async function collectOutput(
-  rpc: Pick<PeerRpc, "call" | "self">,
+  rpc: Pick<PeerRpc, "call" | "members">,
   nodes: readonly Pick<ConfiguredNode, "id" | "name">[],
-  members: readonly Pick<View["members"][number], "id" | "featureLevel">[],
   { node, ...query }: ApiParams<"resource-output">,
 ): Promise<ApiResult<"resource-output">> {
   const id = nodes.find(({ name }) => name.toLowerCase() === node.toLowerCase())?.id;
-  const level = id === rpc.self ? FEATURES.serviceOutput : members.find((member) => member.id === id)?.featureLevel;
-  if (id === undefined || level === undefined) return { state: "absent", outputs: [] };
-  if (level < FEATURES.serviceOutput) return { state: "older", outputs: [] };
+  if (id === undefined || !rpc.members.includes(id)) return { state: "absent", outputs: [] };
 
   const result = await rpc.call(id, "output", { query }, query.waitMs);
   return result === undefined ? { state: "silent", outputs: [] } : { state: "answered", outputs: result.outputs };

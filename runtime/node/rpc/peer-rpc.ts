@@ -19,7 +19,7 @@ export interface PeerRpcOptions {
   readonly self: NodeId;
   readonly send: (to: NodeId, message: RpcMessage) => void;
   /** The members of the current view. */
-  readonly members: () => readonly { readonly id: NodeId; readonly featureLevel: number }[];
+  readonly members: () => readonly { readonly id: NodeId }[];
   /** Called when the handler of a diagnostic method fails. */
   readonly onError: (request: string, error: unknown) => void;
 }
@@ -58,9 +58,7 @@ export class PeerRpc {
     handlers[method] = handler;
   }
 
-  /**
-   * Resolves with `undefined` on timeout, or at once if the peer is too old. `extraMs` extends the method's timeout.
-   */
+  /** Resolves with `undefined` on timeout. `extraMs` extends the method's timeout. */
   async call<Method extends RpcMethod>(
     node: NodeId,
     method: Method,
@@ -68,8 +66,7 @@ export class PeerRpc {
     extraMs = 0,
   ): Promise<RpcResult<Method> | undefined> {
     if (node === this.self) return await this.#handlers[method]?.(params, node);
-    const { timeoutMs, isDiagnostic } = RPC_METHODS[method];
-    if (isDiagnostic && this.#options.members().find(({ id }) => id === node)?.featureLevel === 1) return undefined;
+    const { timeoutMs } = RPC_METHODS[method];
     const id = method === "bundle" && "sha512" in params ? params.sha512 : ++this.#lastId;
     const key = `${node} ${method} ${id}`;
     const result = await new Promise<object | undefined>((resolve) => {

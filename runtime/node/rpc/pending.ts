@@ -7,18 +7,13 @@ import type { QuorumState } from "../../kernel/messages.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
 
-const LEVEL_OF_PENDING = 5;
-
-/**
- * Older members are not asked; a newer coordinator reports their operations. Read the CIB afterwards, so that it has
- * all other results.
- */
+/** Read the CIB afterwards, so that it has all other results. */
 export async function collectPending(host: {
   readonly rpc: Pick<PeerRpc, "call">;
   readonly standing: QuorumState | undefined;
   readonly cib: Element;
 }): Promise<NonNullable<StatusReport["pending"]>> {
-  const members = host.standing?.view.members.filter(({ featureLevel }) => featureLevel >= LEVEL_OF_PENDING) ?? [];
+  const members = host.standing?.view.members ?? [];
   const all = await Promise.all(members.map(({ id }) => host.rpc.call(id, "pending", {})));
   return {
     resources: [...new Set(all.flatMap((one) => one?.resources ?? []))],

@@ -37,14 +37,14 @@ export function trialRunner(run: RunTrial): RunTrial {
   };
 }
 
-/** Runs the trial on all peers but those in `except`. Never rejects. */
-export function collectTrials(rpc: PeerRpc, trial: TrialRequest, except: readonly NodeId[] = []): Promise<PeerTrial[]> {
+/** Runs the trial on all peers. Never rejects. */
+export function collectTrials(rpc: PeerRpc, trial: TrialRequest): Promise<PeerTrial[]> {
   const call = async (id: NodeId): Promise<PeerTrial> => {
     const result = await rpc.call(id, "proof", trial, trial.shadowMs);
     if (result !== undefined) return { id, state: result.good ? "proven" : "refused", text: result.text };
     const seconds = Math.round((trial.shadowMs + RPC_METHODS.proof.timeoutMs) / 1_000);
-    const text = `it did not report within ${seconds} s whether it can run the new version; it is busy, offline, or runs an older release.`;
+    const text = `it did not report within ${seconds} s whether it can run the new version; it is busy or offline.`;
     return { id, state: "silent", text };
   };
-  return Promise.all(rpc.peers.filter((id) => !except.includes(id)).map(call));
+  return Promise.all(rpc.peers.map(call));
 }

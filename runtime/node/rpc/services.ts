@@ -1,10 +1,12 @@
 // Registers this node's handlers for all peer RPC methods.
 
+import { randomUUID } from "node:crypto";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import type { Log } from "../../os/log.ts";
 import { thisMachine } from "../../os/machine-identity.ts";
 import type { PluginHost } from "../../plugin-host/contracts.ts";
+import type { PeerAgentRequest } from "../../protocol/peer/agent-requests.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 import type { NodeReportFile } from "../../protocol/peer/node-report.ts";
 import type { PowerReading } from "../../protocol/peer/power-status.ts";
@@ -12,7 +14,6 @@ import type { AgentRequest, DisturbingPlan, RequestOutcome } from "../../service
 import type { NodeSettings } from "../config/node-settings.ts";
 import type { EventHistory } from "../events/event-history.ts";
 import type { NetworkLink } from "../network/worker-link.ts";
-import { serveAgentRequests } from "./agent-requests.ts";
 import { serveBundles } from "./bundles.ts";
 import { serveEvents } from "./events.ts";
 import { serveHealthCheck } from "./health-check.ts";
@@ -43,7 +44,15 @@ export interface RpcServiceDeps {
 export function serveAll(rpc: PeerRpc, deps: RpcServiceDeps): void {
   const { plugins, log, cib } = deps;
   const logError = (text: string): void => log.write("error", text);
-  serveAgentRequests(rpc, deps.requestAgent);
+  rpc.serve("agent", async ({ question: { resource, call, timeoutMs }, remote }) => ({
+    outcome: await deps.requestAgent({
+      id: randomUUID(),
+      resource,
+      ...requestOf(call),
+      timeoutMs,
+      ...given({ remote }),
+    }),
+  }));
   serveBundles(rpc, (sha512) => plugins.trust.bundle(sha512), logError);
   serveTrials(rpc, async (trial) => plugins.trust.prove(trial));
   serveEvents(rpc, (query) => deps.history.find(query, deps.redact));
@@ -60,4 +69,15 @@ export function serveAll(rpc: PeerRpc, deps: RpcServiceDeps): void {
     });
     return { files: await report };
   });
+}
+
+function requestOf(call: PeerAgentRequest["call"]): Pick<AgentRequest, "verb" | "meta"> {
+  switch (call.verb) {
+    case "action":
+      return { verb: "action", meta: { action: call.action } };
+    case "veto":
+      return { verb: "veto", meta: given({ target: call.target, preview: call.isPreview && "true" }) };
+    case "veto-stop":
+      return { verb: "veto", meta: { stopping: call.nodes.join(" ") } };
+  }
 }

@@ -1,11 +1,20 @@
-// Schemas of the control API's plugin methods.
+// Control API methods for plugins.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
-import { PLUGIN_KINDS } from "../../model/plugin-kinds.ts";
+import { PLUGIN_KINDS, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
+import { DropInSchema } from "../../model/status/schema.ts";
 import { closed } from "../../model/values/schema.ts";
-import type { PluginDescription, PluginOffer, PluginProof, PluginVerification } from "../../plugin-host/contracts.ts";
-import { MAX_BUNDLE_BYTES } from "../../plugin-host/contracts.ts";
+import type {
+  PluginDescription,
+  PluginOffer,
+  PluginProof,
+  PluginVerification,
+  TracedCall,
+} from "../../plugin-host/contracts.ts";
+import { MAX_BUNDLE_BYTES, MAX_SHADOW_MS } from "../../plugin-host/contracts.ts";
+import { sha512 } from "../peer/bundle.ts";
+import { count, id } from "../peer/kernel.ts";
 import type { Proven, Same } from "../peer/type-equality.ts";
 
 const texts = Type.Array(Type.String());
@@ -43,16 +52,16 @@ const pluginSchema = closed({
   ),
   problem: Type.Optional(closed({ code: Type.String(), text: Type.String() })),
 });
-export const plugins = closed({ plugins: Type.Array(pluginSchema) });
+const plugins = closed({ plugins: Type.Array(pluginSchema) });
 
 /** Room for the largest bundle in base64. */
-export const bundleBytes = Type.String({
+const bundleBytes = Type.String({
   maxLength: Math.ceil(MAX_BUNDLE_BYTES / 3) * 4,
   pattern: "^[A-Za-z0-9+/]*={0,2}$",
 });
-export const signature = Type.String({ pattern: "^[A-Za-z0-9+/]{86}==$" });
+const signature = Type.String({ pattern: "^[A-Za-z0-9+/]{86}==$" });
 
-export const offerSchema = closed({
+const offerSchema = closed({
   sha512: Type.String(),
   plugin: pluginSchema,
   signature: closed({
@@ -63,7 +72,7 @@ export const offerSchema = closed({
   }),
 });
 
-export const verificationSchema = closed({
+const verificationSchema = closed({
   kind: Type.String(),
   name: Type.String(),
   sha512: Type.String(),
@@ -83,7 +92,7 @@ export const verificationSchema = closed({
   ),
 });
 
-export const proofSchema = closed({
+const proofSchema = closed({
   good: Type.Boolean(),
   text: Type.String(),
   comparisons: Type.Array(
@@ -99,11 +108,121 @@ export const proofSchema = closed({
 });
 
 /** Another node's trial result. An `absent` node is not a member now, and runs its own trial when it joins. */
-export const nodeProofSchema = closed({
+const nodeProofSchema = closed({
   node: Type.String(),
   state: Type.Union([Type.Literal("proven"), Type.Literal("refused"), Type.Literal("silent"), Type.Literal("absent")]),
   text: Type.String(),
 });
+
+/** One call with its capability calls; see runtime/plugin-host/calls/recorder.ts. */
+const tracedCallSchema = closed({
+  subject: Type.String(),
+  verb: Type.String(),
+  tookMs: Type.Number({ minimum: 0 }),
+  more: count,
+  outcome: Type.String(),
+  reason: Type.Optional(Type.String()),
+  good: Type.Boolean(),
+  deeds: Type.Array(
+    closed({
+      text: Type.String(),
+      tookMs: Type.Number({ minimum: 0 }),
+      result: Type.Optional(Type.String()),
+      failure: Type.Optional(closed({ denied: Type.Boolean(), text: Type.String() })),
+    }),
+  ),
+  log: Type.Optional(
+    Type.Array(
+      closed({ level: Type.Enum(["debug", "info", "warn", "error"]), text: Type.String(), afterDeeds: count }),
+    ),
+  ),
+});
+
+export const PLUGIN_METHODS = {
+  /** Lists this node's plugins, usable or not. */
+  "plugin-list": { params: closed({}), result: plugins, access: { role: "readOnly", acl: "reads-something" } },
+  /**
+   * Describes the plugins of one name: `ocf:systole:NAME`, `systole:NAME` (fence devices) or NAME; or an installed
+   * agent, `ocf:PROVIDER:TYPE`. Fails with `not-found` if there is none.
+   */
+  "plugin-describe": {
+    params: closed({ name: id }),
+    result: plugins,
+    access: { role: "readOnly", acl: "reads-something" },
+  },
+  /** Scans this node's drop-in directory, and inspects its new files. */
+  "plugin-drop-ins": {
+    params: closed({}),
+    result: closed({ dropIns: Type.Array(DropInSchema) }),
+    access: { role: "readOnly", acl: "reads-all" },
+  },
+  /** Returns the bundle of a drop-in, for `plugin-offer`. Fails with `not-found`. */
+  "plugin-drop-in": {
+    params: closed({ file: Type.String({ maxLength: 8_192 }) }),
+    result: closed({
+      bytes: bundleBytes,
+      source: Type.String(),
+      version: Type.Optional(Type.String()),
+      signatures: texts,
+    }),
+    access: { role: "change", acl: "writes-all" },
+  },
+  /**
+   * Reloads a plugin that this node's configuration lists in `trustedPlugins`. Any other path fails with
+   * `plugin-invalid`.
+   */
+  "plugin-reload": {
+    params: closed({ path: Type.String({ maxLength: 4_096 }) }),
+    result: closed({ kind: Type.Enum(SANDBOXED_KINDS), name: Type.String() }),
+    access: { role: "change", acl: "writes-all" },
+  },
+  /**
+   * Uploads a plugin bundle. The node inspects it, evaluates it without permissions, and stores it. Fails with
+   * `plugin-invalid`.
+   */
+  "plugin-offer": {
+    params: closed({ bytes: bundleBytes, signatures: Type.Array(signature, { maxItems: 16 }) }),
+    result: offerSchema,
+    access: { role: "change", acl: "writes-all", isRefusedWhileStopping: true },
+  },
+  /**
+   * Describes a bundle that was offered, or that the plugin lock names (feature level 6). Fails with `plugin-invalid`.
+   */
+  "plugin-version": { params: closed({ sha512 }), result: plugins, access: { role: "change", acl: "writes-all" } },
+  /** Verifies this node's copy of every agreed plugin: bytes, manifest, approval and signature. */
+  "plugin-verify": {
+    params: closed({}),
+    result: closed({ plugins: Type.Array(verificationSchema) }),
+    access: { role: "readOnly", acl: "reads-all" },
+  },
+  /**
+   * Runs an offered bundle beside the plugin's current version on every member, and compares their results. Changes
+   * nothing.
+   */
+  "plugin-prove": {
+    params: closed({
+      kind: id,
+      name: id,
+      sha512,
+      signatures: Type.Array(signature, { maxItems: 16 }),
+      shadowMs: Type.Integer({ minimum: 0, maximum: MAX_SHADOW_MS }),
+      /** `active` (feature level 6) only asks whether each member has switched to the bundle. */
+      purpose: Type.Optional(Type.Enum(["add", "rollback", "active"])),
+    }),
+    /** `good` covers all nodes; `text` and `comparisons` are this node's. */
+    result: closed({ ...proofSchema.properties, nodes: Type.Array(nodeProofSchema) }),
+    access: { role: "change", acl: "writes-all", isRefusedWhileStopping: true },
+  },
+  /**
+   * Lists a plugin's calls on this node after call number `after`, for `systole dev`. Without `after`, returns only the
+   * current number.
+   */
+  "plugin-calls": {
+    params: closed({ kind: Type.Enum(SANDBOXED_KINDS), name: id, after: Type.Optional(count) }),
+    result: closed({ calls: Type.Array(tracedCallSchema), last: count }),
+    access: { role: "change", acl: "writes-all" },
+  },
+} as const;
 
 /** Compile-time proof that the schemas match the types. */
 export type PluginProofs = [
@@ -111,4 +230,5 @@ export type PluginProofs = [
   Proven<Same<Static<typeof offerSchema>, PluginOffer>>,
   Proven<Same<Static<typeof verificationSchema>, PluginVerification>>,
   Proven<Same<Static<typeof proofSchema>, PluginProof>>,
+  Proven<Same<Static<typeof tracedCallSchema>, TracedCall>>,
 ];

@@ -1,4 +1,4 @@
-// Schema of the control API: every method with its parameters and result. Shared by the server and clients.
+// The table of control methods: the parameters, result and access rules of each. Shared by the server and clients.
 //
 // The protocol is JSON lines on a Unix socket that its owner and the groups of access.ts may open. The server sends
 // `hello` first. Each line from a client is a request, and gets one response line with the same id. A subscribed client
@@ -7,15 +7,13 @@
 // A response may gain optional members: clients ignore unknown ones, and older clients never get them
 // (client-level.ts).
 
-import type { Static, TSchema } from "typebox";
+import type { Static } from "typebox";
 import * as Type from "typebox";
 import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import { recordSchema } from "../../model/availability/record.ts";
-import { SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
 import { Revocation, TokenRecord } from "../../model/records/web-tokens.ts";
-import { type ClusterStatus, ClusterStatusSchema, DropInSchema } from "../../model/status/schema.ts";
+import { type ClusterStatus, ClusterStatusSchema } from "../../model/status/schema.ts";
 import { closed } from "../../model/values/schema.ts";
-import { MAX_SHADOW_MS } from "../../plugin-host/contracts.ts";
 import { activitySchema } from "../peer/activity.ts";
 import { agentRequestSchema } from "../peer/agent-requests.ts";
 import { sha512 } from "../peer/bundle.ts";
@@ -33,28 +31,18 @@ import {
   text,
   versionSchema,
 } from "../peer/kernel.ts";
+import { heardSchema } from "../peer/links.ts";
 import { nodeReportSchema } from "../peer/node-report.ts";
 import { outputQuerySchema, outputsSchema } from "../peer/output.ts";
 import { observationSchema } from "../peer/readiness.ts";
 import { eventSchema, requestOutcomeSchema, serviceRequestSchema } from "../peer/services.ts";
 import type { Immutable } from "../peer/type-equality.ts";
-import { alertTestResultSchema } from "./alert-test.ts";
 import { fencingBoardSchema } from "./fencing-board.ts";
-import { linksSchema } from "./links.ts";
 import { MEMBER_METHODS } from "./members.ts";
-import {
-  bundleBytes,
-  nodeProofSchema,
-  offerSchema,
-  plugins,
-  proofSchema,
-  signature,
-  verificationSchema,
-} from "./plugins.ts";
-import { REMOTE_METHODS } from "./remote-nodes.ts";
+import type { MethodSpec } from "./method.ts";
+import { PLUGIN_METHODS } from "./plugins.ts";
 import { SECRET_METHODS } from "./secrets.ts";
 import { statusSchema } from "./status.ts";
-import { tracedCallSchema } from "./traced-calls.ts";
 
 /** Incremented when a client of the previous version would misread a response. */
 export const API_VERSION = 1;
@@ -114,14 +102,42 @@ const recordedEventSchema = closed({
   recordedBy: Type.Optional(Type.Array(Type.String(), { description: "The nodes in whose history it is." })),
 });
 
+/** For each configured node, what it hears of the others. */
+const linksSchema = closed({
+  transport: Type.String(),
+  nodes: Type.Array(
+    closed({
+      id: Type.Integer(),
+      name: Type.String(),
+      /** One for each link. */
+      addresses: Type.Array(Type.String()),
+      /** `absent`: not in this node's view. `older`: its release cannot tell. `silent`: it did not respond. */
+      state: Type.Enum(["answered", "silent", "older", "absent"]),
+      heard: Type.Optional(heardSchema),
+    }),
+  ),
+});
+
+/** The outcome for one recipient. */
+const alertTestResultSchema = closed({
+  id: Type.String(),
+  path: Type.String(),
+  recipient: Type.Optional(Type.String()),
+  problem: Type.Optional(Type.String()),
+});
+
 export const API = {
   /**
    * Returns this node's raw status, including the CIB. With `pending`, it first asks all members for their pending
    * operations. In the first 2 s of a change of members, it waits until quorum is known.
    */
-  status: { params: closed({ pending: Type.Optional(Type.Boolean()) }), result: statusSchema },
+  status: {
+    params: closed({ pending: Type.Optional(Type.Boolean()) }),
+    result: statusSchema,
+    access: { role: "readOnly", acl: "custom" },
+  },
   /** Returns the cluster status that is derived from `status`, without the CIB. */
-  overview: { params: empty, result: ClusterStatusSchema },
+  overview: { params: empty, result: ClusterStatusSchema, access: { role: "readOnly", acl: "custom" } },
   /**
    * Returns this node's name, the members and whether they have quorum. ACLs demand no role for it. Since feature level
    * 6.
@@ -133,16 +149,20 @@ export const API = {
       nodes: Type.Array(closed({ id: count, name: Type.String(), member: Type.Boolean() })),
       quorate: Type.Boolean(),
     }),
+    // Agents ask for it as the users of their services, which have no role.
+    access: { role: "readOnly", acl: "none" },
   },
   /** Returns the committed CIB, or one section of it. */
   "cib-query": {
     params: closed({ section: Type.Optional(Type.Union([Type.Literal("configuration"), Type.Literal("status")])) }),
     result: closed({ version: versionSchema, element: elementSchema }),
+    access: { role: "readOnly", acl: "custom" },
   },
   /** Lists the latest configuration changes, oldest first, without their patches. */
   "cib-history": {
     params: closed({ limit: Type.Integer({ minimum: 1, maximum: MESSAGE_LIMITS.pastChanges }) }),
     result: closed({ changes: Type.Array(pastChangeSchema) }),
+    access: { role: "readOnly", acl: "reads-all" },
   },
   /**
    * Returns the CIB, without its status section, as it was after that change. Fails with `not-found` beyond the
@@ -151,11 +171,13 @@ export const API = {
   "cib-document": {
     params: closed({ number: count }),
     result: closed({ version: versionSchema, element: elementSchema }),
+    access: { role: "readOnly", acl: "reads-all" },
   },
   /** Returns the cluster's durable state, for a backup. */
   backup: {
     params: empty,
     result: closed({ cluster: Type.String(), primary: Type.Boolean(), snapshot: logSnapshotSchema }),
+    access: { role: "change", acl: "writes-all", reveals: "its secrets" },
   },
   /**
    * Changes the CIB, and responds when the cluster has decided. A repeated request id is never applied twice. A change
@@ -167,11 +189,13 @@ export const API = {
   "cib-change": {
     params: closed({ change: changeRequestSchema, force: Type.Optional(Type.Boolean()) }),
     result: changeOutcomeSchema,
+    access: { role: "change", acl: "custom" },
   },
   /** Says why ACLs would refuse these edits of the caller, if they would. Changes nothing. Since feature level 6. */
   "acl-check": {
     params: closed({ edits: changeRequestSchema.properties.edits }),
     result: closed({ refusal: Type.Optional(Type.String()) }),
+    access: { role: "readOnly", acl: "custom" },
   },
   /** Lists the agents, devices, parameters and operations of a <configuration> that could not run on this node. */
   "cib-check": {
@@ -181,6 +205,7 @@ export const API = {
       plugins: Type.Optional(Type.Array(sha512, { maxItems: 256 })),
     }),
     result: closed({ problems: Type.Array(problemSchema) }),
+    access: { role: "readOnly", acl: "custom" },
   },
   /**
    * Runs one of Pacemaker's tools. All texts are hexadecimal bytes, so that the client needs no JSON library and starts
@@ -195,6 +220,10 @@ export const API = {
       quick: Type.Optional(Type.Boolean()),
     }),
     result: closed({ code: count, out: Type.String(), err: Type.String() }),
+    // Within the node, a tool reads and writes the CIB directly. After a refusal, it runs in the caller's process,
+    // as an ordinary client.
+    // It is allowed while the node stops, because agents call these tools in their stop operation.
+    access: { role: "change", acl: "writes-all" },
   },
   /**
    * Asks the coordinator to fence a node, clean up a resource or set a node attribute. An attribute without dampening
@@ -203,6 +232,7 @@ export const API = {
   request: {
     params: closed({ request: serviceRequestSchema }),
     result: requestOutcomeSchema,
+    access: { role: "change", acl: "custom", isRefusedWhileStopping: true },
   },
   /**
    * Runs an operator action or a veto on the instance on that node. A veto with the outcome "done" allows the
@@ -211,6 +241,7 @@ export const API = {
   "agent-request": {
     params: closed({ ...agentRequestSchema.properties, node: id, who: text }),
     result: requestOutcomeSchema,
+    access: { role: "change", acl: "custom" },
   },
   /**
    * Returns a page of the output of each of these resources on one node; to continue, pass the cursors back. Instances
@@ -220,113 +251,63 @@ export const API = {
   "resource-output": {
     params: closed({ ...outputQuerySchema.properties, node: id }),
     result: closed({ state: Type.Enum(["answered", "silent", "older", "absent"]), outputs: outputsSchema }),
+    // The output may contain secrets and personal data.
+    access: { role: "change", acl: "custom", reveals: "the output of a service" },
   },
-  /** Lists this node's plugins, usable or not. */
-  "plugin-list": { params: empty, result: plugins },
-  /**
-   * Describes the plugins of one name: `ocf:systole:NAME`, `systole:NAME` (fence devices) or NAME; or an installed
-   * agent, `ocf:PROVIDER:TYPE`. Fails with `not-found` if there is none.
-   */
-  "plugin-describe": { params: closed({ name: id }), result: plugins },
-  /** Scans this node's drop-in directory, and inspects its new files. */
-  "plugin-drop-ins": { params: empty, result: closed({ dropIns: Type.Array(DropInSchema) }) },
-  /** Returns the bundle of a drop-in, for `plugin-offer`. Fails with `not-found`. */
-  "plugin-drop-in": {
-    params: closed({ file: Type.String({ maxLength: 8_192 }) }),
-    result: closed({
-      bytes: bundleBytes,
-      source: Type.String(),
-      version: Type.Optional(Type.String()),
-      signatures: texts,
-    }),
-  },
-  /**
-   * Reloads a plugin that this node's configuration lists in `trustedPlugins`. Any other path fails with
-   * `plugin-invalid`.
-   */
-  "plugin-reload": {
-    params: closed({ path: Type.String({ maxLength: 4_096 }) }),
-    result: closed({ kind: Type.Enum(SANDBOXED_KINDS), name: Type.String() }),
-  },
-  /**
-   * Uploads a plugin bundle. The node inspects it, evaluates it without permissions, and stores it. Fails with
-   * `plugin-invalid`.
-   */
-  "plugin-offer": {
-    params: closed({ bytes: bundleBytes, signatures: Type.Array(signature, { maxItems: 16 }) }),
-    result: offerSchema,
-  },
-  /**
-   * Describes a bundle that was offered, or that the plugin lock names (feature level 6). Fails with `plugin-invalid`.
-   */
-  "plugin-version": { params: closed({ sha512 }), result: plugins },
-  /** Verifies this node's copy of every agreed plugin: bytes, manifest, approval and signature. */
-  "plugin-verify": { params: empty, result: closed({ plugins: Type.Array(verificationSchema) }) },
-  /**
-   * Runs an offered bundle beside the plugin's current version on every member, and compares their results. Changes
-   * nothing.
-   */
-  "plugin-prove": {
-    params: closed({
-      kind: id,
-      name: id,
-      sha512,
-      signatures: Type.Array(signature, { maxItems: 16 }),
-      shadowMs: Type.Integer({ minimum: 0, maximum: MAX_SHADOW_MS }),
-      /**
-       * If set, members of an older release are skipped. `active` (feature level 6) only asks whether each member has
-       * switched to the bundle.
-       */
-      purpose: Type.Optional(Type.Enum(["add", "rollback", "active"])),
-    }),
-    /** `good` covers all nodes; `text` and `comparisons` are this node's. */
-    result: closed({ ...proofSchema.properties, nodes: Type.Array(nodeProofSchema) }),
-  },
-  /**
-   * Lists a plugin's calls on this node after call number `after`, for `systole dev`. Without `after`, returns only the
-   * current number.
-   */
-  "plugin-calls": {
-    params: closed({ kind: Type.Enum(SANDBOXED_KINDS), name: id, after: Type.Optional(count) }),
-    result: closed({ calls: Type.Array(tracedCallSchema), last: count }),
-  },
+  ...PLUGIN_METHODS,
   /** Explains where a resource is placed. Fails with `not-found` if the plan does not place it. */
   why: {
     params: closed({ resource: id }),
     result: closed({ placements: Type.Array(placementSchema), standing: Type.Optional(quorumStateSchema) }),
+    access: { role: "readOnly", acl: "reads-all" },
   },
   /** Searches the event history of all members. `silent` lists those that did not respond. */
   events: {
     params: eventQuerySchema,
     result: closed({ events: Type.Array(recordedEventSchema), silent: Type.Array(Type.String()) }),
+    access: { role: "readOnly", acl: "custom" },
   },
   /** Sends a test from this node to all recipients of an alert, or to one. */
   "alert-test": {
     params: closed({ id }),
     result: closed({ sent: Type.Array(alertTestResultSchema) }),
+    access: { role: "change", acl: "writes-all" },
   },
   /** Has every member read every node's power state through every fence device. Never switches power. */
-  fencing: { params: closed({}), result: fencingBoardSchema },
+  fencing: { params: closed({}), result: fencingBoardSchema, access: { role: "readOnly", acl: "reads-all" } },
   /**
    * Asks every member for what only it knows about a failover: its arbiter, its fence devices and its clock. Leaves out
    * those that are silent or too old.
    */
-  observations: { params: empty, result: closed({ observations: Type.Array(observationSchema) }) },
+  observations: {
+    params: empty,
+    result: closed({ observations: Type.Array(observationSchema) }),
+    access: { role: "readOnly", acl: "reads-all" },
+  },
   /** Returns the outages of each service and their incidents, from this time on. Since feature level 6. */
-  availability: { params: closed({ sinceEpochMs: Type.Number({ minimum: 0 }) }), result: recordSchema },
+  availability: {
+    params: closed({ sinceEpochMs: Type.Number({ minimum: 0 }) }),
+    result: recordSchema,
+    access: { role: "readOnly", acl: "reads-all" },
+  },
   /** Asks every member when it last heard each other node on each link. */
-  links: { params: empty, result: linksSchema },
+  links: { params: empty, result: linksSchema, access: { role: "readOnly", acl: "reads-all" } },
   /**
    * Asks the coordinator for its transition and its pending operations. `activity` is absent if it is silent or of an
    * earlier release.
    */
-  activity: { params: empty, result: closed({ activity: Type.Optional(activitySchema) }) },
+  activity: {
+    params: empty,
+    result: closed({ activity: Type.Optional(activitySchema) }),
+    access: { role: "readOnly", acl: "custom" },
+  },
   /**
    * Returns the hashes of the web console's tokens, and the revocations. Without `hasQuorum`, they may be out of date.
    */
   "web-tokens": {
     params: empty,
     result: closed({ tokens: Type.Array(TokenRecord), revocations: Type.Array(Revocation), hasQuorum: Type.Boolean() }),
+    access: { role: "change", acl: "writes-all", reveals: "the tokens of the web console" },
   },
   /**
    * Makes this connection read-only, so that later responses are redacted. Used for reports. With `keepOutput` (feature
@@ -335,6 +316,7 @@ export const API = {
   "look-only": {
     params: closed({ keepOutput: Type.Optional(Type.Boolean()) }),
     result: closed({ accepted: Type.Literal(true) }),
+    access: { role: "readOnly", acl: "none" },
   },
   /**
    * Subjects this connection to the ACLs of another user, such as the holder of a console token. It never widens
@@ -343,29 +325,33 @@ export const API = {
   "act-as": {
     params: closed({ user: Type.String({ minLength: 1, maxLength: 1_024 }) }),
     result: closed({ accepted: Type.Literal(true) }),
+    access: { role: "readOnly", acl: "none" },
   },
   /** Subscribes this connection to pushes. Returns the last `recent` events, oldest first. */
   subscribe: {
     params: closed({ recent: Type.Integer({ minimum: 0, maximum: API_LIMITS.recentEvents }) }),
     result: closed({ events: Type.Array(eventSchema) }),
+    access: { role: "readOnly", acl: "none" },
   },
   /** Runs the health check on every member. `answer` is absent for a node that did not respond. */
   checkup: {
     params: empty,
     result: closed({ nodes: Type.Array(healthCheckSchema) }),
+    access: { role: "readOnly", acl: "reads-all" },
   },
   ...MEMBER_METHODS,
   ...SECRET_METHODS,
-  ...REMOTE_METHODS,
   /** Collects the redacted node report of every member. `files` is absent for a node that did not respond. */
   accounts: {
     params: empty,
     result: closed({ nodes: Type.Array(closed({ node: Type.String(), files: Type.Optional(nodeReportSchema) })) }),
+    access: { role: "readOnly", acl: "reads-all" },
   },
   /** Lets the cluster start although no majority of stores is intact (`systole cib recover --accept-loss`). */
   "start-override": {
     params: closed({ who: text }),
     result: closed({ accepted: Type.Literal(true) }),
+    access: { role: "change", acl: "writes-all" },
   },
   /**
    * Stops this node: its resources move away, it leaves the view, and its process exits. Responds at once; the
@@ -374,8 +360,9 @@ export const API = {
   shutdown: {
     params: closed({ who: text }),
     result: closed({ accepted: Type.Literal(true) }),
+    access: { role: "change", acl: "writes-all" },
   },
-} as const satisfies Readonly<Record<string, { readonly params: TSchema; readonly result: TSchema }>>;
+} as const satisfies Readonly<Record<string, MethodSpec>>;
 
 export type ApiMethod = keyof typeof API;
 

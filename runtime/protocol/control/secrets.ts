@@ -26,6 +26,7 @@ export const SECRET_METHODS = {
   "secret-set": {
     params: closed({ who: text, name: secretNameSchema, value: secretValueSchema }),
     result: confirmationsSchema,
+    access: { role: "change", acl: "writes-all", isRefusedWhileStopping: true },
   },
   /**
    * Reads this node's copy of the current value. Fails with `not-found` if the secret is not set, or if no member has
@@ -34,6 +35,7 @@ export const SECRET_METHODS = {
   "secret-get": {
     params: closed({ who: text, name: secretNameSchema }),
     result: closed({ value: secretValueSchema }),
+    access: { role: "change", acl: "writes-all", reveals: "a secret" },
   },
   /**
    * Deletes a secret. Without `force`, fails with `needed` while the configuration refers to it. `confirmed` lists the
@@ -42,6 +44,7 @@ export const SECRET_METHODS = {
   "secret-delete": {
     params: closed({ who: text, name: secretNameSchema, force: Type.Optional(Type.Boolean()) }),
     result: confirmationsSchema,
+    access: { role: "change", acl: "writes-all", isRefusedWhileStopping: true },
   },
   /**
    * Lists the secrets, without their values. One that the configuration refers to, but that is not set, has no
@@ -51,5 +54,6 @@ export const SECRET_METHODS = {
   "secret-list": {
     params: closed({}),
     result: closed({ secrets: Type.Array(listedSecretSchema), hasQuorum: Type.Boolean() }),
+    access: { role: "change", acl: "writes-all", reveals: "which secrets the nodes store" },
   },
 } as const;

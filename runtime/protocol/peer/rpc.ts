@@ -39,17 +39,12 @@ interface MethodSpec {
   readonly result: TProperties;
   /** Added to the duration that the request itself names, if any. */
   readonly timeoutMs: number;
-  /**
-   * Changes nothing and may be open to read-only users, so its failure must not end the node. Unknown at feature level
-   * 1.
-   */
+  /** Changes nothing and may be open to read-only users, so its failure must not end the node. */
   readonly isDiagnostic?: true;
 }
 
 const METHODS = {
-  /**
-   * Runs an operator action or a veto. With `remote`, which needs feature level 6, on a remote node that the peer owns.
-   */
+  /** Runs an operator action or a veto. With `remote`, on a remote node that the peer owns. */
   agent: {
     params: { question: agentRequestSchema, remote: Type.Optional(cibName) },
     result: { outcome: peerRequestOutcomeSchema },
@@ -61,14 +56,9 @@ const METHODS = {
   proof: { params: trialSchema.properties, result: { good: Type.Boolean(), text }, timeoutMs: 45_000 },
   /** Takes one step of a settings change: writes and syncs a small file, perhaps on a busy disk. */
   settings: { params: { step: settingsStepSchema }, result: { problem: Type.Optional(text) }, timeoutMs: 15_000 },
-  /**
-   * Stores a revision of a secret before its record is committed: writes and syncs a small file. Needs feature level 6.
-   */
+  /** Stores a revision of a secret before its record is committed: writes and syncs a small file. */
   stage: { params: { secret: secretSchema }, result: { problem: Type.Optional(text) }, timeoutMs: 15_000 },
-  /**
-   * Fetches some of these revisions of secrets. The timeout is short, because an operation may wait for it. Needs
-   * feature level 6.
-   */
+  /** Fetches some of these revisions of secrets. The timeout is short, because an operation may wait for it. */
   secrets: {
     params: { revisions: Type.Array(revisionSchema) },
     result: { secrets: Type.Array(secretSchema, { maxItems: SECRETS_PER_RESPONSE }) },
@@ -76,7 +66,7 @@ const METHODS = {
   },
   /**
    * Lists the secrets whose current revision is on the peer's disk, and those of which it has only others, once its
-   * configuration has this version. Needs feature level 6.
+   * configuration has this version.
    */
   holdings: {
     params: { version: versionSchema },
@@ -91,7 +81,7 @@ const METHODS = {
     timeoutMs: 5_000,
     isDiagnostic: true,
   },
-  /** Reads the power state of all nodes. Early builds send neither `self` nor `known`. */
+  /** Reads the power state of all nodes. `self` and `known` travel in a message of their own. */
   powers: {
     params: {},
     result: {
@@ -115,10 +105,7 @@ const METHODS = {
     timeoutMs: 15_000,
     isDiagnostic: true,
   },
-  /**
-   * Lists the resources with a pending operation, and the version of the CIB that has all other results. Needs feature
-   * level 5.
-   */
+  /** Lists the resources with a pending operation, and the version of the CIB that has all other results. */
   pending: {
     params: {},
     result: { resources: Type.Array(text, { maxItems: 65_536 }), version: versionSchema },
@@ -127,38 +114,32 @@ const METHODS = {
   },
   /**
    * Tells what the coordinator is doing. The timeout is short, because a live view waits for it while the coordinator
-   * fails. Needs feature level 6.
+   * fails.
    */
   activity: { params: {}, result: activitySchema.properties, timeoutMs: 300, isDiagnostic: true },
-  /** Tells when each peer was last heard on each link. Needs feature level 5. */
+  /** Tells when each peer was last heard on each link. */
   links: { params: {}, result: heardSchema.properties, timeoutMs: 2_000, isDiagnostic: true },
-  /**
-   * Reads the output of services. The timeout covers a log file and a secret on file systems that hang. Needs feature
-   * level 6.
-   */
+  /** Reads the output of services. The timeout covers a log file and a secret on file systems that hang. */
   output: {
     params: { query: outputQuerySchema },
     result: { outputs: outputsSchema },
     timeoutMs: 10_000,
     isDiagnostic: true,
   },
-  /**
-   * Relays `output` to a remote node that the peer owns. The result is empty if that does not respond. Needs feature
-   * level 6.
-   */
+  /** Relays `output` to a remote node that the peer owns. The result is empty if that does not respond. */
   remoteOutput: {
     params: { node: cibName, query: outputQuerySchema },
     result: { outputs: Type.Optional(outputsSchema) },
     timeoutMs: 10_000 + TRANSIT_MS,
     isDiagnostic: true,
   },
-  /** Relays `proof` to a remote node. The result is empty if the peer does not own it. Needs feature level 6. */
+  /** Relays `proof` to a remote node. The result is empty if the peer does not own it. */
   remoteProof: {
     params: { node: cibName, trial: trialSchema },
     result: { proof: Type.Optional(closed({ good: Type.Boolean(), text })) },
     timeoutMs: 45_000 + TRANSIT_MS,
   },
-  /** Tells what the peer knows for the readiness assessment, with its latest power readings. Needs feature level 6. */
+  /** Tells what the peer knows for the readiness assessment, with its latest power readings. */
   observation: {
     params: {},
     result: {
@@ -171,14 +152,11 @@ const METHODS = {
     timeoutMs: 2_000,
     isDiagnostic: true,
   },
-  /** Delivers the readiness assessment. Needs feature level 6. */
+  /** Delivers the readiness assessment. */
   readiness: { params: publicationSchema.properties, result: {}, timeoutMs: 2_000, isDiagnostic: true },
-  /** Asks the node that assesses readiness to poll the members now. Needs feature level 6. */
+  /** Asks the node that assesses readiness to poll the members now. */
   reassess: { params: {}, result: {}, timeoutMs: 2_000, isDiagnostic: true },
-  /**
-   * Delivers new marks of the availability record. With a digest, it fetches those that the sender may lack. Needs
-   * feature level 6.
-   */
+  /** Delivers new marks of the availability record. With a digest, it fetches those that the sender may lack. */
   marks: {
     params: { marks: Type.Array(markSchema), digest: Type.Optional(Type.Record(Type.String(), Type.Number())) },
     result: { marks: Type.Array(markSchema) },
@@ -211,7 +189,7 @@ export const rpcMessageSchemas = [
   message("bundle-given", { sha512, bytes: bundleSchema }),
   message("bundle-missing", { sha512 }),
   message("proof-wanted", { wish: closed({ request, ...trialSchema.properties }) }),
-  // Sent before the readings and apart from them, because early builds drop this message and accept the other.
+  // Sent before the readings and apart from them, as released.
   message("machines-given", { request, self: machineSchema, known: knownMachinesSchema }),
   message("powers-given", { request, readings: powerReadingsSchema }),
 ];

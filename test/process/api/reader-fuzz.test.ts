@@ -4,7 +4,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { ROLES } from "../../../runtime/api/access.ts";
 import { type Connection, connectApi } from "../../../runtime/client/connection.ts";
 import { SystoleError } from "../../../runtime/os/errors.ts";
 import { isMethod, isParams } from "../../../runtime/protocol/control/request-line.ts";
@@ -51,7 +50,7 @@ test("a node survives every method with extreme input from a reader, and stays a
   t.after(() => reader.close());
   await reader.call("look-only", {});
   for (const method of METHODS.filter((one) => one !== "act-as")) {
-    const isAllowed = ROLES[method] === "readOnly";
+    const isAllowed = API[method].access.role === "readOnly";
     const samples = fc.sample(extremeValues(API[method].params), { seed: 28, numRuns: isAllowed ? REQUESTS : 3 });
     const distinct = new Map(samples.map((params) => [JSON.stringify(params), params]));
     const outcomes = new Set<string>();

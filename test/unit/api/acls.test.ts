@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { ROLES } from "../../../runtime/api/access.ts";
 import { AclGate, allowsMetrics, type Identity } from "../../../runtime/api/acl/gate.ts";
 import type { Call } from "../../../runtime/api/acl/limited.ts";
 import { type ApiHandlers, openApiServer } from "../../../runtime/api/server.ts";
@@ -20,6 +19,7 @@ import { type MoveOptions, moveEdits } from "../../../runtime/model/edits/move.t
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { processContext } from "../../../runtime/pacemaker-tools/process-context.ts";
 import { isMethod } from "../../../runtime/protocol/control/request-line.ts";
+import { API } from "../../../runtime/protocol/control/schema.ts";
 import type { ClusterEvent } from "../../../runtime/services/messages.ts";
 import { FakeNode } from "../cli/fake-node.ts";
 import { cibForAnn, role, sampleCib } from "../model/acl/sample.ts";
@@ -50,8 +50,13 @@ test("acting as another user never widens access", async () => {
 
 test("a request that is about no resource needs write access to everything", async () => {
   const gate = new AclGate({ cib: withTag(cibForAnn('read xpath="/cib"', 'write xpath="//resources"')) });
-  for (const method of Object.keys(ROLES).filter(isMethod)) {
-    if (method === "subscribe" || method === "look-only" || method === "act-as" || ROLES[method] === "readOnly")
+  for (const method of Object.keys(API).filter(isMethod)) {
+    if (
+      method === "subscribe" ||
+      method === "look-only" ||
+      method === "act-as" ||
+      API[method].access.role === "readOnly"
+    )
       continue;
     if (["cib-change", "request", "agent-request", "resource-output"].includes(method)) continue;
     await assert.rejects(gate.call(identity("ann"), method, {}, RUNS), { code: "not-allowed" }, method);

@@ -8,12 +8,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import fc from "fast-check";
-import { type ApiHandlers, openApiServer } from "../../../runtime/api/server.ts";
+import { openApiServer } from "../../../runtime/api/server.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { EventLog } from "../../../runtime/node/events/event-log.ts";
 import { type ErrorCode, SystoleError } from "../../../runtime/os/errors.ts";
 import { API_LIMITS, API_VERSION, type ApiResult, type Push } from "../../../runtime/protocol/control/schema.ts";
 import type { ClusterEvent } from "../../../runtime/services/messages.ts";
+import { stubHandlers } from "./stub-handlers.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-api-"));
 after(() => rmSync(directory, { recursive: true }));
@@ -21,63 +22,17 @@ let created = 0;
 
 const event = (text: string): ClusterEvent => ({ epochMs: 1, kind: "note", code: "x", text, severity: "info" });
 
-const handlers: ApiHandlers = {
+const handlers = stubHandlers({
   status: () => {
     throw new SystoleError("stopping", "not now");
   },
-  membership: () => ({ name: "n1", nodes: [], quorate: true }),
-  overview: () => new Promise(() => {}),
   "cib-query": () => ({
     version: { adminEpoch: 0, epoch: 1, numUpdates: 2 },
     element: { name: "cib", attributes: { epoch: "1" }, children: [] },
   }),
   "cib-change": ({ change }) => ({ outcome: "refused", code: "no", reason: `${change.id} by ${change.who}` }),
-  "cib-history": () => ({ changes: [] }),
-  "cib-document": () => {
-    throw new SystoleError("not-found", "no such change");
-  },
-  backup: () => {
-    throw new SystoleError("stopping", "not now");
-  },
   request: () => new Promise(() => {}),
-  "agent-request": () => ({ outcome: "done", text: "" }),
-  "plugin-list": () => ({ plugins: [] }),
-  "plugin-describe": () => ({ plugins: [] }),
-  "plugin-offer": () => {
-    throw new SystoleError("plugin-invalid", "no such plugin");
-  },
-  "plugin-drop-ins": () => ({ dropIns: [] }),
-  "plugin-drop-in": () => ({ bytes: "", source: "", signatures: [] }),
-  "plugin-reload": () => ({ kind: "resource-agent", name: "" }),
-  "plugin-verify": () => ({ plugins: [] }),
-  "plugin-calls": () => ({ calls: [], last: 0 }),
-  "plugin-prove": () => ({ good: true, text: "", comparisons: [], nodes: [] }),
-  "cib-check": () => ({ problems: [] }),
-  why: () => ({ placements: [] }),
-  events: () => ({ events: [], silent: [] }),
-  checkup: () => ({ nodes: [] }),
-  links: () => ({ transport: "udp", nodes: [] }),
-  "alert-test": () => ({ sent: [] }),
-  "acl-check": () => ({}),
-  accounts: () => ({ nodes: [] }),
-  fencing: () => ({ nodes: [], readers: [], silent: [] }),
-  "cluster-tool": () => ({ code: 0, out: "", err: "" }),
-  "start-override": () => ({ accepted: true }),
-  invite: () => ({ token: "", untilEpochMs: 0 }),
-  "secret-set": () => ({ confirmed: [], unconfirmed: [] }),
-  "secret-get": () => ({ value: "x" }),
-  "secret-delete": () => ({ confirmed: [], unconfirmed: [] }),
-  "secret-list": () => ({ secrets: [], hasQuorum: true }),
-  "member-list": () => ({ nodes: [] }),
-  "member-add": () => ({ id: 4, nodes: [], absent: [] }),
-  "member-address": () => ({ nodes: [], absent: [], pending: [], awaited: [] }),
-  "member-replace": () => ({ token: "", untilEpochMs: 0 }),
-  "member-remove": () => ({ nodes: [], absent: [] }),
-  "key-change": () => ({ fingerprint: "", nodes: [] }),
-  "remote-invite": () => ({ token: "", untilEpochMs: 0 }),
-  "remote-revoke": () => ({ changed: false }),
-  shutdown: () => ({ accepted: true }),
-};
+});
 
 async function serve(t: TestContext) {
   const path = join(directory, `${++created}.sock`);

@@ -35,6 +35,7 @@ import { bundledManifest } from "../../../runtime/plugin-host/catalogue/bundled.
 import { checkUse } from "../../../runtime/plugin-host/catalogue/use-check.ts";
 import type { ApiParams, ApiResult, StatusReport } from "../../../runtime/protocol/control/schema.ts";
 import { attributeEdit } from "../../../runtime/services/attributes/edits.ts";
+import { stubHandlers } from "../api/stub-handlers.ts";
 import { FakePlugins } from "./fake-plugins.ts";
 
 /** Noon, so that no text depends on the day of the test. */
@@ -279,7 +280,7 @@ export class FakeNode {
   }
 
   handlers(): ApiHandlers {
-    return {
+    return stubHandlers({
       status: () => this.editStatus(this.#status()),
       membership: () => membershipOf(this.#status()),
       overview: () => this.editOverview(statusOfReport(this.#status())),
@@ -287,7 +288,6 @@ export class FakeNode {
       "cib-history": ({ limit }) => ({ changes: historyOf(this, limit) }),
       "cib-document": ({ number }) => documentAt(this, number),
       backup: () => ({ cluster: "shop", primary: true, snapshot: this.stored }),
-      "acl-check": () => ({}),
       "cib-change": ({ change }) => this.#change(change),
       request: ({ request }) => {
         this.requests.push(request);
@@ -316,7 +316,6 @@ export class FakeNode {
       },
       "plugin-offer": (params) => this.plugins.offer(params),
       "plugin-version": ({ sha512 }) => ({ plugins: this.plugins.described.filter(({ file }) => file === sha512) }),
-      "plugin-drop-ins": () => ({ dropIns: [] }),
       "plugin-drop-in": () => Promise.reject(new Error("The fake node has no drop-ins.")),
       "plugin-reload": () => Promise.reject(new Error("The fake node trusts no plugin.")),
       "plugin-verify": () => this.plugins.verify(this.cib),
@@ -333,39 +332,25 @@ export class FakeNode {
           .slice(-question.limit);
         return { events, silent: ["n3"] };
       },
-      activity: () => ({}),
       "web-tokens": () => ({ ...webTokens(this.cib), hasQuorum: true }),
-      why: () => ({ placements: [] }),
-      observations: () => ({ observations: [] }),
       availability: ({ sinceEpochMs }) => recordSince(this.record, sinceEpochMs),
       links: () => ({ transport: "udp", nodes: [] }),
       checkup: () => ({ nodes: HEALTH_CHECKS }),
       "alert-test": async ({ id }) => ({ sent: await testAlert({ host: this, ...ALERTING }, id) }),
       accounts: () => ({ nodes: [{ node: "n1", files: [{ name: "log.txt", text: "started\n" }] }, { node: "n2" }] }),
       fencing: () => fencingBoard(NODES, POWER_VIEWS, this.cib),
-      "cluster-tool": () => ({ code: 0, out: "", err: "" }),
       "start-override": ({ who }) => {
         this.requests.push({ request: "start-override", who });
         return { accepted: true };
       },
-      invite: () => ({ token: "", untilEpochMs: 0 }),
-      "secret-set": () => ({ confirmed: [], unconfirmed: [] }),
       "secret-get": () => ({ value: "x" }),
-      "secret-delete": () => ({ confirmed: [], unconfirmed: [] }),
       "secret-list": () => ({ secrets: [], hasQuorum: true }),
-      "member-list": () => ({ nodes: [] }),
       "member-add": () => ({ id: 4, nodes: [], absent: [] }),
-      "member-address": () => ({ nodes: [], absent: [], pending: [], awaited: [] }),
-      "member-replace": () => ({ token: "", untilEpochMs: 0 }),
-      "member-remove": () => ({ nodes: [], absent: [] }),
-      "key-change": () => ({ fingerprint: "", nodes: [] }),
-      "remote-invite": () => ({ token: "", untilEpochMs: 0 }),
-      "remote-revoke": () => ({ changed: false }),
       shutdown: () => {
         setImmediate(() => void this.#close());
         return { accepted: true };
       },
-    };
+    });
   }
 
   #change(change: ChangeRequest): ChangeOutcome {

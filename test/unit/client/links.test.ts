@@ -5,23 +5,20 @@ import { collectLinks, serveLinks } from "../../../runtime/node/rpc/links.ts";
 import { PeerRpc } from "../../../runtime/node/rpc/peer-rpc.ts";
 
 const NODES = [1, 2, 3].map((id) => ({ id, name: `n${id}`, links: [{ address: `192.0.2.${id}`, port: 7405 }] }));
-/** n2 runs an older release, and n3 is no member. */
-const MEMBERS = [
-  { id: 1, featureLevel: 5 },
-  { id: 2, featureLevel: 4 },
-];
 
 /** What n1 collects, when it has heard each peer these times ago. */
 async function collect(silencesMs: readonly (number | undefined)[], downLinks: readonly number[] = []) {
-  const send = () => assert.fail("an older node is not asked");
-  const rpc = new PeerRpc({ self: 1, send, members: () => MEMBERS, onError: send });
+  // n2 is silent, and n3 is no member.
+  const rpc = new PeerRpc({ self: 1, send: () => assert.fail(), members: () => [], onError: () => assert.fail() });
+  const call: PeerRpc["call"] = async (node, method, params) =>
+    node === 1 ? await rpc.call(node, method, params) : undefined;
   const counters = { longestSilenceMs: 0, sent: 0, received: 0, dropped: {}, lastDrop: undefined };
   const links = silencesMs.map((silenceMs) => ({ address: "", silenceMs }));
   serveLinks(rpc, async () => ({
     downLinks,
     peers: [2, 3].map((number) => ({ number, name: `n${number}`, links, ...counters })),
   }));
-  return collectLinks(rpc, NODES, MEMBERS);
+  return collectLinks({ call, members: [1, 2] }, NODES);
 }
 
 async function statesOf(...args: Parameters<typeof collect>) {
@@ -29,10 +26,10 @@ async function statesOf(...args: Parameters<typeof collect>) {
   return own?.hears.map(({ links }) => links.map(({ state }) => state).join(" "));
 }
 
-test("the view of an older or absent node is unknown", async () => {
+test("the view of a silent or absent node is unknown", async () => {
   const { nodes } = linksOf({ transport: "udp", nodes: await collect([10]) });
   const answers = nodes.map(({ state, hears }) => `${state} ${hears.length}`);
-  assert.deepEqual(answers, ["answered 2", "older 0", "absent 0"]);
+  assert.deepEqual(answers, ["answered 2", "silent 0", "absent 0"]);
 });
 
 test("only the link to a member is up or lost", async () => {

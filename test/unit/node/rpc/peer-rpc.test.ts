@@ -1,4 +1,4 @@
-// Calls between nodes: timeouts, old peers, invalid and stale responses, failing handlers.
+// Calls between nodes: timeouts, invalid and stale responses, failing handlers.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -21,12 +21,6 @@ test("callAll returns every member by id, and an invalid response counts as none
       { from: 4, result: undefined },
     ]);
   }
-});
-
-test("a peer of feature level 1 gets no diagnostic request", async () => {
-  const { node, sent } = rpcNetwork(2, { levelOf: (id) => (id === 2 ? 1 : 5) });
-  assert.equal(await node(1).call(2, "account", {}), undefined);
-  assert.deepEqual(sent, []);
 });
 
 test("a response to an earlier incarnation, or from another node, is dropped", async () => {

@@ -51,7 +51,7 @@ test("an unresponsive member times out, and is distinguished from one that refus
   t.mock.timers.tick(45_000 + REQUEST.shadowMs);
   const [second, third] = (await pending) ?? [];
   assert.equal(second?.state, "silent");
-  assert.match(second.text, /^it did not report within 46 s whether it can run the new version; it is busy, offline,/);
+  assert.match(second.text, /^it did not report within 46 s whether it can run the new version; it is busy or offline/);
   assert.equal(third?.state, "proven");
 });
 

@@ -1,0 +1,102 @@
+// Builds this node's raw status, without redaction.
+
+import type { QuorumState } from "../kernel/messages.ts";
+import { given } from "../kernel/objects.ts";
+import { effectiveQuorum } from "../kernel/quorum/effective.ts";
+import { leftBehind } from "../model/status/left-behind.ts";
+import type { NodeConfig } from "../node/config/config.ts";
+import { detectionAdvice } from "../node/network/silence-history.ts";
+import type { NetworkLink } from "../node/network/worker-link.ts";
+import type { PeerReport, TransportReport } from "../node/network/worker-protocol.ts";
+import type { NodeHost } from "../node/node-host.ts";
+import { changedAt } from "../node/store/history.ts";
+import { epochMs, nowMs, runClock } from "../os/clock.ts";
+import { grantedPriority } from "../os/scheduling-priority.ts";
+import { localZone } from "../os/time-zone.ts";
+import type { PluginHost } from "../plugin-host/contracts.ts";
+import type { StatusReport } from "../protocol/control/schema.ts";
+import type { ArbiterStatus } from "../services/arbiter/monitor.ts";
+import { quorumUnder, recountVotes } from "../services/validation.ts";
+
+export interface StatusDeps {
+  readonly host: NodeHost;
+  readonly plugins: PluginHost;
+  readonly network: NetworkLink;
+  readonly config: NodeConfig;
+  readonly identity: StatusReport["node"];
+}
+
+export function statusOf(deps: StatusDeps, report: TransportReport): StatusReport {
+  const { host, plugins, config, identity } = deps;
+  const { standing, transition, heldSinceMs } = host;
+  const atMs = nowMs();
+  const runMs = runClock.nowMs();
+  const silences = report.peers.map((peer) => peer.longestSilenceMs);
+  // A backend with its own membership has its own timeouts.
+  const advice = deps.network.takesPeers ? detectionAdvice(silences, config.detectionTimeoutMs) : undefined;
+  const links = config.self.links.map(({ address, port }) => `${address} port ${port}`);
+  const downLinks = links.filter((_, link) => report.downLinks?.includes(link));
+  const precedenceProblem = config.warnWithoutPriority ? grantedPriority()?.problem : undefined;
+  const rules = effectiveQuorum(quorumUnder(host.cib, config.quorum), standing?.view);
+  const { quorumVotes, twoNode, waitForAll, tieBreaker } = rules;
+
+  return {
+    cluster: config.cluster,
+    node: identity,
+    epochMs: epochMs(),
+    nodes: config.nodes.map(({ id, name, votes }) => ({ id, name, votes })),
+    ...given({ standing: standing && withDroppedPeers(recountVotes(standing, host.cib, config.quorum), report.peers) }),
+    quorum: { neededVotes: quorumVotes, twoNode, waitForAll, autoTieBreaker: tieBreaker !== undefined },
+    ...(deps.network.takesPeers ? { detectionTimeoutMs: config.detectionTimeoutMs } : {}),
+    cib: host.cib,
+    changedAt: changedAt(
+      host,
+      leftBehind(host.cib, epochMs(), localZone).flatMap(({ element }) => element ?? []),
+    ),
+    transport: {
+      name: config.transport.name,
+      links,
+      ...(downLinks.length === 0 ? {} : { downLinks }),
+      peers: report.peers.map(({ number, name, links, sent, received, dropped, lastDrop }) => ({
+        id: number,
+        name,
+        links: links.map(({ address, silenceMs }) => ({ address, ...given({ silenceMs }) })),
+        sent,
+        received,
+        dropped,
+        ...given({ lastDrop }),
+      })),
+    },
+    inFlight: plugins.inFlight(),
+    plugins: plugins.status(),
+    operations: host.operations.map(({ what, sinceMs }) => ({ what, sinceMs: Math.max(0, runMs - sinceMs) })),
+    ...given({ transition }),
+    fencingHistory: host.fencingHistory,
+    acceptsLoss: config.quorum.acceptLoss,
+    alertProblems: host.alertProblems,
+    fencingProblems: host.fencingProblems,
+    ...given({ arbiter: host.arbiter && withoutProgress(host.arbiter), precedenceProblem, advice }),
+    ...(heldSinceMs === undefined ? {} : { heldSinceMs: Math.max(0, atMs - heldSinceMs) }),
+    longestLagMs: Math.max(0, host.longestLagMs),
+    stateDirectory: config.stateDirectory,
+    stopping: host.stopping,
+  };
+}
+
+function withoutProgress({ isChecking: _isChecking, checkedMs: _checkedMs, ...status }: ArbiterStatus): ArbiterStatus {
+  return status;
+}
+
+/**
+ * Replaces the reason if a peer has recently sent only datagrams with another key, as after this node's removal and a
+ * key change. The usual advice, to continue without that peer, would be wrong then.
+ */
+function withDroppedPeers(quorumState: QuorumState, peers: readonly PeerReport[]): QuorumState {
+  const running = peers.filter(
+    ({ received, dropped, lastDrop }) => received === 0 && "wrong-key" in dropped && lastDrop,
+  );
+  if (quorumState.primary || running.length === 0) return quorumState;
+  const what = `${running.map(({ name }) => name).join(", ")} ${running.length === 1 ? "runs" : "run"} with another cluster key`;
+  const how = `If "systole member list" there does not show this node, it was removed from the cluster: stop it`;
+  return { ...quorumState, reason: `No quorum, so nothing is started here: ${what}. ${how}.` };
+}
