@@ -4,7 +4,6 @@
 // does, so a plan for one of its own CIBs must not stop a service in order to move it or to make room, nor promise a
 // start.
 
-import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { Properties } from "./cib/properties.ts";
 import { configSection } from "./cib/sections.ts";
@@ -23,11 +22,4 @@ export function keepsServicesWithoutQuorum({ noQuorumPolicy }: Properties): bool
 /** No start is promised without quorum. Under the other policies, everything stops anyway. */
 export function standsStillWithoutQuorum(cib: Element, properties: Properties): boolean {
   return (keepsServicesWithoutQuorum(properties) || properties.noQuorumPolicy === "demote") && startsNeedQuorum(cib);
-}
-
-/** For an injected bug: the CIB as Pacemaker would have it, whose plans start resources without quorum. */
-export function withoutStandstill(cib: Element): Element {
-  const path = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: OWN_SET }];
-  const edited = applyEdits(cib, [{ edit: "delete", path }]);
-  return edited.ok ? edited.cib : cib;
 }
