@@ -5,6 +5,7 @@ import { type AclEntry, aclEntries, grantEdits, revokeEdits } from "../model/acl
 import { propertiesOf } from "../model/cib/properties.ts";
 import { SystoleError } from "../os/errors.ts";
 import { momentNow } from "../os/time-zone.ts";
+import type { Binder } from "./binding/binder.ts";
 import { Change } from "./change/change.ts";
 import type { Connection } from "./connection.ts";
 import { queryCib, type Session } from "./session.ts";
@@ -29,3 +30,9 @@ export function grantTag(session: Session, user: string, tag: string): Change {
 export function revokeRoles(session: Session, user: string, tag?: string): Change {
   return new Change(session, { edit: (cib) => revokeEdits(cib, user, tag) });
 }
+
+export const aclOperations = ({ bind, checked, optional, text }: Binder) => ({
+  list: bind(listAcls),
+  grant: checked(grantTag, "grant(user, tag)", text, text),
+  revoke: checked(revokeRoles, "revoke(user, tag)", text, optional(text)),
+});

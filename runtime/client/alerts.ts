@@ -4,6 +4,7 @@ import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.t
 import { addAlert, alertsOf, isFailuresOnly, removeAlert } from "../model/edits/alert.ts";
 import type { AlertKind } from "../model/edits/alert-kinds.ts";
 import { type Pairs, toPairs } from "./arguments.ts";
+import type { Binder } from "./binding/binder.ts";
 import { checkAgents } from "./change/agent-check.ts";
 import { Change } from "./change/change.ts";
 import type { Connection } from "./connection.ts";
@@ -52,3 +53,10 @@ export async function testAlert(connection: Connection, id: string) {
   const { sent } = await connection.call("alert-test", { id }, { timeoutMs: TEST_TIMEOUT_MS });
   return { node: connection.hello.node, sent };
 }
+
+export const alertOperations = ({ bind, checked, text }: Binder) => ({
+  list: bind(listAlerts),
+  create: bind(createAlert),
+  delete: checked(deleteAlert, "delete(id)", text),
+  test: bind(testAlert),
+});

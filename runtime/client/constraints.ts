@@ -8,6 +8,7 @@ import { addConstraint } from "../model/edits/constraint-add.ts";
 import { findResource } from "../model/edits/plan.ts";
 import { constraintsOn } from "../model/edits/references.ts";
 import { orThrow, SystoleError } from "../os/errors.ts";
+import type { Binder } from "./binding/binder.ts";
 import { Change } from "./change/change.ts";
 import type { Connection } from "./connection.ts";
 import { queryCib, type Session } from "./session.ts";
@@ -40,3 +41,9 @@ export function createConstraint(session: Session, sentence: string, id?: string
 export function deleteConstraint(session: Session, idOrSentence: string): Change {
   return new Change(session, { edit: (cib) => removeConstraint(cib, idOrSentence) });
 }
+
+export const constraintOperations = ({ bind, checked, optional, text }: Binder) => ({
+  list: bind(listConstraints),
+  create: checked(createConstraint, "create(sentence, id)", text, optional(text)),
+  delete: checked(deleteConstraint, "delete(idOrSentence)", text),
+});

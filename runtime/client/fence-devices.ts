@@ -5,6 +5,7 @@ import { addLevelEdits, levelsOf, refusedDevice, removeLevelEdits } from "../mod
 import { findAnyNode } from "../model/edits/plan.ts";
 import { orThrow } from "../os/errors.ts";
 import { levelGap } from "../services/fence-coverage.ts";
+import type { Binder } from "./binding/binder.ts";
 import { Change } from "./change/change.ts";
 import type { Connection } from "./connection.ts";
 import { type DeleteOptions, deleteResources } from "./resources/delete.ts";
@@ -46,3 +47,11 @@ export function addLevel(session: Session, node: string, level: string, devices:
 export function removeLevel(session: Session, node: string, level: string): Change {
   return new Change(session, { edit: (cib) => removeLevelEdits(cib, node, level) });
 }
+
+export const deviceOperations = ({ bind, checked, text, texts, update, deletion }: Binder) => ({
+  update: checked(updateDevice, "update(id, options)", text, update),
+  delete: checked(deleteDevice, "delete(id, options)", text, deletion),
+  listLevels: bind(listLevels),
+  addLevel: checked(addLevel, "addLevel(node, level, devices)", text, text, texts),
+  removeLevel: checked(removeLevel, "removeLevel(node, level)", text, text),
+});

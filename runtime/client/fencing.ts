@@ -4,6 +4,7 @@ import { findAnyNode } from "../model/edits/plan.ts";
 import { orThrow, refused } from "../os/errors.ts";
 import type { ApiResult } from "../protocol/control/schema.ts";
 import { POWER_CHECK_TIMEOUT_MS } from "../protocol/peer/power-status.ts";
+import type { Binder } from "./binding/binder.ts";
 import type { ApplyOptions } from "./change/types.ts";
 import type { Connection } from "./connection.ts";
 import { type NodeReadiness, readinessOf } from "./diagnostics/fencing-readiness.ts";
@@ -86,3 +87,9 @@ export async function fencingStatus(connection: Connection): Promise<FencingStat
   const { board, ready } = await rateFencing(connection);
   return { ...board, ready };
 }
+
+export const fencingOperations = ({ bind, checked, text, oneOf, options, fencing }: Binder) => ({
+  status: bind(fencingStatus),
+  fence: checked(fence, "fence(node, options)", text, options({ ...fencing, action: oneOf(["off", "reboot", "on"]) })),
+  confirm: checked(confirmFenced, "confirm(node, options)", text, options(fencing)),
+});

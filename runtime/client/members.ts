@@ -2,6 +2,7 @@
 
 import { given } from "../kernel/objects.ts";
 import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
+import type { Binder } from "./binding/binder.ts";
 import { acceptLoss } from "./cib/document.ts";
 import type { Connection } from "./connection.ts";
 import { queryReport, type Session } from "./session.ts";
@@ -54,3 +55,11 @@ export function rotateKey(session: Session, fingerprint?: string): Promise<ApiRe
   const request = { who: session.who, ...given({ fingerprint }) };
   return session.call("key-change", request, { timeoutMs: 3 * CHANGE_TIMEOUT_MS });
 }
+
+export const memberOperations = ({ bind }: Binder) => ({
+  list: bind(listMembers),
+  add: bind(addMember),
+  remove: bind(removeMember),
+  invite: bind(invite),
+  rotateKey: bind(rotateKey),
+});

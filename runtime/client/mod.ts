@@ -1,22 +1,22 @@
 // `systole/client`: the administrative operations of a cluster as a typed library. See docs/client.md.
 
 import { DEFAULT_SOCKET } from "../os/paths.ts";
-import * as acls from "./acls.ts";
-import * as alerts from "./alerts.ts";
+import { aclOperations } from "./acls.ts";
+import { alertOperations } from "./alerts.ts";
 import { backup } from "./backup.ts";
+import { createBinder } from "./binding/check-arguments.ts";
 import { thisUser } from "./caller.ts";
-import { checkArguments } from "./check-arguments.ts";
-import * as document from "./cib/document.ts";
-import * as history from "./cib/history.ts";
+import { documentOperations } from "./cib/document.ts";
+import { historyOperations } from "./cib/history.ts";
 import { undoChange } from "./cib/undo.ts";
-import { deleteSecret, listSecrets, setSecret } from "./cluster/secrets.ts";
+import { secretOperations } from "./cluster/secrets.ts";
 import { startCluster } from "./cluster/start.ts";
 import { stopCluster } from "./cluster/stop.ts";
 import { setUnfenced } from "./cluster/unfenced.ts";
-import * as configFile from "./config/file.ts";
+import { configFileOperations } from "./config/file.ts";
 import { configurationTypes } from "./config/types.ts";
 import { type Connection, connectApi } from "./connection.ts";
-import * as constraints from "./constraints.ts";
+import { constraintOperations } from "./constraints.ts";
 import { readAvailability } from "./diagnostics/availability.ts";
 import { checkStatus } from "./diagnostics/check.ts";
 import { checkHealth } from "./diagnostics/doctor.ts";
@@ -24,29 +24,28 @@ import { queryEvents } from "./diagnostics/events.ts";
 import { listIncidents, readIncident } from "./diagnostics/incidents.ts";
 import { watchStatus } from "./diagnostics/status.ts";
 import { explainResource } from "./explain.ts";
-import * as devices from "./fence-devices.ts";
-import * as fencing from "./fencing.ts";
-import * as members from "./members.ts";
-import * as nodes from "./nodes/nodes.ts";
+import { deviceOperations } from "./fence-devices.ts";
+import { fencingOperations } from "./fencing.ts";
+import { memberOperations } from "./members.ts";
+import { nodeOperations } from "./nodes/nodes.ts";
 import { stopNode } from "./nodes/stop.ts";
-import * as options from "./options.ts";
+import { optionOperations } from "./options.ts";
 import { findPlugin, listPlugins } from "./plugins/catalogue.ts";
-import * as plugins from "./plugins/install.ts";
+import { installOperations } from "./plugins/install.ts";
 import { renameParameters } from "./plugins/rename.ts";
 import { readStatus } from "./read-status.ts";
-import * as remotes from "./remote/nodes.ts";
+import { remoteOperations } from "./remote/nodes.ts";
 import { listActions, runAction } from "./resources/action.ts";
-import * as control from "./resources/control.ts";
+import { controlOperations } from "./resources/control.ts";
 import { createDevice, createResource } from "./resources/create.ts";
 import { deleteResources } from "./resources/delete.ts";
 import { followLogs, readLogs } from "./resources/logs.ts";
-import { clearResource, moveResource } from "./resources/move.ts";
+import { moveOperations } from "./resources/move.ts";
 import { describeResources } from "./resources/show.ts";
-import * as update from "./resources/update.ts";
+import { updateOperations } from "./resources/update.ts";
 import { createSession, type Session } from "./session.ts";
-import { SIGNATURES } from "./signatures.ts";
-import * as tags from "./tags.ts";
-import * as tickets from "./tickets.ts";
+import { tagOperations } from "./tags.ts";
+import { ticketOperations } from "./tickets.ts";
 import { whatIf } from "./what-if/what-if.ts";
 
 export type { ServiceAvailability } from "../model/availability/totals.ts";
@@ -87,186 +86,101 @@ export type Cluster = ReturnType<typeof bindOperations>;
 /** @throws SystoleError `not-running`, `socket-permission`, `no-answer` or `api-version` */
 export async function connect({ socket, connection, who = thisUser() }: ConnectOptions = {}): Promise<Cluster> {
   const path = socket ?? (process.env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET);
-  const cluster = bindOperations(createSession(connection ?? (await connectApi(path)), who));
-  checkArguments(cluster, SIGNATURES.cluster);
-  checkArguments(cluster.resources, SIGNATURES.resources);
-  checkArguments(cluster.fenceDevices, SIGNATURES.fenceDevices);
-  checkArguments(cluster.constraints, SIGNATURES.constraints);
-  checkArguments(cluster.tags, SIGNATURES.tags);
-  checkArguments(cluster.acls, SIGNATURES.acls);
-  checkArguments(cluster.tickets, SIGNATURES.tickets);
-  checkArguments(cluster.nodes, SIGNATURES.nodes);
-  checkArguments(cluster.fencing, SIGNATURES.fencing);
-  checkArguments(cluster.plugins, SIGNATURES.plugins);
-  checkArguments(cluster.options, SIGNATURES.options);
-  checkArguments(cluster.alerts, SIGNATURES.alerts);
-  checkArguments(cluster.remotes, SIGNATURES.remotes);
-  checkArguments(cluster.secrets, SIGNATURES.secrets);
-  checkArguments(cluster.cib, SIGNATURES.cib);
-  checkArguments(cluster.config, SIGNATURES.config);
-  return cluster;
+  return bindOperations(createSession(connection ?? (await connectApi(path)), who));
 }
 
 function bindOperations(session: Session) {
+  const binder = createBinder(session);
+  const {
+    bind,
+    checked,
+    text,
+    texts,
+    integer,
+    flag,
+    callback,
+    options,
+    selector,
+    creation,
+    deletion,
+    force,
+    previewing,
+    action,
+  } = binder;
+
   return {
     /** The raw control API. */
     connection: session,
     close: session.close,
-    status: readStatus.bind(null, session),
-    start: startCluster.bind(null, session),
-    setUnfenced: setUnfenced.bind(null, session),
-    stop: stopCluster.bind(null, session),
-    backup: backup.bind(null, session),
-    ...resourceOperations(session),
-    ...nodeOperations(session),
-    ...configurationOperations(session),
-  };
-}
-
-function resourceOperations(session: Session) {
-  return {
+    status: bind(readStatus),
+    start: checked(startCluster, "start(options)", options({ without: texts })),
+    setUnfenced: checked(setUnfenced, "setUnfenced(wanted, options)", flag, force),
+    stop: checked(stopCluster, "stop(options)", options({ keepNodes: flag, startAgain: flag, force: flag })),
+    backup: bind(backup),
     resources: {
-      describe: describeResources.bind(null, session),
-      explain: explainResource.bind(null, session),
-      logs: readLogs.bind(null, session),
-      followLogs: followLogs.bind(null, session),
-      create: createResource.bind(null, session),
-      update: update.updateResource.bind(null, session),
-      delete: deleteResources.bind(null, session),
-      start: control.startResources.bind(null, session),
-      stop: control.stopResources.bind(null, session),
-      restart: control.restartResources.bind(null, session),
-      rollingRestart: control.rollingRestart.bind(null, session),
-      setManaged: control.setManaged.bind(null, session),
-      cleanup: control.cleanupResources.bind(null, session),
-      release: control.releaseResource.bind(null, session),
-      move: moveResource.bind(null, session),
-      clear: clearResource.bind(null, session),
-      group: update.groupResources.bind(null, session),
-      ungroup: update.ungroupResource.bind(null, session),
-      clone: update.cloneResource.bind(null, session),
-      unclone: update.uncloneResource.bind(null, session),
-      listActions: listActions.bind(null, session),
-      runAction: runAction.bind(null, session),
+      describe: bind(describeResources),
+      explain: bind(explainResource),
+      logs: bind(readLogs),
+      followLogs: bind(followLogs),
+      create: checked(createResource, "create(options)", creation),
+      ...updateOperations(binder),
+      delete: checked(deleteResources, "delete(selector, options)", selector, deletion),
+      ...controlOperations(binder),
+      ...moveOperations(binder),
+      listActions: bind(listActions),
+      runAction: checked(runAction, "runAction(id, name, options)", text, text, action),
     },
     fenceDevices: {
-      create: createDevice.bind(null, session),
-      update: devices.updateDevice.bind(null, session),
-      delete: devices.deleteDevice.bind(null, session),
-      listLevels: devices.listLevels.bind(null, session),
-      addLevel: devices.addLevel.bind(null, session),
-      removeLevel: devices.removeLevel.bind(null, session),
+      create: checked(createDevice, "create(options)", creation),
+      ...deviceOperations(binder),
     },
-    constraints: {
-      list: constraints.listConstraints.bind(null, session),
-      create: constraints.createConstraint.bind(null, session),
-      delete: constraints.deleteConstraint.bind(null, session),
-    },
-    tags: {
-      list: tags.listTags.bind(null, session),
-      add: tags.tagResources.bind(null, session),
-      remove: tags.untagResources.bind(null, session),
-    },
-    acls: {
-      list: acls.listAcls.bind(null, session),
-      grant: acls.grantTag.bind(null, session),
-      revoke: acls.revokeRoles.bind(null, session),
-    },
-    tickets: {
-      list: tickets.listTickets.bind(null, session),
-      change: tickets.changeTicket.bind(null, session),
-    },
-  };
-}
-
-function nodeOperations(session: Session) {
-  return {
+    constraints: constraintOperations(binder),
+    tags: tagOperations(binder),
+    acls: aclOperations(binder),
+    tickets: ticketOperations(binder),
     nodes: {
-      get: nodes.getNode.bind(null, session),
-      standby: nodes.standby.bind(null, session),
-      online: nodes.online.bind(null, session),
-      setMaintenance: nodes.setMaintenance.bind(null, session),
-      setAttribute: nodes.setAttribute.bind(null, session),
-      setTransientAttribute: nodes.setTransientAttribute.bind(null, session),
-      getUtilization: nodes.getUtilization.bind(null, session),
-      setUtilization: nodes.setUtilization.bind(null, session),
-      stop: stopNode.bind(null, session),
+      ...nodeOperations(binder),
+      stop: checked(
+        stopNode,
+        "stop(options)",
+        options({ ...previewing, onDanger: callback, keepServices: flag, force: flag }),
+      ),
     },
-    members: {
-      list: members.listMembers.bind(null, session),
-      add: members.addMember.bind(null, session),
-      remove: members.removeMember.bind(null, session),
-      invite: members.invite.bind(null, session),
-      rotateKey: members.rotateKey.bind(null, session),
-    },
-    remotes: {
-      list: remotes.listRemoteNodes.bind(null, session),
-      add: remotes.addRemoteNode.bind(null, session),
-      invite: remotes.inviteRemoteNode.bind(null, session),
-      revoke: remotes.revokeRemoteKey.bind(null, session),
-      remove: remotes.removeRemoteNode.bind(null, session),
-    },
-    fencing: {
-      status: fencing.fencingStatus.bind(null, session),
-      fence: fencing.fence.bind(null, session),
-      confirm: fencing.confirmFenced.bind(null, session),
-    },
+    members: memberOperations(binder),
+    remotes: remoteOperations(binder),
+    fencing: fencingOperations(binder),
     plugins: {
-      list: listPlugins.bind(null, session),
-      get: findPlugin.bind(null, session),
-      add: plugins.addPlugin.bind(null, session),
-      update: plugins.updatePlugin.bind(null, session),
-      approve: plugins.approvePlugin.bind(null, session),
-      rollback: plugins.rollbackPlugin.bind(null, session),
-      renameParameters: renameParameters.bind(null, session),
-      remove: plugins.removePlugin.bind(null, session),
-      verify: plugins.verifyPlugins.bind(null, session),
+      list: bind(listPlugins),
+      get: bind(findPlugin),
+      ...installOperations(binder),
+      renameParameters: checked(
+        renameParameters,
+        "renameParameters(name, options)",
+        text,
+        options({ kind: text, revert: flag }),
+      ),
     },
     diagnostics: {
-      checkHealth: checkHealth.bind(null, session),
-      checkStatus: checkStatus.bind(null, session),
-      watchStatus: watchStatus.bind(null, session),
-      events: queryEvents.bind(null, session),
-      whatIf: whatIf.bind(null, session),
-      incidents: listIncidents.bind(null, session),
-      incident: readIncident.bind(null, session),
-      availability: readAvailability.bind(null, session),
+      checkHealth: bind(checkHealth),
+      checkStatus: bind(checkStatus),
+      watchStatus: bind(watchStatus),
+      events: bind(queryEvents),
+      whatIf: bind(whatIf),
+      incidents: bind(listIncidents),
+      incident: bind(readIncident),
+      availability: bind(readAvailability),
     },
-  };
-}
-
-function configurationOperations(session: Session) {
-  return {
-    options: {
-      describe: options.describeOptions.bind(null, session),
-      getProperties: options.getProperties.bind(null, session),
-      setProperty: options.setProperty.bind(null, session),
-      getDefaults: options.getDefaults.bind(null, session),
-      setDefault: options.setDefault.bind(null, session),
-    },
-    alerts: {
-      list: alerts.listAlerts.bind(null, session),
-      create: alerts.createAlert.bind(null, session),
-      delete: alerts.deleteAlert.bind(null, session),
-      test: alerts.testAlert.bind(null, session),
-    },
-    secrets: {
-      list: listSecrets.bind(null, session),
-      set: setSecret.bind(null, session),
-      delete: deleteSecret.bind(null, session),
-    },
+    options: optionOperations(binder),
+    alerts: alertOperations(binder),
+    secrets: secretOperations(binder),
     cib: {
-      query: document.querySection.bind(null, session),
-      replace: document.replaceConfiguration.bind(null, session),
-      acceptLoss: document.acceptLoss.bind(null, session),
-      history: history.readHistory.bind(null, session),
-      readChange: history.readChange.bind(null, session),
-      undo: undoChange.bind(null, session),
+      ...documentOperations(binder),
+      ...historyOperations(binder),
+      undo: checked(undoChange, "undo(number)", integer()),
     },
     config: {
-      export: configFile.exportConfiguration.bind(null, session),
-      load: configFile.loadConfiguration.bind(null, session),
-      types: configurationTypes.bind(null, session),
+      ...configFileOperations(binder),
+      types: bind(configurationTypes),
     },
   };
 }

@@ -14,6 +14,7 @@ import {
 import { CLUSTER_PROPERTIES, OPERATION_META, RESOURCE_META } from "../model/validate/options.ts";
 import type { ValueKind } from "../model/validate/values.ts";
 import { refused } from "../os/errors.ts";
+import type { Binder } from "./binding/binder.ts";
 import { Change } from "./change/change.ts";
 import type { Connection } from "./connection.ts";
 import { queryCib, type Session } from "./session.ts";
@@ -91,3 +92,18 @@ export async function describeOptions(connection: Connection, of: DefaultsOf | "
   }
   return found;
 }
+
+export const optionOperations = ({ bind, checked, text, textOrUndefined, oneOf, force }: Binder) => ({
+  describe: bind(describeOptions),
+  getProperties: bind(getProperties),
+  setProperty: checked(setProperty, "setProperty(name, value, options)", text, textOrUndefined, force),
+  getDefaults: bind(getDefaults),
+  setDefault: checked(
+    setDefault,
+    "setDefault(of, name, value, options)",
+    oneOf(["resources", "operations"]),
+    text,
+    textOrUndefined,
+    force,
+  ),
+});

@@ -1,6 +1,7 @@
 // Lists, grants and revokes the tickets of multi-site clusters.
 
 import { type TicketAction, ticketEdits, ticketsOf } from "../model/edits/ticket.ts";
+import type { Binder } from "./binding/binder.ts";
 import { Change } from "./change/change.ts";
 import type { Connection } from "./connection.ts";
 import { queryCib, type Session } from "./session.ts";
@@ -14,3 +15,8 @@ export function changeTicket(session: Session, name: string, action: TicketActio
   const epochSeconds = Math.floor(Date.now() / 1000);
   return new Change(session, { edit: (cib) => ticketEdits(cib, name, action, epochSeconds) });
 }
+
+export const ticketOperations = ({ bind, checked, text, oneOf }: Binder) => ({
+  list: bind(listTickets),
+  change: checked(changeTicket, "change(name, action)", text, oneOf(["grant", "revoke", "standby", "activate"])),
+});

@@ -15,11 +15,12 @@ import { problemText, validateCib } from "../../model/validate.ts";
 import { invalidData } from "../../os/errors.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
+import { Related } from "../../services/controller/planning/related.ts";
 import { clearFailureEdits, forgetFailureEdits } from "../../services/controller/status/results.ts";
+import { isProbe } from "../../services/controller/transition/operations.ts";
 import { type PlannedAction, type Schedule, schedule } from "../../services/scheduler/mod.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import { deferredRestarts, hasNewParameters } from "./deferred-restarts.ts";
-import { guessedActions } from "./pending-probes.ts";
 import type { Plan } from "./types.ts";
 
 /** Actions that the users of a service notice. */
@@ -137,4 +138,21 @@ export function diffConfigurations(before: Element, after: Element): readonly Ci
 
 function keyOf({ verb, subject, detail }: PlannedAction): string {
   return JSON.stringify([verb, subject, detail]);
+}
+
+/**
+ * The speculative actions of a plan. The scheduler assumes that an unprobed resource is stopped, as after a cleanup, so
+ * it plans a start and the restart of all dependents. The coordinator does neither if the probe finds the resource
+ * running. Plain starts are left out, because they mislead nobody.
+ */
+function guessedActions(cib: Element, { graph, summary }: Schedule): PlannedAction[] {
+  const probed = new Set(
+    graph.synapses.flatMap(({ action }) => (isProbe(action) ? baseId(action.primitive?.id ?? "") : [])),
+  );
+  const unknown = summary.filter(
+    ({ verb, subject }) => ["Start", "Promote"].includes(verb) && probed.has(baseId(subject)),
+  );
+  const related = new Related(cib);
+  const sets = new Set(unknown.map(({ subject }) => related.setOf(subject)));
+  return summary.filter(({ verb, subject }) => verb !== "Start" && sets.has(related.setOf(subject)));
 }

@@ -16,6 +16,7 @@ import { SECTIONS } from "../../model/validate/grammar.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { missingNodes } from "../../services/controller/status/node-states.ts";
+import type { Binder } from "../binding/binder.ts";
 import { refuseRedacted, refuseUnusable } from "../change/agent-check.ts";
 import { Change } from "../change/change.ts";
 import type { Connection } from "../connection.ts";
@@ -139,3 +140,9 @@ export async function acceptLoss(session: Session): Promise<StatusReport["standi
   }
   return quorumState;
 }
+
+export const documentOperations = ({ bind }: Binder) => ({
+  query: bind(querySection),
+  replace: bind(replaceConfiguration),
+  acceptLoss: bind(acceptLoss),
+});

@@ -9,6 +9,7 @@ import { withoutAgentNames } from "../../model/records/agent-values.ts";
 import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
 import { hasCode, refused } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
+import type { Binder } from "../binding/binder.ts";
 import type { Base } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
@@ -92,3 +93,8 @@ export async function readChange(
   }
   return { entry, before: await readDocument(connection, number - 1), after: await readDocument(connection, number) };
 }
+
+export const historyOperations = ({ bind }: Binder) => ({
+  history: bind(readHistory),
+  readChange: bind(readChange),
+});

@@ -3,6 +3,7 @@
 import { isValidSecretName, MAX_SECRET_BYTES } from "../../model/records/cluster-secrets.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
+import type { Binder } from "../binding/binder.ts";
 import type { Connection } from "../connection.ts";
 import type { Session } from "../session.ts";
 
@@ -58,3 +59,9 @@ export async function deleteSecret(
 export function listSecrets(connection: Connection): Promise<ApiResult<"secret-list">> {
   return connection.call("secret-list", {}, { timeoutMs: SECRET_TIMEOUT_MS });
 }
+
+export const secretOperations = ({ bind, checked, text, force }: Binder) => ({
+  list: bind(listSecrets),
+  set: checked(setSecret, "set(name, value)", text, text),
+  delete: checked(deleteSecret, "delete(name, options)", text, force),
+});

@@ -14,6 +14,7 @@ import { keepDrbdFences } from "../../model/records/drbd-fences.ts";
 import { keepSafetyState } from "../../model/records/safety-state.ts";
 import { type Problem, problemText } from "../../model/validate.ts";
 import { invalidData, type SystoleError } from "../../os/errors.ts";
+import type { Binder } from "../binding/binder.ts";
 import { refuseRedacted, refuseUnusable } from "../change/agent-check.ts";
 import type { ChangeSpec } from "../change/change.ts";
 import type { Connection } from "../connection.ts";
@@ -155,3 +156,8 @@ function lostSecrets(lost: readonly LostSecret[], file: string): SystoleError {
       : `${file} keeps secrets that this cluster does not have. Write each value instead of secret:kept, or put a parameter into a file on every node and name the file: secret:file:/etc/systole/NAME`;
   return invalidData("invalid", text, [...new Set(lines)]);
 }
+
+export const configFileOperations = ({ bind, checked, text, force }: Binder) => ({
+  export: bind(exportConfiguration),
+  load: checked(loadConfiguration, "load(file, options)", text, force),
+});

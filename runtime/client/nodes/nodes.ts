@@ -11,6 +11,7 @@ import { findAnyNode } from "../../model/edits/plan.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import type { NodeStatus } from "../../model/status/schema.ts";
 import { orThrow, refused } from "../../os/errors.ts";
+import type { Binder } from "../binding/binder.ts";
 import { Change } from "../change/change.ts";
 import type { Connection } from "../connection.ts";
 import { readStatus } from "../read-status.ts";
@@ -68,3 +69,31 @@ export async function setTransientAttribute(
   const node = orThrow(findAnyNode((await queryCib(session)).cib, nodeName)).name;
   return sendRequest(session, { request: "attribute", node, name, value: value ?? null, dampeningMs }, signal);
 }
+
+export const nodeOperations = ({
+  bind,
+  checked,
+  optional,
+  text,
+  textOrUndefined,
+  number,
+  flag,
+  signal,
+  options,
+}: Binder) => ({
+  get: bind(getNode),
+  standby: checked(standby, "standby(node)", optional(text)),
+  online: checked(online, "online(node)", optional(text)),
+  setMaintenance: checked(setMaintenance, "setMaintenance(enabled, node)", flag, optional(text)),
+  setAttribute: checked(setAttribute, "setAttribute(node, name, value)", text, text, textOrUndefined),
+  setTransientAttribute: checked(
+    setTransientAttribute,
+    "setTransientAttribute(node, name, value, options)",
+    text,
+    text,
+    textOrUndefined,
+    options({ dampeningMs: number, signal }),
+  ),
+  getUtilization: bind(getUtilization),
+  setUtilization: checked(setUtilization, "setUtilization(node, name, value)", text, text, textOrUndefined),
+});

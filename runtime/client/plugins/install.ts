@@ -8,6 +8,7 @@ import { findLocked, removePluginEdits, rollbackPluginEdits, usersOf } from "../
 import type { LockedPlugin } from "../../model/records/plugin-lock.ts";
 import { orThrow, refused } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
+import type { Binder } from "../binding/binder.ts";
 import { Change } from "../change/change.ts";
 import type { ApplyOptions } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
@@ -176,3 +177,12 @@ export async function verifyPlugins(
   if (name === undefined || selected.length > 0) return selected;
   throw refused("not-found", `The cluster has no plugin "${name}". "systole plugin list" shows all plugins.`);
 }
+
+export const installOperations = ({ bind, checked, text, flag, options, plugin }: Binder) => ({
+  add: bind(addPlugin),
+  update: bind(updatePlugin),
+  approve: bind(approvePlugin),
+  rollback: checked(rollbackPlugin, "rollback(name, options)", text, options({ ...plugin, force: flag })),
+  remove: checked(removePlugin, "remove(name, options)", text, options(plugin)),
+  verify: bind(verifyPlugins),
+});

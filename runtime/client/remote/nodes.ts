@@ -20,6 +20,7 @@ import { momentNow } from "../../os/time-zone.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import { usableLevels } from "../../services/fence-coverage.ts";
 import { remoteState } from "../../services/remote/node-state.ts";
+import type { Binder } from "../binding/binder.ts";
 import { Change } from "../change/change.ts";
 import { formatHeld, heldOnRemoteNodes } from "../change/remote-nodes.ts";
 import type { Applied, ApplyOptions } from "../change/types.ts";
@@ -220,3 +221,21 @@ function removalEdits(cib: Element, node: string): EditResult {
     edits.push({ edit: "delete", path: [{ name: "status" }, { name: "node_state", id: node }] });
   return plan(edits, `${node} is removed, and its key is revoked.`, deletion.notes);
 }
+
+export const remoteOperations = ({ bind, checked, text, integer, options, applying }: Binder) => ({
+  list: bind(listRemoteNodes),
+  add: checked(
+    addRemoteNode,
+    "add(name, options)",
+    text,
+    options({
+      server: text,
+      port: integer({ minimum: 1, maximum: 65_535 }),
+      reconnectInterval: text,
+      validForMs: integer(),
+    }),
+  ),
+  invite: checked(inviteRemoteNode, "invite(name, options)", text, options({ validForMs: integer() })),
+  revoke: checked(revokeRemoteKey, "revoke(name, options)", text, options(applying)),
+  remove: checked(removeRemoteNode, "remove(name, options)", text, options(applying)),
+});

@@ -14,6 +14,7 @@ import { named } from "../../model/status/problems/problem.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { orThrow, refused } from "../../os/errors.ts";
 import { resolveSelector, type Selector, toSelection } from "../arguments.ts";
+import type { Binder } from "../binding/binder.ts";
 import { Change } from "../change/change.ts";
 import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
 import { queryCib, type Session, sendRequest } from "../session.ts";
@@ -150,3 +151,13 @@ function requireKnown(cib: Element, id: string): void {
   const isImplicit = implicitResource(cib, id) !== undefined || remoteNodes(cib).has(id);
   if (!isOrphan && !isImplicit) orThrow(findResource(cib, id));
 }
+
+export const controlOperations = ({ checked, optional, text, flag, signal, options, selector }: Binder) => ({
+  start: checked(startResources, "start(selector)", selector),
+  stop: checked(stopResources, "stop(selector)", selector),
+  restart: checked(restartResources, "restart(selector, options)", selector, options({ ignoreFailedReload: flag })),
+  rollingRestart: checked(rollingRestart, "rollingRestart(id, options)", text, options({ ignoreFailedReload: flag })),
+  setManaged: checked(setManaged, "setManaged(selector, managed)", selector, flag),
+  cleanup: checked(cleanupResources, "cleanup(selector, signal)", optional(selector), optional(signal)),
+  release: checked(releaseResource, "release(id, node)", text, optional(text)),
+});

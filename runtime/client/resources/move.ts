@@ -7,6 +7,7 @@ import { clearEdits, moveEdits, onlyNodeOf } from "../../model/edits/move.ts";
 import { findAnyNode, findResource, type Refused } from "../../model/edits/plan.ts";
 import { parseIntervalMs, parseIsoDuration, parseMilliseconds } from "../../model/values/duration.ts";
 import { orThrow, SystoleError } from "../../os/errors.ts";
+import type { Binder } from "../binding/binder.ts";
 import { Change } from "../change/change.ts";
 import type { Session } from "../session.ts";
 import type { MoveGoal } from "../wait/goal.ts";
@@ -70,3 +71,13 @@ function endOf(lifetime: string): string {
   }
   return new Date(Date.now() + milliseconds).toISOString().replace(/\.\d+Z$/, "Z");
 }
+
+export const moveOperations = ({ checked, optional, text, flag, strict }: Binder) => ({
+  move: checked(
+    moveResource,
+    "move(id, options)",
+    text,
+    optional(strict({ to: text, from: text, promoted: flag, lifetime: text })),
+  ),
+  clear: checked(clearResource, "clear(id, node)", text, optional(text)),
+});

@@ -8,15 +8,14 @@ import { restartEdits, restartRequests } from "../../model/edits/restart.ts";
 import { endHandoverEdits } from "../../model/records/handover.ts";
 import { errorText, orThrow, refused, SystoleError } from "../../os/errors.ts";
 import type { PlannedAction } from "../../services/scheduler/mod.ts";
+import { checkApplyOptions } from "../binding/check-arguments.ts";
 import { Change } from "../change/change.ts";
 import { estimateDowntime } from "../change/downtime.ts";
 import { planChange, settledCib } from "../change/plan.ts";
 import type { ApplyOptions, CibPair, PreviewOptions } from "../change/types.ts";
 import { previewVeto } from "../change/veto.ts";
-import { checkArguments } from "../check-arguments.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import { queryCib, type Session } from "../session.ts";
-import { SIGNATURES } from "../signatures.ts";
 import { WAIT_TIMEOUT_MS } from "../wait/await-goal.ts";
 import type { Goal } from "../wait/goal.ts";
 import type { Snapshot } from "../wait/snapshot.ts";
@@ -84,7 +83,7 @@ export function createRollingRestart(session: Session, id: string, ignoreFailedR
       return await new Run(session, subject, cib, options, ignoreFailedReload).perform();
     },
   };
-  checkArguments(restart, SIGNATURES.change);
+  checkApplyOptions(restart);
   return restart;
 }
 

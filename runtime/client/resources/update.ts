@@ -11,6 +11,7 @@ import { primitiveOf, type Update, updateEdits } from "../../model/edits/update.
 import { clusterStatus } from "../../model/status.ts";
 import { type Agent, agentOf, findAgent, findDevice, refusePromotion } from "../agents.ts";
 import { type Pairs, toPairs } from "../arguments.ts";
+import type { Binder } from "../binding/binder.ts";
 import { checkAgents, checkClones } from "../change/agent-check.ts";
 import { Change } from "../change/change.ts";
 import { agentsBelow, knownAgents } from "../config/known-agents.ts";
@@ -99,3 +100,11 @@ export function uncloneResource(session: Session, id: string): Change {
     },
   });
 }
+
+export const updateOperations = ({ checked, text, texts, flag, options, group, update }: Binder) => ({
+  update: checked(updateResource, "update(id, options)", text, update),
+  group: checked(groupResources, "group(group, ids)", group, texts),
+  ungroup: checked(ungroupResource, "ungroup(id)", text),
+  clone: checked(cloneResource, "clone(id, options)", text, options({ promotable: flag })),
+  unclone: checked(uncloneResource, "unclone(id)", text),
+});
