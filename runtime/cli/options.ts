@@ -1,54 +1,56 @@
 // Builders for commands with the common flags: --json, --socket, --reason, --plan, --yes and --wait.
 
-import { Command, type Help, Option } from "commander";
+import { Command, Option } from "commander";
 import { DEFAULT_SOCKET } from "../os/paths.ts";
-import type { CliIo } from "./io.ts";
+import { type AnyDefinition, Definition } from "./definition.ts";
 
-export function socketPath(io: CliIo, options: { readonly socket?: string }): string {
-  return options.socket ?? (io.env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET);
+/** A group of subcommands. */
+export function commandGroup(name: string, description: string, members: readonly AnyDefinition[]): Definition {
+  return new Definition(() => new Command(name).description(description)).subcommands(members);
 }
 
 /** A command with its description, --json, and an example. */
-export function verb(name: string, description: string, examples: readonly string[]): Command {
-  return new Command(name)
-    .description(description)
+export function verb(name: string, description: string, examples: readonly string[]): Definition {
+  return new Definition(() => new Command(name).description(description))
     .option("--json", "print one JSON document instead of text")
-    .addHelpText(
-      "after",
-      `\nExample${examples.length === 1 ? "" : "s"}:\n${examples.map((each) => `  ${each}`).join("\n")}`,
-    );
+    .epilogue(`\nExample${examples.length === 1 ? "" : "s"}:\n${examples.map((each) => `  ${each}`).join("\n")}`);
 }
 
 /** A command that talks to a running node. */
-export function nodeVerb(name: string, description: string, examples: readonly string[]): Command {
+export function nodeVerb(name: string, description: string, examples: readonly string[]): Definition {
   return verb(name, description, examples).addOption(
     new Option("--socket <path>", `control socket of the node (or SYSTOLE_SOCKET; default ${DEFAULT_SOCKET})`),
   );
+}
+
+/** A command that only reads from a running node. */
+export function readVerb(name: string, description: string, examples: readonly string[]): Definition {
+  return nodeVerb(name, description, examples).harmless();
 }
 
 /**
  * A command that changes the configuration. Only a lone node of the unfenced mode needs --accept-loss, and its refusal
  * names it.
  */
-export function changeVerb(name: string, description: string, examples: readonly string[]): Command {
+export function changeVerb(name: string, description: string, examples: readonly string[]): Definition {
   return nodeVerb(name, description, examples)
     .option("--reason <text>", "the reason, recorded in systole cib history")
     .addOption(new Option("--accept-loss").hideHelp());
 }
 
 /** A change that can be previewed. */
-export function previewVerb(name: string, description: string, examples: readonly string[]): Command {
+export function previewVerb(name: string, description: string, examples: readonly string[]): Definition {
   return changeVerb(name, description, examples)
     .option("--plan", "only show what would change, and what the cluster would do then")
     .option("--yes", "do not ask before services stop or move");
 }
 
 /** A change that may demote an instance, so an agent can veto it. */
-export function planVerb(name: string, description: string, examples: readonly string[]): Command {
+export function planVerb(name: string, description: string, examples: readonly string[]): Definition {
   return previewVerb(name, description, examples).addOption(forceSwitchover());
 }
 
-export const FORCE_SWITCHOVER = "--force-switchover";
+const FORCE_SWITCHOVER = "--force-switchover";
 
 export function forceSwitchover(): Option {
   return new Option(
@@ -73,23 +75,11 @@ export function offerForce(command: Command): void {
 export const WAIT_HELP = "wait for the result; exit code 1 if it fails";
 
 /** A change that waits for its result only with --wait. */
-export function waitVerb(name: string, description: string, examples: readonly string[]): Command {
+export function waitVerb(name: string, description: string, examples: readonly string[]): Definition {
   return planVerb(name, description, examples).option("--wait", WAIT_HELP);
 }
 
 /** Commands that wait by default also accept --wait, so users need not remember which ones do. */
 export function acceptWait(command: Command): void {
   if (command.options.some(({ long }) => long === "--no-wait")) command.addOption(new Option("--wait").hideHelp());
-}
-
-/** A group of subcommands. */
-export function commandGroup(name: string, description: string, members: readonly Command[]): Command {
-  const command = new Command(name).description(description);
-  for (const member of members) command.addCommand(member);
-  return command;
-}
-
-export function configureHelp(command: Command, width: number): void {
-  command.configureHelp({ helpWidth: width, sortSubcommands: false, showGlobalOptions: false } satisfies Partial<Help>);
-  for (const member of command.commands) configureHelp(member, width);
 }

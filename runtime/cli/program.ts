@@ -5,83 +5,78 @@ import { Command, CommanderError } from "commander";
 import { EXIT } from "../os/errors.ts";
 import { buildVersion } from "../os/version.ts";
 import { aliasHelp, withoutAlias } from "./aliases.ts";
+import { type AnyDefinition, commandAt, Definition, withMembers } from "./definition.ts";
 import { exitCodesText, type FailureReport, reportOf } from "./failure.ts";
 import type { CliIo } from "./io.ts";
-import { acceptWait, configureHelp, offerForce } from "./options.ts";
-import { commandAt, suggestCommand } from "./suggestions.ts";
+import { acceptWait, offerForce } from "./options.ts";
 
 const MAX_HELP_WIDTH = 110;
 
-/** The names of top-level commands, separated by spaces, and what defines them. */
-type Entry = readonly [names: string, define: (io: CliIo) => Promise<Command | Command[]>];
+/** The names of top-level commands, separated by spaces, and the loader of their definitions. */
+type Entry = readonly [names: string, load: () => Promise<AnyDefinition | AnyDefinition[]>];
 
 /** By the headings of the help, in its order. */
 const GROUPS: Readonly<Record<string, readonly Entry[]>> = {
   "Daily operation": [
-    ["status", async (io) => (await import("./commands/status/command.ts")).statusCommand(io)],
-    ["resource", async (io) => (await import("./commands/resource/command.ts")).resourceCommand(io)],
-    ["standby online maintenance stop", async (io) => (await import("./commands/node/command.ts")).nodeCommands(io)],
-    ["events", async (io) => (await import("./commands/events/command.ts")).eventsCommand(io)],
-    ["web", async (io) => (await import("./commands/web/command.ts")).webCommand(io)],
+    ["status", async () => (await import("./commands/status/command.ts")).statusCommand],
+    ["resource", async () => (await import("./commands/resource/command.ts")).resourceCommand],
+    ["standby online maintenance stop", async () => (await import("./commands/node/command.ts")).nodeCommands],
+    ["events", async () => (await import("./commands/events/command.ts")).eventsCommand],
+    ["web", async () => (await import("./commands/web/command.ts")).webCommand],
   ],
   Diagnosis: [
-    ["doctor", async (io) => (await import("./commands/doctor/command.ts")).doctorCommand(io)],
-    ["incident", async (io) => (await import("./commands/incident/command.ts")).incidentCommand(io)],
-    ["availability", async (io) => (await import("./commands/incident/command.ts")).availabilityCommand(io)],
-    ["quorum", async (io) => (await import("./commands/quorum/command.ts")).quorumCommand(io)],
-    ["explain", async (io) => (await import("./explain/command.ts")).explainCommand(io)],
-    ["what-if", async (io) => (await import("./commands/what-if/command.ts")).whatIfCommand(io)],
-    ["simulate", async (io) => lazySimulateCommand(io)],
-    ["report", async (io) => (await import("./report/command.ts")).reportCommand(io)],
+    ["doctor", async () => (await import("./commands/doctor/command.ts")).doctorCommand],
+    ["incident", async () => (await import("./commands/incident/command.ts")).incidentCommand],
+    ["availability", async () => (await import("./commands/incident/command.ts")).availabilityCommand],
+    ["quorum", async () => (await import("./commands/quorum/command.ts")).quorumCommand],
+    ["explain", async () => (await import("./explain/command.ts")).explainCommand],
+    ["what-if", async () => (await import("./commands/what-if/command.ts")).whatIfCommand],
+    ["simulate", async () => new Definition(lazySimulateCommand).harmless()],
+    ["report", async () => (await import("./report/command.ts")).reportCommand],
   ],
   Configuration: [
-    ["constraint", async (io) => (await import("./commands/constraint/command.ts")).constraintCommand(io)],
-    ["tag", async (io) => (await import("./commands/tag/command.ts")).tagCommand(io)],
-    ["attribute", async (io) => (await import("./commands/node/command.ts")).attributeCommand(io)],
-    ["property", async (io) => (await import("./commands/options/command.ts")).propertyCommand(io)],
-    ["defaults", async (io) => (await import("./commands/options/command.ts")).defaultsCommand(io)],
-    ["alert", async (io) => (await import("./commands/alert/command.ts")).alertCommand(io)],
-    ["ticket", async (io) => (await import("./commands/ticket/command.ts")).ticketCommand(io)],
-    ["secret", async (io) => (await import("./commands/secret/command.ts")).secretCommand(io)],
-    ["acl", async (io) => (await import("./commands/acl/command.ts")).aclCommand(io)],
-    ["cib", async (io) => (await import("./commands/cib/command.ts")).cibCommand(io)],
-    ["config", async (io) => (await import("./config/command.ts")).configCommand(io)],
-    ["plugin", async (io) => (await import("./commands/plugin/command.ts")).pluginCommand(io)],
+    ["constraint", async () => (await import("./commands/constraint/command.ts")).constraintCommand],
+    ["tag", async () => (await import("./commands/tag/command.ts")).tagCommand],
+    ["attribute", async () => (await import("./commands/node/command.ts")).attributeCommand],
+    ["property", async () => (await import("./commands/options/command.ts")).propertyCommand],
+    ["defaults", async () => (await import("./commands/options/command.ts")).defaultsCommand],
+    ["alert", async () => (await import("./commands/alert/command.ts")).alertCommand],
+    ["ticket", async () => (await import("./commands/ticket/command.ts")).ticketCommand],
+    ["secret", async () => (await import("./commands/secret/command.ts")).secretCommand],
+    ["acl", async () => (await import("./commands/acl/command.ts")).aclCommand],
+    ["cib", async () => (await import("./commands/cib/command.ts")).cibCommand],
+    ["config", async () => (await import("./config/command.ts")).configCommand],
+    ["plugin", async () => (await import("./commands/plugin/command.ts")).pluginCommand],
   ],
   Fencing: [
-    ["fence-device", async (io) => (await import("./commands/fence-device/command.ts")).deviceCommand(io)],
-    ["fencing", async (io) => (await import("./commands/fencing/command.ts")).fencingCommand(io)],
-    ["fence", async (io) => (await import("./commands/node/command.ts")).fenceCommand(io)],
+    ["fence-device", async () => (await import("./commands/fence-device/command.ts")).deviceCommand],
+    ["fencing", async () => (await import("./commands/fencing/command.ts")).fencingCommand],
+    ["fence", async () => (await import("./commands/node/command.ts")).fenceCommand],
   ],
   "Clusters and nodes": [
-    ["demo", async () => (await import("./demo/command.ts")).demoCommand()],
-    ["cluster", async (io) => (await import("./commands/cluster/command.ts")).clusterCommand(io)],
-    ["member", async (io) => (await import("./commands/member/command.ts")).memberCommand(io)],
-    ["remote", async (io) => (await import("./commands/remote/command.ts")).remoteCommand(io)],
-    ["key", async (io) => (await import("./commands/files.ts")).keyCommand(io)],
-    ["backup restore", async (io) => (await import("./commands/files.ts")).backupCommands(io)],
-    ["node", async (io) => (await import("./commands/files.ts")).nodeCommand(io)],
-    ["arbiter", async (io) => (await import("./commands/arbiter/command.ts")).arbiterCommand(io)],
+    ["demo", async () => new Definition((await import("./demo/command.ts")).demoCommand)],
+    ["cluster", async () => (await import("./commands/cluster/command.ts")).clusterCommand],
+    ["member", async () => (await import("./commands/member/command.ts")).memberCommand],
+    ["remote", async () => (await import("./commands/remote/command.ts")).remoteCommand],
+    ["key", async () => (await import("./commands/files.ts")).keyCommand],
+    ["backup restore", async () => (await import("./commands/files.ts")).backupCommands],
+    ["node", async () => (await import("./commands/files.ts")).nodeCommand],
+    ["arbiter", async () => (await import("./commands/arbiter/command.ts")).arbiterCommand],
   ],
   Migration: [
-    ["migrate", async (io) => (await import("./commands/migrate/command.ts")).migrateCommand(io)],
-    ["import", async (io) => (await import("./import/command.ts")).importCommand(io)],
-    ["export", async (io) => (await import("./commands/export/command.ts")).exportCommand(io)],
+    ["migrate", async () => (await import("./commands/migrate/command.ts")).migrateCommand],
+    ["import", async () => (await import("./import/command.ts")).importCommand],
+    ["export", async () => (await import("./commands/export/command.ts")).exportCommand],
   ],
   "Plugin development": [
-    ["new", async (io) => (await import("./commands/project.ts")).newCommand(io)],
-    ["agent", async (io) => (await import("./agent/command.ts")).agentCommand(io)],
-    ["conform", async (io) => (await import("./commands/conform/command.ts")).conformCommand(io)],
-    ["dev", async (io) => (await import("./commands/dev/command.ts")).devCommand(io)],
-    ["docs", async (io) => (await import("./docs/command.ts")).docsCommand(io)],
-    ["vendor", async (io) => (await import("./commands/project.ts")).vendorCommand(io)],
+    ["new", async () => (await import("./commands/project.ts")).newCommand],
+    ["agent", async () => (await import("./agent/command.ts")).agentCommand],
+    ["conform", async () => (await import("./commands/conform/command.ts")).conformCommand],
+    ["dev", async () => (await import("./commands/dev/command.ts")).devCommand],
+    ["docs", async () => (await import("./docs/command.ts")).docsCommand],
+    ["vendor", async () => (await import("./commands/project.ts")).vendorCommand],
   ],
-  Help: [
-    [
-      "completion",
-      async (io) => (await import("./completion/command.ts")).completionCommand(io, (name) => outline(io, name)),
-    ],
-  ],
+  Help: [["completion", async () => (await import("./completion/command.ts")).completionCommand(outline)]],
 };
 
 const COMMANDS = Object.values(GROUPS).flat();
@@ -134,8 +129,8 @@ export async function createProgram(io: CliIo, entries = COMMANDS): Promise<Comm
 }
 
 async function commandsOf(entry: Entry, io: CliIo): Promise<Command[]> {
-  const [, define] = entry;
-  return [await define(io)].flat().map((command) => command.helpGroup(headingOf(entry)));
+  const [, load] = entry;
+  return [await load()].flat().map((definition) => definition.build(io).helpGroup(headingOf(entry)));
 }
 
 /** A placeholder that forwards its arguments: the real command needs the scheduler, which is large. */
@@ -155,8 +150,9 @@ function lazySimulateCommand(io: CliIo): Command {
 
 /** Makes a command write to `io` and throw instead of exiting. */
 function prepare(command: Command, io: CliIo): Command {
-  configureHelp(command, Math.min(io.columns, MAX_HELP_WIDTH));
+  const helpWidth = Math.min(io.columns, MAX_HELP_WIDTH);
   for (const each of withMembers(command)) {
+    each.configureHelp({ helpWidth, sortSubcommands: false, showGlobalOptions: false });
     acceptWait(each);
     each.exitOverride();
     each.configureOutput({ writeOut: io.out, writeErr: () => {}, getOutHasColors: () => false });
@@ -175,6 +171,7 @@ export async function runCli(argv: readonly string[], io: CliIo): Promise<number
   } catch (error) {
     if (error instanceof CommanderError) {
       if (error.exitCode === 0) return EXIT.ok;
+      const { usageReport } = await import("./suggestions.ts");
       const report = usageReport(error, argv, await createProgram(io));
       printFailure(io, json, report);
       return report.exitCode;
@@ -186,54 +183,9 @@ export async function runCli(argv: readonly string[], io: CliIo): Promise<number
   }
 }
 
-function withMembers(command: Command): Command[] {
-  return [command, ...command.commands.flatMap(withMembers)];
-}
-
 function printFailure(io: CliIo, json: boolean, report: FailureReport): void {
   const { code, message, details, exitCode, review } = report;
   if (message === "") return;
   if (json) io.out(`${JSON.stringify({ ok: false, error: { code, message, details, exitCode }, review })}\n`);
   else io.err(`${[`systole: ${message}`, ...details.map((detail) => `  ${detail}`)].join("\n")}\n`);
-}
-
-/** Describes a usage error, with a suggestion. */
-function usageReport(error: CommanderError, argv: readonly string[], program: Command): FailureReport {
-  const helpOf = innermostCommand(withoutAlias(argv), program);
-  const next = `See "${helpOf} --help".`;
-  const common = { code: "usage", exitCode: EXIT.usage, details: [] } as const;
-  if (error.code === "commander.help") {
-    const what = helpOf === "systole" ? "A command is missing" : `"${helpOf}" needs a subcommand`;
-    return { ...common, message: `${what}. ${next}` };
-  }
-  const [firstLine = "", suggestion] = error.message.replace(/^error: /, "").split("\n");
-  const unknown = /^unknown command '(.*)'$/.exec(firstLine)?.[1];
-  const suggested =
-    unknown === undefined
-      ? /\(Did you mean ((?:one of )?--.+?)\?\)/.exec(suggestion ?? "")?.[1]
-      : suggestCommand(program, argumentsBefore(unknown, argv, program), unknown);
-  const sentence = `${firstLine.charAt(0).toUpperCase()}${firstLine.slice(1).replace(/'/g, '"').replace(/\.$/, "")}.`;
-  const hint = suggested === undefined ? "" : ` Did you mean "${suggested}"?`;
-  return { ...common, message: `${sentence}${hint} ${next}` };
-}
-
-/** The arguments before the unknown command, with an alias as it was typed. */
-function argumentsBefore(unknown: string, argv: readonly string[], program: Command): readonly string[] {
-  const at = argv.findIndex(
-    (word, index) => word === unknown && !commandAt(program, withoutAlias(argv.slice(0, index + 1))),
-  );
-  return argv.slice(0, at);
-}
-
-/** The innermost command that the arguments name, whose help the error refers to. */
-function innermostCommand(argv: readonly string[], program: Command): string {
-  let command = program;
-  const words = ["systole"];
-  for (const word of argv) {
-    const member = command.commands.find((one) => one.name() === word);
-    if (member === undefined) break;
-    command = member;
-    words.push(word);
-  }
-  return words.join(" ");
 }

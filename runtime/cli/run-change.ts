@@ -11,7 +11,6 @@ import { PLAN_UNKNOWN } from "../model/acl/partial.ts";
 import { SystoleError } from "../os/errors.ts";
 import { askYes, countDown } from "./confirm.ts";
 import { type CliIo, renderOptions } from "./io.ts";
-import { FORCE_SWITCHOVER } from "./options.ts";
 import { describeChanges } from "./render/changes.ts";
 import { type ChangeOptions, printResult, withClient } from "./session.ts";
 
@@ -86,7 +85,7 @@ export function withVetoHint<T>(flags: ChangeOptions, work: Promise<T>): Promise
   });
 }
 
-function formatVeto({ forceFlag = FORCE_SWITCHOVER }: ChangeOptions, { message, data }: SystoleError): string {
+function formatVeto({ forceFlag = "--force-switchover" }: ChangeOptions, { message, data }: SystoleError): string {
   return `${message} To go ahead without this check, at the risk of ${data["risk"]}, add ${forceFlag}.`;
 }
 

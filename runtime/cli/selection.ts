@@ -1,9 +1,9 @@
 // The flags that select several resources.
 
-import type { Command } from "commander";
 import { given } from "../kernel/objects.ts";
 import type { Selection } from "../model/edits/selection.ts";
 import { SystoleError } from "../os/errors.ts";
+import type { Definition } from "./definition.ts";
 
 export interface SelectionFlags {
   readonly all?: true;
@@ -13,7 +13,7 @@ export interface SelectionFlags {
 }
 
 /** `node` is the help text of --node. */
-export function withSelectionFlags(command: Command, node = "only what runs on this node"): Command {
+export function withSelectionFlags(command: Definition, node = "only what runs on this node") {
   return command
     .argument("[resource...]", "ids, or patterns with * (quote them: 'web*')")
     .option("--all", "all resources but fence devices")

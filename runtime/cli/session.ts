@@ -4,10 +4,9 @@ import { connectApi } from "../client/connection.ts";
 import { createSession, type Session } from "../client/session.ts";
 import { hasCode, SystoleError } from "../os/errors.ts";
 import { readExitReason } from "../os/exit-reason.ts";
+import { DEFAULT_SOCKET } from "../os/paths.ts";
 import { callerOf } from "./caller.ts";
-import { withFlagHint } from "./flag-hints.ts";
 import type { CliIo } from "./io.ts";
-import { socketPath } from "./options.ts";
 
 /** The flags of every command that talks to a node. */
 export interface SessionOptions {
@@ -25,6 +24,10 @@ export interface ChangeOptions extends SessionOptions {
   readonly forceSwitchover?: true;
   /** The name under which this command offers `forceSwitchover` (`offerForce`). */
   readonly forceFlag?: string;
+}
+
+export function socketPath(io: CliIo, options: { readonly socket?: string }): string {
+  return options.socket ?? (io.env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET);
 }
 
 /** Closes the connection when the work ends. */
@@ -59,4 +62,23 @@ export function printResult(
 ): void {
   if (options.json) io.out(`${JSON.stringify({ ok: true, ...data })}\n`);
   else io.out(`${[...lines, text].join("\n")}\n`);
+}
+
+/** Each replaces the final period of the message. */
+const FLAG_HINTS: Readonly<Record<string, string>> = {
+  force: "; --force applies the file anyway.",
+  ignoreFailedReload: ", or restart with --ignore-failed-reload.",
+  node: " with --node.",
+  stopFirst:
+    ". With --no-wait it is deleted at once, and stopped when neither its node nor the cluster is in maintenance.",
+};
+
+/** An error of the client library names the option that resolves it in `data.option`. Adds the matching flag. */
+function withFlagHint(error: unknown): unknown {
+  if (!(error instanceof SystoleError)) return error;
+  const { code, message, category, details, data } = error;
+  if (data["option"] === "parameters")
+    return new SystoleError(code, message, { category, details: details.map((line) => `--param ${line}`) });
+  const ending = FLAG_HINTS[String(data["option"])];
+  return ending === undefined ? error : new SystoleError(code, message.replace(/\.$/, ending), { category, details });
 }

@@ -1,45 +1,16 @@
-// Suggests a command for an unknown one. Users follow such hints without thinking, so a harmless input never leads
-// to a command that stops, moves or deletes something.
+// Describes a usage error, and suggests a command for an unknown one. Users follow such hints without thinking, so a
+// harmless input never leads to a command that stops, moves or deletes something.
 
-import type { Command } from "commander";
+import type { Command, CommanderError } from "commander";
 import { nearest } from "../model/nearest.ts";
+import { EXIT } from "../os/errors.ts";
 import { aliasesAfter, withoutAlias } from "./aliases.ts";
-
-/**
- * Commands that only read, or add something new. Any other counts as destructive, and so does a new one until it is
- * listed.
- */
-const HARMLESS: ReadonlySet<string> = new Set([
-  ...[
-    "status",
-    "events",
-    "incident",
-    "availability",
-    "doctor",
-    "report",
-    "quorum",
-    "fencing",
-    "simulate",
-    "explain",
-    "docs",
-    "completion",
-    "help",
-  ],
-  ...["list", "show", "get", "why", "query", "diff", "history", "verify", "plan", "types", "describe", "permissions"],
-  ...["export", "backup", "conform", "start", "create", "new"],
-]);
-
-/** Undefined if the path names no command. */
-export function commandAt(program: Command, words: readonly string[]): Command | undefined {
-  return words.reduce<Command | undefined>(
-    (above, word) => above?.commands.find((one) => one.name() === word),
-    program,
-  );
-}
+import { commandAt, harmlessCommands, withMembers } from "./definition.ts";
+import type { FailureReport } from "./failure.ts";
 
 /** A command group does nothing itself. */
 function isHarmless(command: Command): boolean {
-  return HARMLESS.has(command.name()) || (command.commands.length > 0 && command.registeredArguments.length === 0);
+  return harmlessCommands.has(command) || (command.commands.length > 0 && command.registeredArguments.length === 0);
 }
 
 /**
@@ -60,8 +31,53 @@ export function suggestCommand(program: Command, path: readonly string[], typed:
   const aliases = aliasesAfter(path).map(([word, words]) => [word, commandAt(program, words)] as const);
   const all = [...members.map((member) => [member.name(), member] as const), ...aliases];
   const harmless = all.flatMap(([word, command]) => (command !== undefined && isHarmless(command) ? [word] : []));
-  if (HARMLESS.has(typed) && path.length === 0 && commandAt(program, ["resource", typed])) return `resource ${typed}`;
-  const isMeantHarmless = HARMLESS.has(typed) || harmless.some((word) => word.startsWith(typed));
+
+  const isHarmlessVerb = withMembers(program).some(
+    (command) => command.name() === typed && harmlessCommands.has(command),
+  );
+  if (isHarmlessVerb && path.length === 0 && commandAt(program, ["resource", typed])) return `resource ${typed}`;
+  const isMeantHarmless = isHarmlessVerb || harmless.some((word) => word.startsWith(typed));
   const typoMatch = isMeantHarmless ? undefined : all.find(([word]) => isTypoOf(typed, word))?.[0];
   return typoMatch ?? nearest(typed, harmless) ?? harmless.find((word) => typed.length > 2 && word.startsWith(typed));
+}
+
+/** Describes a usage error, with a suggestion. */
+export function usageReport(error: CommanderError, argv: readonly string[], program: Command): FailureReport {
+  const helpOf = innermostCommand(withoutAlias(argv), program);
+  const next = `See "${helpOf} --help".`;
+  const common = { code: "usage", exitCode: EXIT.usage, details: [] } as const;
+  if (error.code === "commander.help") {
+    const what = helpOf === "systole" ? "A command is missing" : `"${helpOf}" needs a subcommand`;
+    return { ...common, message: `${what}. ${next}` };
+  }
+  const [firstLine = "", suggestion] = error.message.replace(/^error: /, "").split("\n");
+  const unknown = /^unknown command '(.*)'$/.exec(firstLine)?.[1];
+  const suggested =
+    unknown === undefined
+      ? /\(Did you mean ((?:one of )?--.+?)\?\)/.exec(suggestion ?? "")?.[1]
+      : suggestCommand(program, argumentsBefore(unknown, argv, program), unknown);
+  const sentence = `${firstLine.charAt(0).toUpperCase()}${firstLine.slice(1).replace(/'/g, '"').replace(/\.$/, "")}.`;
+  const hint = suggested === undefined ? "" : ` Did you mean "${suggested}"?`;
+  return { ...common, message: `${sentence}${hint} ${next}` };
+}
+
+/** The arguments before the unknown command, with an alias as it was typed. */
+function argumentsBefore(unknown: string, argv: readonly string[], program: Command): readonly string[] {
+  const at = argv.findIndex(
+    (word, index) => word === unknown && !commandAt(program, withoutAlias(argv.slice(0, index + 1))),
+  );
+  return argv.slice(0, at);
+}
+
+/** The innermost command that the arguments name, whose help the error refers to. */
+function innermostCommand(argv: readonly string[], program: Command): string {
+  let command = program;
+  const words = ["systole"];
+  for (const word of argv) {
+    const member = command.commands.find((one) => one.name() === word);
+    if (member === undefined) break;
+    command = member;
+    words.push(word);
+  }
+  return words.join(" ");
 }

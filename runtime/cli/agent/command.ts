@@ -1,57 +1,53 @@
 // `systole agent …`: runs a resource agent or a fence device without a cluster, for its author.
 
-import { Argument, type Command, Option } from "commander";
+import { Option } from "commander";
 import { CommandExit } from "../failure.ts";
-import type { CliIo } from "../io.ts";
 import { commandGroup, verb } from "../options.ts";
 import type { RunFlags } from "./run.ts";
 import { AGENT_VERBS, DEVICE_VERBS } from "./verbs.ts";
 
-export function agentCommand(io: CliIo): Command {
-  return commandGroup("agent", "run a resource agent or fence device without a cluster", [
-    verb(
-      "run",
-      "run one operation of an agent or a fence device as the cluster would, and show everything that it does",
-      [
-        "systole agent run start ./my-agent --params port=6379",
-        "systole agent run monitor ./my-agent",
-        "systole agent run monitor ./my-agent --inspect",
-        "systole agent run notify ./my-agent --event pre-promote --on n2",
-        "systole agent run action ./my-agent --name reinit",
-        "systole agent run power ./my-switch --target 3 --params address=pdu1",
-      ],
+export const agentCommand = commandGroup("agent", "run a resource agent or fence device without a cluster", [
+  verb(
+    "run",
+    "run one operation of an agent or a fence device as the cluster would, and show everything that it does",
+    [
+      "systole agent run start ./my-agent --params port=6379",
+      "systole agent run monitor ./my-agent",
+      "systole agent run monitor ./my-agent --inspect",
+      "systole agent run notify ./my-agent --event pre-promote --on n2",
+      "systole agent run action ./my-agent --name reinit",
+      "systole agent run power ./my-switch --target 3 --params address=pdu1",
+    ],
+  )
+    .choice("<verb>", "the operation", [...new Set([...AGENT_VERBS, ...DEVICE_VERBS])])
+    .argument("<agent>", "a file or directory, or the name of a bundled agent or fence device")
+    .option(
+      "--params <name=value...>",
+      "its parameters; a running service is monitored and stopped with those of its start",
     )
-      .addArgument(new Argument("<verb>", "the operation").choices([...new Set([...AGENT_VERBS, ...DEVICE_VERBS])]))
-      .argument("<agent>", "a file or directory, or the name of a bundled agent or fence device")
-      .option(
-        "--params <name=value...>",
-        "its parameters; a running service is monitored and stopped with those of its start",
-      )
-      .option("--resource <id>", "the resource id; by default the name of the agent")
-      .option("--node <name>", "the simulated node; each has its own state", "n1")
-      .option("--timeout <duration>", "the timeout; by default the one that the agent recommends, or 20s")
-      .option("--state <folder>", "the state directory; the first line of output names the default")
-      .addOption(
-        new Option("--event <event>", "for notify: the event").choices(
-          ["pre", "post"].flatMap((type) => ["start", "stop", "promote", "demote"].map((one) => `${type}-${one}`)),
-        ),
-      )
-      .option(
-        "--on <node>",
-        "for notify: the node where it happens, by default that of --node; for veto: the node that would be promoted",
-      )
-      .option("--name <action>", "for action: its name")
-      .option("--target <name>", "for power, on, off and identity: the device's name for the machine or outlet")
-      .option("--yes", "for off: do not ask before the power is cut")
-      .option("--full-trust", "run an agent that asks for full trust outside the sandbox, with your rights")
-      .option("--inspect", "wait for a debugger (Chrome, VS Code) and disable the timeouts")
-      .addHelpText(
-        "after",
-        "\nThe exit code is that of OCF: 0 done or running, 1 failed, 2 to 6 refused, 7 stopped, 8 promoted, 9 failed while promoted.\nFor preflight: 0 ready, 1 not ready, 3 unknown.\nFor a fence device: 0 done or on, 1 failed or unknown, 2 off (power only), 3 it has no such function.",
-      )
-      .action(async (operation: string, agent: string, options: RunFlags) => {
-        const { runAgent } = await import("./run.ts");
-        throw new CommandExit(await runAgent(io, options, operation, agent));
-      }),
-  ]);
-}
+    .option("--resource <id>", "the resource id; by default the name of the agent")
+    .option("--node <name>", "the simulated node; each has its own state", "n1")
+    .option("--timeout <duration>", "the timeout; by default the one that the agent recommends, or 20s")
+    .option("--state <folder>", "the state directory; the first line of output names the default")
+    .addOption(
+      new Option("--event <event>", "for notify: the event").choices(
+        ["pre", "post"].flatMap((type) => ["start", "stop", "promote", "demote"].map((one) => `${type}-${one}`)),
+      ),
+    )
+    .option(
+      "--on <node>",
+      "for notify: the node where it happens, by default that of --node; for veto: the node that would be promoted",
+    )
+    .option("--name <action>", "for action: its name")
+    .option("--target <name>", "for power, on, off and identity: the device's name for the machine or outlet")
+    .option("--yes", "for off: do not ask before the power is cut")
+    .option("--full-trust", "run an agent that asks for full trust outside the sandbox, with your rights")
+    .option("--inspect", "wait for a debugger (Chrome, VS Code) and disable the timeouts")
+    .epilogue(
+      "\nThe exit code is that of OCF: 0 done or running, 1 failed, 2 to 6 refused, 7 stopped, 8 promoted, 9 failed while promoted.\nFor preflight: 0 ready, 1 not ready, 3 unknown.\nFor a fence device: 0 done or on, 1 failed or unknown, 2 off (power only), 3 it has no such function.",
+    )
+    .action(async (io, options: RunFlags, operation, agent) => {
+      const { runAgent } = await import("./run.ts");
+      throw new CommandExit(await runAgent(io, options, operation, agent));
+    }),
+]);

@@ -1,23 +1,23 @@
 // `systole completion`: prints a shell's completion script, and answers that script's queries.
 
-import { Argument, type Command } from "commander";
+import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
-import { nodeVerb } from "../options.ts";
+import { readVerb } from "../options.ts";
 import type { SessionOptions } from "../session.ts";
-import { type Outline, SHELLS, type Shell } from "./types.ts";
+import { SHELLS } from "./types.ts";
 
-export function completionCommand(io: CliIo, outline: Outline): Command {
-  return nodeVerb("completion", "print a shell completion script", [
+export function completionCommand(outline: (io: CliIo, name: string | undefined) => Promise<Command>) {
+  return readVerb("completion", "print a shell completion script", [
     "source <(systole completion bash)    # in ~/.bashrc",
     "source <(systole completion zsh)     # in ~/.zshrc, after compinit",
     "systole completion fish | source     # in ~/.config/fish/config.fish",
   ])
-    .addArgument(new Argument("<shell>", "your shell").choices(SHELLS))
+    .choice("<shell>", "your shell", SHELLS)
     .argument("[words...]", "the command line so far, when the script asks for completions")
-    .action(async (shell: Shell, words: readonly string[], options: SessionOptions) => {
+    .action(async (io, options: SessionOptions, shell, words) => {
       if (words.length === 0) return io.out((await import("./scripts.ts")).SCRIPTS[shell]);
       const { complete } = await import("./complete.ts");
-      const found = await complete(io, options, outline, shell, words);
+      const found = await complete(io, options, (name) => outline(io, name), shell, words);
       io.out(found.map((word) => `${word}\n`).join(""));
     });
 }

@@ -75,7 +75,7 @@ function effectiveTime(cib: Element, options: ExplainOptions): number {
   return moment;
 }
 
-export async function explain(io: CliIo, file: string | undefined, options: ExplainOptions): Promise<void> {
+export async function explain(io: CliIo, options: ExplainOptions, file: string | undefined): Promise<void> {
   const subject = await readSubject(io, file, options);
   const { cib } = subject;
   const nowEpochSeconds = effectiveTime(cib, options);

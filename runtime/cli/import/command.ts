@@ -1,11 +1,9 @@
 // `systole import`: converts configuration files of Corosync, Heartbeat and keepalived.
 
 import { isIP } from "node:net";
-import { type Command, InvalidArgumentError, Option } from "commander";
-import type { CliIo } from "../io.ts";
+import { InvalidArgumentError, Option } from "commander";
 import { verb } from "../options.ts";
 import { BACKENDS } from "./backends.ts";
-import type { ImportFlags } from "./handlers.ts";
 import type { GivenAddresses } from "./members.ts";
 
 /** Parses `n1=192.0.2.1,198.51.100.1`. */
@@ -25,34 +23,26 @@ function addPeer(text: string, before: ReadonlyMap<string, string> = new Map()):
   return new Map([...before, [name, file]]);
 }
 
-export function importCommand(io: CliIo): Command {
-  return verb("import", "convert a Corosync, Heartbeat or keepalived configuration", [
-    "systole import /etc/corosync/corosync.conf --out /etc/systole/node.json",
-    "systole import /etc/corosync/corosync.conf --transport corosync --out /etc/systole/node.json",
-    "systole import /etc/ha.d/ha.cf --out /etc/systole/node.json --address n2=192.0.2.2",
-    "systole import /etc/ha.d/haresources --out cib.xml",
-    "systole import /etc/keepalived/keepalived.conf --peer n2=keepalived-n2.conf --out cib.xml",
-  ])
-    .argument(
-      "<file>",
-      "a corosync.conf, ha.cf, haresources or keepalived.conf; it is only read; - reads standard input",
-    )
-    .option(
-      "--out <file>",
-      "where to write the result; without it, standard output, and the report goes to standard error",
-    )
-    .option("--node <name>", "which of the nodes this machine is; by default, the one with its host name")
-    .option("--address <node=ip,...>", "a node's addresses, if the file lacks them; repeatable", addAddresses)
-    .option("--peer <node=file>", "a copy of another node's keepalived.conf, for its priorities; repeatable", addPeer)
-    .addOption(
-      new Option(
-        "--transport <name>",
-        "the transport: udp, the default, or the stack of the file, which then keeps running (docs/backends.md)",
-      ).choices(BACKENDS),
-    )
-    .option("--force", "overwrite the output file")
-    .action(async (file: string, options: ImportFlags) => {
-      const { importFile } = await import("./handlers.ts");
-      await importFile(io, file, options);
-    });
-}
+export const importCommand = verb("import", "convert a Corosync, Heartbeat or keepalived configuration", [
+  "systole import /etc/corosync/corosync.conf --out /etc/systole/node.json",
+  "systole import /etc/corosync/corosync.conf --transport corosync --out /etc/systole/node.json",
+  "systole import /etc/ha.d/ha.cf --out /etc/systole/node.json --address n2=192.0.2.2",
+  "systole import /etc/ha.d/haresources --out cib.xml",
+  "systole import /etc/keepalived/keepalived.conf --peer n2=keepalived-n2.conf --out cib.xml",
+])
+  .argument("<file>", "a corosync.conf, ha.cf, haresources or keepalived.conf; it is only read; - reads standard input")
+  .option(
+    "--out <file>",
+    "where to write the result; without it, standard output, and the report goes to standard error",
+  )
+  .option("--node <name>", "which of the nodes this machine is; by default, the one with its host name")
+  .option("--address <node=ip,...>", "a node's addresses, if the file lacks them; repeatable", addAddresses)
+  .option("--peer <node=file>", "a copy of another node's keepalived.conf, for its priorities; repeatable", addPeer)
+  .addOption(
+    new Option(
+      "--transport <name>",
+      "the transport: udp, the default, or the stack of the file, which then keeps running (docs/backends.md)",
+    ).choices(BACKENDS),
+  )
+  .option("--force", "overwrite the output file")
+  .runs(() => import("./handlers.ts"), "importFile");

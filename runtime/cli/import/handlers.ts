@@ -100,7 +100,7 @@ export async function importText(
   return { kind, ...(await result) };
 }
 
-export async function importFile(io: CliIo, file: string, options: ImportFlags): Promise<void> {
+export async function importFile(io: CliIo, options: ImportFlags, file: string): Promise<void> {
   const called = file === "-" ? "Standard input" : file;
   const text = decodeFile(await readInput(io, file), called);
   const readFile = async (path: string): Promise<string> => decodeFile(await readInput(io, path), path);

@@ -7,9 +7,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { Command } from "commander";
 import { ALIASES, withoutAlias } from "../../../runtime/cli/aliases.ts";
+import { commandAt } from "../../../runtime/cli/definition.ts";
 import { processIo } from "../../../runtime/cli/io.ts";
 import { createProgram } from "../../../runtime/cli/program.ts";
-import { commandAt, suggestCommand } from "../../../runtime/cli/suggestions.ts";
+import { suggestCommand } from "../../../runtime/cli/suggestions.ts";
 import { FakeNode, systole } from "./fake-node.ts";
 
 const program = await createProgram(processIo());
@@ -87,6 +88,8 @@ test("a typo gets a suggestion", async () => {
   assert.equal(await hint("resource stpo web"), "stop");
   assert.equal(await hint("resource enabel web"), "enable");
   assert.equal(await hint("stonith craete"), "create");
+  assert.equal(await hint("what_if"), "what-if");
+  assert.equal(await hint("logs web"), "resource logs");
   assert.equal(await hint("fencin"), "fencing");
   assert.equal(await hint("resouce list"), "resource");
 });

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Command } from "commander";
+import { commandAt } from "../../../runtime/cli/definition.ts";
 import { createProgram, outline, runCli } from "../../../runtime/cli/program.ts";
-import { commandAt } from "../../../runtime/cli/suggestions.ts";
 import { SILENT } from "../../docs/commands-page.ts";
 
 const whole = await createProgram(SILENT);

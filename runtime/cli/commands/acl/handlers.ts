@@ -1,10 +1,9 @@
-// Handlers of the acl commands.
+// Output of `systole acl list`.
 
 import * as acls from "../../../client/acls.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { columns, span } from "../../render/text.ts";
-import { runChange } from "../../run-change.ts";
-import { type ChangeOptions, type SessionOptions, withClient } from "../../session.ts";
+import { type SessionOptions, withClient } from "../../session.ts";
 
 export async function listAcls(io: CliIo, options: SessionOptions): Promise<void> {
   const found = await withClient(io, options, acls.listAcls);
@@ -16,17 +15,4 @@ export async function listAcls(io: CliIo, options: SessionOptions): Promise<void
   });
   const lines = rows.length === 0 ? ["Nobody has a role."] : columns(rows, "  ", renderOptions(io));
   io.out(`${[found.isEnforced ? "ACLs are enforced." : "ACLs are not enforced.", ...lines].join("\n")}\n`);
-}
-
-export async function grantTag(io: CliIo, options: ChangeOptions, user: string, tag: string): Promise<void> {
-  await runChange(io, options, (session) => acls.grantTag(session, user, tag));
-}
-
-export async function revokeRoles(
-  io: CliIo,
-  options: ChangeOptions,
-  user: string,
-  tag: string | undefined,
-): Promise<void> {
-  await runChange(io, options, (session) => acls.revokeRoles(session, user, tag));
 }

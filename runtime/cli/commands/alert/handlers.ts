@@ -43,10 +43,6 @@ export async function createAlert(io: CliIo, options: AlertFlags, id: string, ag
   await runChange(io, options, (session) => library.createAlert(session, alert));
 }
 
-export async function deleteAlert(io: CliIo, options: ChangeOptions, id: string): Promise<void> {
-  await runChange(io, options, (session) => library.deleteAlert(session, id));
-}
-
 export async function sendTest(io: CliIo, options: SessionOptions, id: string): Promise<void> {
   const { sent, node } = await withClient(io, options, (session) => library.testAlert(session, id));
   const isGood = sent.length > 0 && sent.every(({ problem }) => problem === undefined);

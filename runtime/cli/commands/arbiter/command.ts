@@ -1,21 +1,17 @@
 // Defines `systole arbiter`, the tie-breaker for clusters that can split into equal partitions.
 
-import type { Command } from "commander";
-import type { CliIo } from "../../io.ts";
 import { verb } from "../../options.ts";
 import type { ArbiterFlags } from "./handlers.ts";
 
-export function arbiterCommand(io: CliIo): Command {
-  return verb("arbiter", "run an arbiter, which breaks ties between partitions", [
-    "systole arbiter --listen 192.0.2.9:7800 --dir /var/lib/systole-arbiter",
-  ])
-    .requiredOption("--listen <address:port>", "where to listen")
-    .requiredOption("--dir <path>", "directory for the registers; it must survive a power loss")
-    .option("--token-file <file>", "file with the token that nodes must send; by default a new one in the directory")
-    .option("--cert <file>", "certificate in PEM, for HTTPS")
-    .option("--key <file>", "its key in PEM")
-    .action(async (options: ArbiterFlags) => {
-      const { runArbiter } = await import("./handlers.ts");
-      io.exit(await runArbiter(io, options));
-    });
-}
+export const arbiterCommand = verb("arbiter", "run an arbiter, which breaks ties between partitions", [
+  "systole arbiter --listen 192.0.2.9:7800 --dir /var/lib/systole-arbiter",
+])
+  .requiredOption("--listen <address:port>", "where to listen")
+  .requiredOption("--dir <path>", "directory for the registers; it must survive a power loss")
+  .option("--token-file <file>", "file with the token that nodes must send; by default a new one in the directory")
+  .option("--cert <file>", "certificate in PEM, for HTTPS")
+  .option("--key <file>", "its key in PEM")
+  .action(async (io, options: ArbiterFlags) => {
+    const { runArbiter } = await import("./handlers.ts");
+    io.exit(await runArbiter(io, options));
+  });

@@ -1,48 +1,78 @@
 // Defines the `systole cluster` commands.
 
-import { Argument, type Command } from "commander";
-import type { CliIo } from "../../io.ts";
-import { commandGroup, planVerb, previewVerb } from "../../options.ts";
-import type { StartFlags, StopFlags, UnfencedFlags } from "./handlers.ts";
-import { setupVerbs } from "./setup-command.ts";
+import type { Command } from "commander";
+import type { UnfencedOptions } from "../../../client/cluster/unfenced.ts";
+import { DEFAULT_DIRECTORY } from "../../../os/paths.ts";
+import { commandGroup, nodeVerb, planVerb, previewVerb, verb } from "../../options.ts";
+import { collect } from "../../pairs.ts";
 
-export function clusterCommand(io: CliIo): Command {
-  return commandGroup("cluster", "create, join, stop and start a cluster", [
-    ...setupVerbs(io),
-    stopVerb(io),
-    startVerb(io),
-    unfencedVerb(io),
-  ]);
+const setup = () => import("./setup.ts");
+const handlers = () => import("./handlers.ts");
+
+const DEFAULT_TOKEN_LIFETIME = "1h";
+
+function machineOptions(command: Command): Command {
+  return command
+    .option("--node <name>", "the name of this machine in the cluster; by default its host name")
+    .option("--address <address>", "an address of this machine, one for each network between the nodes", collect)
+    .option("--dir <directory>", "where to write the files", DEFAULT_DIRECTORY)
+    .option("--set <key=value>", "a key of the node's configuration file, such as persistTimeoutMs=10000", collect)
+    .option("--no-start", "only write the files");
 }
 
-function unfencedVerb(io: CliIo): Command {
-  return previewVerb("unfenced", "fail over without fencing, as keepalived does; only for stateless services", [
-    "systole cluster unfenced on --plan",
+export const clusterCommand = commandGroup("cluster", "create, join, stop and start a cluster", [
+  verb("init", "create a new cluster on this machine, and print the command to join it", [
+    "systole cluster init shop",
+    "systole cluster init shop --address 192.0.2.1 --address 198.51.100.1",
+    "systole cluster init shop --two-node --detection-timeout 3s",
   ])
-    .addArgument(new Argument("<state>").choices(["on", "off"]))
-    .option("--force", "allow stateful resources, now and later; a partition can destroy their data")
-    .action(async (state: "on" | "off", options: UnfencedFlags) =>
-      (await import("./handlers.ts")).runUnfenced(io, options, state === "on"),
-    );
-}
-
-function stopVerb(io: CliIo): Command {
-  return previewVerb("stop", "stop all services in their order, then all nodes; no service moves", [
+    .argument("<cluster>", "a name for the cluster")
+    .option("--two-node", "two-node mode: a node keeps quorum after it has fenced the other")
+    .option("--arbiter <url>", "the URL of the arbiter that breaks a tie; instead of --two-node")
+    .option("--unfenced", "fail over without fencing, as keepalived does; only for stateless services")
+    .option("--arbiter-token-file <file>", "the file with the arbiter's token")
+    .option("--arbiter-fingerprint <sha256>", "the fingerprint of the arbiter's certificate")
+    .option(
+      "--detection-timeout <duration>",
+      "the time without a heartbeat after which a node counts as failed; 1s by default",
+    )
+    .configure(machineOptions)
+    .runs(setup, "runInit"),
+  verb("join", "add this machine to a cluster: it gets the key and the configuration, and starts", [
+    "systole cluster join TOKEN",
+    "systole cluster join --token-file token.txt",
+  ])
+    .argument("[token]", `the token from "systole cluster init" or "systole cluster invite"; "-" reads it from stdin`)
+    .option("--token-file <file>", "read the token from this file, so that it does not appear in the process list")
+    .configure(machineOptions)
+    .runs(setup, "runJoin"),
+  nodeVerb("invite", "create a token with which more machines can join", ["systole cluster invite --for 10min"])
+    .option("--for <duration>", "how long the token is valid", DEFAULT_TOKEN_LIFETIME)
+    .runs(setup, "runInvite"),
+  previewVerb("stop", "stop all services in their order, then all nodes; no service moves", [
     "systole cluster stop",
     "systole cluster stop --keep-nodes",
   ])
     .option("--keep-nodes", "stop only the services; the nodes keep running")
     .option("--start-again", "start the services automatically when all nodes are back")
     .option("--force", "stop even if unmanaged services keep running")
-    .action(async (options: StopFlags) => (await import("./handlers.ts")).runStop(io, options));
-}
-
-function startVerb(io: CliIo): Command {
-  return planVerb("start", "start all services where they were before the cluster was stopped", [
+    .runs(handlers, "runStop"),
+  planVerb("start", "start all services where they were before the cluster was stopped", [
     "systole cluster start",
     "systole cluster start --without n3",
   ])
+    .harmless()
     .option("--without <node,...>", "do not wait for these nodes: their services start elsewhere")
     .option("--no-wait", "do not wait until all services run")
-    .action(async (options: StartFlags) => (await import("./handlers.ts")).runStart(io, options));
-}
+    .runs(handlers, "runStart"),
+  previewVerb("unfenced", "fail over without fencing, as keepalived does; only for stateless services", [
+    "systole cluster unfenced on --plan",
+  ])
+    .choice("<state>", "", ["on", "off"])
+    .option("--force", "allow stateful resources, now and later; a partition can destroy their data")
+    .changes(
+      () => import("../../../client/cluster/unfenced.ts"),
+      "setUnfenced",
+      (flags: UnfencedOptions, state) => [state === "on", flags],
+    ),
+]);

@@ -1,23 +1,16 @@
-// Prompts and output of `systole cluster stop`, `start` and `unfenced`.
+// Prompts and output of `systole cluster stop` and `start`.
 
 import { servicesToStart, startCluster } from "../../../client/cluster/start.ts";
 import { type StopOptions, stopCluster } from "../../../client/cluster/stop.ts";
-import { setUnfenced, type UnfencedOptions } from "../../../client/cluster/unfenced.ts";
 import { askForName } from "../../confirm.ts";
 import type { CliIo } from "../../io.ts";
-import { applyChange, applyOptions, printApplied, printPreview, runChange } from "../../run-change.ts";
+import { applyChange, applyOptions, printApplied, printPreview } from "../../run-change.ts";
 import { type ChangeOptions, printResult, withClient } from "../../session.ts";
 
 export interface StopFlags extends ChangeOptions, StopOptions {}
 
 export interface StartFlags extends ChangeOptions {
   readonly without?: string;
-}
-
-export interface UnfencedFlags extends ChangeOptions, UnfencedOptions {}
-
-export function runUnfenced(io: CliIo, flags: UnfencedFlags, wanted: boolean): Promise<void> {
-  return runChange(io, flags, (session) => setUnfenced(session, wanted, flags));
 }
 
 export async function runStop(io: CliIo, flags: StopFlags): Promise<void> {

@@ -8,7 +8,7 @@ import { hasCode, SystoleError, systemCode } from "../../../os/errors.ts";
 import { readExitReason } from "../../../os/exit-reason.ts";
 import { DEFAULT_DIRECTORY, DEFAULT_SOCKET } from "../../../os/paths.ts";
 import type { CliIo } from "../../io.ts";
-import { socketPath } from "../../options.ts";
+import { socketPath } from "../../session.ts";
 import { type DevFlags, develop } from "./handlers.ts";
 import { withThrowawayCluster } from "./throwaway.ts";
 

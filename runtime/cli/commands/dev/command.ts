@@ -1,23 +1,19 @@
 // Defines `systole dev`, which live-reloads a plugin in a cluster.
 
-import { type Command, Option } from "commander";
-import type { CliIo } from "../../io.ts";
+import { Option } from "commander";
 import { changeVerb } from "../../options.ts";
-import type { DevFlags } from "./handlers.ts";
 
-export function devCommand(io: CliIo): Command {
-  return changeVerb("dev", "reload a plugin on each change, in a live or throwaway cluster", ["systole dev ./my-agent"])
-    .argument("<package>", "a file or a directory")
-    .option("--yes", "approve all permissions that it asks for, now and later")
-    .addOption(
-      new Option("--throwaway", "use a throwaway cluster of one node, although this machine has a node").conflicts([
-        "socket",
-        "fullTrust",
-      ]),
-    )
-    .option("--full-trust", "for a plugin in the node's trustedPlugins: have that node alone load each change")
-    .option("--allow-older-nodes", "continue even if it may use features that nodes of an older release lack")
-    .action(async (spec: string, options: DevFlags) =>
-      (await import("./cluster-choice.ts")).developInCluster(io, options, spec),
-    );
-}
+export const devCommand = changeVerb("dev", "reload a plugin on each change, in a live or throwaway cluster", [
+  "systole dev ./my-agent",
+])
+  .argument("<package>", "a file or a directory")
+  .option("--yes", "approve all permissions that it asks for, now and later")
+  .addOption(
+    new Option("--throwaway", "use a throwaway cluster of one node, although this machine has a node").conflicts([
+      "socket",
+      "fullTrust",
+    ]),
+  )
+  .option("--full-trust", "for a plugin in the node's trustedPlugins: have that node alone load each change")
+  .option("--allow-older-nodes", "continue even if it may use features that nodes of an older release lack")
+  .runs(() => import("./cluster-choice.ts"), "developInCluster");

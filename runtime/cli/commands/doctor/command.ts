@@ -1,18 +1,10 @@
 // Defines `systole doctor`, the health check of the cluster's machines.
 
-import type { Command } from "commander";
-import type { CliIo } from "../../io.ts";
-import { nodeVerb } from "../../options.ts";
-import type { DoctorOptions } from "./handlers.ts";
+import { readVerb } from "../../options.ts";
 
-export function doctorCommand(io: CliIo): Command {
-  return nodeVerb("doctor", "check the health of all nodes, and suggest fixes", [
-    "systole doctor",
-    "systole doctor --json | jq .findings",
-  ])
-    .option("--config <file>", "the configuration to check if no node is running", "/etc/systole/node.json")
-    .action(async (options: DoctorOptions) => {
-      const { runDoctor } = await import("./handlers.ts");
-      await runDoctor(io, options);
-    });
-}
+export const doctorCommand = readVerb("doctor", "check the health of all nodes, and suggest fixes", [
+  "systole doctor",
+  "systole doctor --json | jq .findings",
+])
+  .option("--config <file>", "the configuration to check if no node is running", "/etc/systole/node.json")
+  .runs(() => import("./handlers.ts"), "runDoctor");

@@ -4,7 +4,7 @@ import * as library from "../../../client/fence-devices.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { columns, span } from "../../render/text.ts";
 import { runChange } from "../../run-change.ts";
-import { type ChangeOptions, type SessionOptions, withClient } from "../../session.ts";
+import { type SessionOptions, withClient } from "../../session.ts";
 import { type DeleteFlags, readDelete, readUpdate, type UpdateFlags } from "../resource/edit.ts";
 
 export async function updateDevice(io: CliIo, options: UpdateFlags, id: string): Promise<void> {
@@ -27,18 +27,4 @@ export async function listLevels(io: CliIo, options: SessionOptions): Promise<vo
     span(devices.join(" and ")),
   ]);
   io.out(`${columns(rows, "  ", renderOptions(io)).join("\n")}\n`);
-}
-
-export async function addLevel(
-  io: CliIo,
-  options: ChangeOptions,
-  node: string,
-  level: string,
-  devices: readonly string[],
-): Promise<void> {
-  await runChange(io, options, (session) => library.addLevel(session, node, level, devices));
-}
-
-export async function removeLevel(io: CliIo, options: ChangeOptions, node: string, level: string): Promise<void> {
-  await runChange(io, options, (session) => library.removeLevel(session, node, level));
 }

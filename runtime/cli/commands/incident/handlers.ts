@@ -13,7 +13,7 @@ export interface IncidentOptions extends SessionOptions {
   readonly full?: boolean;
 }
 
-export async function showIncidents(io: CliIo, id: string | undefined, options: IncidentOptions): Promise<void> {
+export async function showIncidents(io: CliIo, options: IncidentOptions, id: string | undefined): Promise<void> {
   const print = (data: object, lines: () => readonly string[]): void =>
     io.out(`${options.json ? JSON.stringify(data) : lines().join("\n")}\n`);
   const { sinceEpochMs } = timeOf(options);
@@ -32,8 +32,8 @@ export interface AvailabilityOptions extends SessionOptions {
 
 export async function showAvailability(
   io: CliIo,
-  resource: string | undefined,
   options: AvailabilityOptions,
+  resource: string | undefined,
 ): Promise<void> {
   const query = { ...timeOf(options), resource };
   const report = await withClient(io, options, (client) => readAvailability(client, query));

@@ -2,11 +2,10 @@
 
 import { type Command, Option } from "commander";
 import { SystoleError } from "../../../os/errors.ts";
-import type { CliIo } from "../../io.ts";
-import { checkVerb } from "../../migrate/check/command.ts";
 import { choiceOptions } from "../../migrate/choice-options.ts";
 import { verb } from "../../options.ts";
-import type { MigrateFlags } from "./handlers.ts";
+
+const handlers = () => import("./handlers.ts");
 
 const SSH = "ssh -o BatchMode=yes -o ConnectTimeout=10";
 
@@ -23,29 +22,33 @@ function handoverOptions(command: Command): Command {
 }
 
 /** A command takes the options that it knows, even those that follow the name of a subcommand. */
-function passOptionsOn(parent: Command, child: Command): void {
+function refuseParentOptions(parent: Command, child: Command): void {
   const typed = parent.options.filter((option) => parent.getOptionValueSource(option.attributeName()) === "cli");
   for (const option of typed) {
-    const name = option.attributeName();
     if (!child.options.some(({ long }) => long === option.long))
       throw new SystoleError("usage", `"systole migrate ${child.name()}" has no option ${option.long}.`);
-    child.setOptionValueWithSource(name, parent.getOptionValue(name), "cli");
   }
 }
 
-export function migrateCommand(io: CliIo): Command {
-  const forward = verb("migrate", "take over a running Pacemaker cluster, or resume the migration", [
-    "systole migrate",
-    "systole migrate --unfenced --stateless vip,web",
-  ]);
-  const back = verb("back", "return to Pacemaker while the services run, also from an unfinished migration", [
-    "systole migrate back",
-  ]);
-
-  handoverOptions(back).action(async (flags: MigrateFlags) => (await import("./handlers.ts")).runBack(io, flags));
-  return handoverOptions(choiceOptions(forward))
-    .addCommand(checkVerb(io))
-    .addCommand(back)
-    .hook("preSubcommand", passOptionsOn)
-    .action(async (flags: MigrateFlags) => (await import("./handlers.ts")).runMigrate(io, flags));
-}
+export const migrateCommand = verb("migrate", "take over a running Pacemaker cluster, or resume the migration", [
+  "systole migrate",
+  "systole migrate --unfenced --stateless vip,web",
+])
+  .configure(choiceOptions)
+  .configure(handoverOptions)
+  .subcommands([
+    verb("check", "list what would differ if Systole took over this Pacemaker cluster; changes nothing", [
+      "systole migrate check",
+      "systole migrate check --unfenced --stateless vip,web",
+    ])
+      .harmless()
+      .configure(choiceOptions)
+      .runs(() => import("../../migrate/check/handlers.ts"), "runCheck"),
+    verb("back", "return to Pacemaker while the services run, also from an unfinished migration", [
+      "systole migrate back",
+    ])
+      .configure(handoverOptions)
+      .runs(handlers, "runBack"),
+  ])
+  .configure((command) => command.hook("preSubcommand", refuseParentOptions))
+  .runs(handlers, "runMigrate");

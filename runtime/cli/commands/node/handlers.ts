@@ -1,14 +1,12 @@
-// Arguments and output of `systole maintenance`, `stop`, `attribute`, `standby` and `online`.
+// Arguments and output of `systole maintenance`, `stop` and `attribute`.
 
 import {
   getNode,
   getUtilization,
-  online,
   setAttribute,
   setMaintenance,
   setTransientAttribute,
   setUtilization,
-  standby,
 } from "../../../client/nodes/nodes.ts";
 import { stopNode } from "../../../client/nodes/stop.ts";
 import { given } from "../../../kernel/objects.ts";
@@ -19,14 +17,6 @@ import type { CliIo } from "../../io.ts";
 import { printOne, printPairs } from "../../render/pairs.ts";
 import { applyOptions, runChange, withVetoHint } from "../../run-change.ts";
 import { type ChangeOptions, printResult, withClient } from "../../session.ts";
-
-export function runStandby(io: CliIo, flags: ChangeOptions, node: string | undefined): Promise<void> {
-  return runChange(io, flags, (session) => standby(session, node));
-}
-
-export function runOnline(io: CliIo, flags: ChangeOptions, node: string | undefined): Promise<void> {
-  return runChange(io, flags, (session) => online(session, node));
-}
 
 export function runMaintenance(
   io: CliIo,

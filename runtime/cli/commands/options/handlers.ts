@@ -26,10 +26,6 @@ export async function getProperties(io: CliIo, options: SessionOptions, name: st
   else printPairs(io, options, pairs, "No property is set: all have their defaults.");
 }
 
-export async function setProperty(io: CliIo, options: OptionFlags, name: string, value?: string): Promise<void> {
-  await runChange(io, options, (session) => library.setProperty(session, name, value, options));
-}
-
 export async function getDefaults(io: CliIo, options: DefaultFlags, name: string | undefined): Promise<void> {
   const pairs = await withClient(io, options, (session) => library.getDefaults(session, ofWhat(options)));
   if (name !== undefined) printOne(io, options, pairs, name, `The default "${name}"`);
@@ -40,15 +36,16 @@ export async function setDefault(io: CliIo, options: DefaultFlags, name: string,
   await runChange(io, options, (session) => library.setDefault(session, ofWhat(options), name, value, options));
 }
 
-export function listProperties(io: CliIo, options: SessionOptions, name: string | undefined): Promise<void> {
-  return list(io, options, "cluster", name);
-}
-
 export function listDefaults(io: CliIo, options: DefaultFlags, name: string | undefined): Promise<void> {
-  return list(io, options, ofWhat(options), name);
+  return listOptions(io, options, name, ofWhat(options));
 }
 
-async function list(io: CliIo, options: SessionOptions, of: DefaultsOf | "cluster", name?: string): Promise<void> {
+export async function listOptions(
+  io: CliIo,
+  options: SessionOptions,
+  name: string | undefined,
+  of: DefaultsOf | "cluster",
+) {
   const found = await withClient(io, options, (session) => library.describeOptions(session, of, name));
   if (options.json) return io.out(`${JSON.stringify(found)}\n`);
   const render = renderOptions(io);

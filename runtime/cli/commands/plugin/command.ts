@@ -1,14 +1,17 @@
 // Defines the `systole plugin` commands.
 
-import { type Command, Option } from "commander";
+import { Option } from "commander";
 import { PLUGIN_KINDS } from "../../../model/plugin-kinds.ts";
-import { type CliIo, renderOptions } from "../../io.ts";
-import { changeVerb, commandGroup, nodeVerb, previewVerb, verb } from "../../options.ts";
+import type { Definition } from "../../definition.ts";
+import { renderOptions } from "../../io.ts";
+import { changeVerb, commandGroup, previewVerb, readVerb, verb } from "../../options.ts";
 import { collect } from "../../pairs.ts";
 import type { SessionOptions } from "../../session.ts";
-import type { PackFlags, SignFlags } from "./authoring.ts";
 import type { PluginFlags } from "./install.ts";
 import { permissionsCommand } from "./permissions.ts";
+
+const install = () => import("./install.ts");
+const authoring = () => import("./authoring.ts");
 
 const PACKAGE = "a file, a directory, a tarball (.tgz) or the name of an npm package";
 const NAME = "as shown by plugin list";
@@ -17,33 +20,25 @@ const OLDER_NODES =
   "continue even if it may use features that nodes of an older release lack; they may be fenced for it";
 const BUNDLED = "the package is a bundle already (systole plugin bundle): use it unchanged";
 
-export function pluginCommand(io: CliIo): Command {
-  return commandGroup("plugin", "install, update and check plugins", [
-    listCommand(io),
-    describeCommand(io),
-    ...installCommands(io),
-    renameCommand(io),
-    approveCommand(io),
-    verifyCommand(io),
-    permissionsCommand(io),
-    ...authorCommands(io),
-  ]);
-}
+const withPackage = (command: Definition) =>
+  command
+    .argument("<package>", PACKAGE)
+    .option("--yes", "approve all permissions that it asks for")
+    .option("--signature <file>", "a detached signature (systole plugin sign); repeatable", collect)
+    .option("--bundled", BUNDLED)
+    .option("--allow-older-nodes", OLDER_NODES);
 
-function listCommand(io: CliIo): Command {
-  return nodeVerb("list", "list the plugins of the local node", ["systole plugin list"]).action(
-    async (options: SessionOptions) => {
+export const pluginCommand = commandGroup("plugin", "install, update and check plugins", [
+  readVerb("list", "list the plugins of the local node", ["systole plugin list"]).action(
+    async (io, options: SessionOptions) => {
       const { withClient } = await import("../../session.ts");
       const { listPlugins } = await import("../../../client/plugins/catalogue.ts");
       const { listLines } = await import("./format.ts");
       const plugins = await withClient(io, options, listPlugins);
       io.out(`${options.json ? JSON.stringify(plugins) : listLines(plugins, renderOptions(io)).join("\n")}\n`);
     },
-  );
-}
-
-function describeCommand(io: CliIo): Command {
-  return nodeVerb("describe", "show the parameters, permissions and timeouts of a plugin", [
+  ),
+  readVerb("describe", "show the parameters, permissions and timeouts of a plugin", [
     "systole plugin describe ip-address",
     "systole plugin describe dummy --kind fence-device",
     "systole plugin describe ./my-agent",
@@ -52,7 +47,7 @@ function describeCommand(io: CliIo): Command {
     .argument("<name>", "a name from plugin list or from the CIB; or a file or directory, which needs no node")
     .option("--kind <kind>", KIND)
     .option("--full-trust", "load a file or directory that asks for full trust; its code runs with your rights")
-    .action(async (name: string, options: SessionOptions & { kind?: string; fullTrust?: true }) => {
+    .action(async (io, options: SessionOptions & { kind?: string; fullTrust?: true }, name) => {
       const { findPlugin } = await import("../../../client/plugins/catalogue.ts");
       const { descriptionLines } = await import("./format.ts");
       const { describeFile, isPluginPath } = await import("./file.ts");
@@ -68,63 +63,47 @@ function describeCommand(io: CliIo): Command {
       const found = await withClient(io, options, (client) => findPlugin(client, name, options.kind));
       if (options.json) io.out(`${JSON.stringify(found)}\n`);
       else io.out(`${descriptionLines(found, renderOptions(io)).join("\n")}\n`);
-    });
-}
-
-function installCommands(io: CliIo): Command[] {
-  const handlers = () => import("./install.ts");
-  const withPackage = (command: Command): Command =>
-    command
-      .argument("<package>", PACKAGE)
-      .option("--yes", "approve all permissions that it asks for")
-      .option("--signature <file>", "a detached signature (systole plugin sign); repeatable", collect)
-      .option("--bundled", BUNDLED)
-      .option("--allow-older-nodes", OLDER_NODES);
-
-  return [
-    withPackage(
-      changeVerb("add", "add a plugin to the cluster; on further nodes: copy it there", [
-        "systole plugin add ./my-agent",
-        "systole plugin add my-agent-1.2.0.tgz --yes",
-      ]),
-    )
-      .option("--pending", "add it without approval; it runs once an operator has approved it")
-      .action(async (spec: string, options: PluginFlags) => (await handlers()).runAdd(io, options, spec)),
-    withPackage(
-      changeVerb("update", "update a plugin; no resource is stopped for it", [
-        "systole plugin update ./my-agent",
-        "systole plugin update ./my-agent --canary --for 60s",
-      ]),
-    )
-      .option("--force", "update even if the new version fails the test; a node whose stop then fails is fenced")
-      .option("--canary", "first run the new version beside the present one on this node, and compare")
-      .option("--for <duration>", "the duration of the canary run", "30s")
-      .action(async (spec: string, options: PluginFlags) => (await handlers()).runUpdate(io, options, spec)),
-    changeVerb("rollback", "roll back to the previous version", ["systole plugin rollback my-agent"])
-      .argument("<name>", NAME)
-      .option("--kind <kind>", KIND)
-      .option("--force", "without testing that it accepts the parameters; a node whose stop then fails is fenced")
-      .action(async (name: string, options: PluginFlags) => (await handlers()).runRollback(io, options, name)),
-    changeVerb("remove", "remove a plugin from the cluster", ["systole plugin remove my-agent"])
-      .argument("<name>", NAME)
-      .option("--kind <kind>", KIND)
-      .action(async (name: string, options: PluginFlags) => (await handlers()).runRemove(io, options, name)),
-  ];
-}
-
-function renameCommand(io: CliIo): Command {
-  return previewVerb("rename-parameters", "replace the former names of a plugin's parameters in the configuration", [
+    }),
+  withPackage(
+    changeVerb("add", "add a plugin to the cluster; on further nodes: copy it there", [
+      "systole plugin add ./my-agent",
+      "systole plugin add my-agent-1.2.0.tgz --yes",
+    ]),
+  )
+    .option("--pending", "add it without approval; it runs once an operator has approved it")
+    .runs(install, "runAdd"),
+  withPackage(
+    changeVerb("update", "update a plugin; no resource is stopped for it", [
+      "systole plugin update ./my-agent",
+      "systole plugin update ./my-agent --canary --for 60s",
+    ]),
+  )
+    .option("--force", "update even if the new version fails the test; a node whose stop then fails is fenced")
+    .option("--canary", "first run the new version beside the present one on this node, and compare")
+    .option("--for <duration>", "the duration of the canary run", "30s")
+    .runs(install, "runUpdate"),
+  changeVerb("rollback", "roll back to the previous version", ["systole plugin rollback my-agent"])
+    .argument("<name>", NAME)
+    .option("--kind <kind>", KIND)
+    .option("--force", "without testing that it accepts the parameters; a node whose stop then fails is fenced")
+    .runs(install, "runRollback"),
+  changeVerb("remove", "remove a plugin from the cluster", ["systole plugin remove my-agent"])
+    .argument("<name>", NAME)
+    .option("--kind <kind>", KIND)
+    .runs(install, "runRemove"),
+  previewVerb("rename-parameters", "replace the former names of a plugin's parameters in the configuration", [
     "systole plugin rename-parameters my-agent --plan",
     "systole plugin rename-parameters my-agent --revert",
   ])
     .argument("<name>", NAME)
     .option("--kind <kind>", KIND)
     .option("--revert", "restore the names of the previous version, for a rollback")
-    .action(async (name: string, options: PluginFlags) => (await import("./install.ts")).runRename(io, options, name));
-}
-
-function approveCommand(io: CliIo): Command {
-  return changeVerb("approve", "grant a plugin its permissions, or fewer; install a drop-in", [
+    .changes(
+      () => import("../../../client/plugins/rename.ts"),
+      "renameParameters",
+      (flags: PluginFlags, name) => [name, flags],
+    ),
+  changeVerb("approve", "grant a plugin its permissions, or fewer; install a drop-in", [
     "systole plugin approve my-agent",
     "systole plugin approve my-agent --without net",
     `systole plugin approve my-agent --without "read:/etc/*"`,
@@ -136,50 +115,38 @@ function approveCommand(io: CliIo): Command {
     .option("--update", "install this node's drop-in, even if the cluster has another version")
     .option("--allow-older-nodes", OLDER_NODES)
     .option("--yes", "do not ask for confirmation")
-    .action(async (name: string, options: PluginFlags) => (await import("./install.ts")).runApprove(io, options, name));
-}
-
-function verifyCommand(io: CliIo): Command {
-  return nodeVerb("verify", "check content, manifest, approval and signatures of the cluster's plugins", [
+    .runs(install, "runApprove"),
+  readVerb("verify", "check content, manifest, approval and signatures of the cluster's plugins", [
     "systole plugin verify",
     "systole plugin verify my-agent",
   ])
     .argument("[name]", "only this one")
-    .action(async (name: string | undefined, options: SessionOptions) =>
-      (await import("./install.ts")).runVerify(io, options, name),
-    );
-}
-
-function authorCommands(io: CliIo): Command[] {
-  const handlers = () => import("./authoring.ts");
-  return [
-    verb("pack", "pack a project into a small tarball, for plugin add or npm publish", [
-      "systole plugin pack ./my-agent",
-      "systole plugin pack ./my-agent --key release-key.pem",
-    ])
-      .argument("[project]", "the directory with its package.json", ".")
-      .option("--out <file>", "where to write it; without it, NAME-VERSION.tgz")
-      .option("--key <file>", "sign it with this Ed25519 private key; the package carries the signature")
-      .addOption(
-        new Option("--prepare", "only write packed/ in the project, as its prepack script does").conflicts("out"),
-      )
-      .action(async (project: string, options: PackFlags) => (await handlers()).runPack(io, options, project)),
-    verb("bundle", "write the bundle of a package to a file, to inspect it or to copy it to another machine", [
-      "systole plugin bundle ./my-agent my-agent.mjs",
-    ])
-      .argument("<package>", PACKAGE)
-      .argument("<file>", "where to write it")
-      .option("--no-workspace", "ignore the enclosing npm workspace, as for a drop-in")
-      .action(async (spec: string, file: string, options: { json?: true; workspace: boolean }) =>
-        (await handlers()).writeBundle(io, options, spec, file),
-      ),
-    verb("sign", "sign the bundle of a package with an Ed25519 key, for plugin add --signature", [
-      "systole plugin sign ./my-agent --key release-key.pem --out my-agent.sig",
-    ])
-      .argument("<package>", PACKAGE)
-      .requiredOption("--key <file>", "the private key in PEM form")
-      .option("--out <file>", "where to write the signature; without it, it is printed")
-      .option("--bundled", BUNDLED)
-      .action(async (spec: string, options: SignFlags) => (await handlers()).signPlugin(io, options, spec)),
-  ];
-}
+    .runs(install, "runVerify"),
+  permissionsCommand,
+  verb("pack", "pack a project into a small tarball, for plugin add or npm publish", [
+    "systole plugin pack ./my-agent",
+    "systole plugin pack ./my-agent --key release-key.pem",
+  ])
+    .argument("[project]", "the directory with its package.json", ".")
+    .option("--out <file>", "where to write it; without it, NAME-VERSION.tgz")
+    .option("--key <file>", "sign it with this Ed25519 private key; the package carries the signature")
+    .addOption(
+      new Option("--prepare", "only write packed/ in the project, as its prepack script does").conflicts("out"),
+    )
+    .runs(authoring, "runPack"),
+  verb("bundle", "write the bundle of a package to a file, to inspect it or to copy it to another machine", [
+    "systole plugin bundle ./my-agent my-agent.mjs",
+  ])
+    .argument("<package>", PACKAGE)
+    .argument("<file>", "where to write it")
+    .option("--no-workspace", "ignore the enclosing npm workspace, as for a drop-in")
+    .runs(authoring, "writeBundle"),
+  verb("sign", "sign the bundle of a package with an Ed25519 key, for plugin add --signature", [
+    "systole plugin sign ./my-agent --key release-key.pem --out my-agent.sig",
+  ])
+    .argument("<package>", PACKAGE)
+    .requiredOption("--key <file>", "the private key in PEM form")
+    .option("--out <file>", "where to write the signature; without it, it is printed")
+    .option("--bundled", BUNDLED)
+    .runs(authoring, "signPlugin"),
+]);

@@ -1,7 +1,11 @@
 // Loads a plugin from a local path or from the built-in ones, without a node, for the authoring tools.
 
-import { existsSync, readFileSync } from "node:fs";
-import { basename, resolve } from "node:path";
+import { spawn } from "node:child_process";
+import { existsSync, readFileSync, rmSync } from "node:fs";
+import { mkdtemp } from "node:fs/promises";
+import { Socket } from "node:net";
+import { tmpdir } from "node:os";
+import { basename, join, resolve } from "node:path";
 import type { PluginKind } from "../../../../sdk/mod.ts";
 import { bundlePlugin, orPluginFailure } from "../../../client/plugins/bundle.ts";
 import { given } from "../../../kernel/objects.ts";
@@ -12,7 +16,6 @@ import { openPackage, trustedSource } from "../../../plugin-host/bundling.ts";
 import type { PluginDescription } from "../../../plugin-host/contracts.ts";
 import { bundledFiles, describePlugin, type PluginSource, trustOf } from "../../../plugin-host/describing.ts";
 import { describeInSandbox } from "../../../plugin-host/sandboxing.ts";
-import { processDirectory } from "./temporary-directory.ts";
 
 /** `name` is derived from the file name, because the manifest has not been read yet. */
 export interface PluginModule {
@@ -98,4 +101,19 @@ export async function describeFile(spec: string, flags: TrustFlags = {}): Promis
   const { manifest, trust } = await orPluginFailure(describeInSandbox(source));
   const { kind, name } = manifest;
   return describePlugin({ origin: "configured", file: spec, kind, name, trust: trustOf(kind, trust), manifest });
+}
+
+/** Its input ends with this process. */
+const REMOVER = 'read -r _; exec rm -rf -- "$0"';
+
+/** A temporary directory that lasts as long as this process, however that ends. */
+async function processDirectory(prefix: string): Promise<string> {
+  const directory = await mkdtemp(join(tmpdir(), prefix));
+  process.once("exit", () => rmSync(directory, { recursive: true, force: true }));
+
+  // A signal runs no exit listener. In a session of its own, the remover does not get the Ctrl-C.
+  const remover = spawn("sh", ["-c", REMOVER, directory], { stdio: ["pipe", "ignore", "ignore"], detached: true });
+  remover.on("error", () => undefined).unref();
+  if (remover.stdin instanceof Socket) remover.stdin.unref();
+  return directory;
 }

@@ -11,14 +11,13 @@ import {
   updatePlugin,
   verifyPlugins,
 } from "../../../client/plugins/install.ts";
-import { renameParameters } from "../../../client/plugins/rename.ts";
 import { type Approver, type Review, ReviewError } from "../../../client/plugins/review.ts";
 import type { Session } from "../../../client/session.ts";
 import { parseMilliseconds } from "../../../model/values/duration.ts";
 import { refused, SystoleError } from "../../../os/errors.ts";
 import { askYes } from "../../confirm.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
-import { applyOptions, runChange } from "../../run-change.ts";
+import { applyOptions } from "../../run-change.ts";
 import { type ChangeOptions, printResult, type SessionOptions, withClient } from "../../session.ts";
 import { parameterChangeLines } from "./format-parameters.ts";
 import { reviewData, reviewLines, verificationLines } from "./format-review.ts";
@@ -63,10 +62,6 @@ export async function runRollback(io: CliIo, flags: PluginFlags, name: string): 
     ...parameterChangeLines(done.parameters, renderOptions(io)),
     ...warnings,
   ]);
-}
-
-export function runRename(io: CliIo, flags: PluginFlags, name: string): Promise<void> {
-  return runChange(io, flags, (session) => renameParameters(session, name, flags));
 }
 
 export async function runRemove(io: CliIo, flags: PluginFlags, name: string): Promise<void> {

@@ -126,17 +126,3 @@ export async function groupResources(io: CliIo, options: GroupFlags, group: stri
   const place = readPlace(options, group);
   await runChange(io, options, (session) => update.groupResources(session, place, ids));
 }
-
-export function ungroupResource(io: CliIo, options: ChangeOptions, id: string): Promise<void> {
-  return runChange(io, options, (session) => update.ungroupResource(session, id));
-}
-
-export function cloneResource(io: CliIo, options: ChangeOptions, id: string, promotable: boolean): Promise<void> {
-  return runChange(io, options, (session) => update.cloneResource(session, id, { promotable }));
-}
-
-export function uncloneResource(io: CliIo, options: ChangeOptions, id: string): Promise<void> {
-  return runChange(io, options, (session) => update.uncloneResource(session, id), {
-    lines: ({ summary }) => [summary],
-  });
-}

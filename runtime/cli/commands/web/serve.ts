@@ -1,16 +1,16 @@
 // Runs the console's server until it receives a signal.
 
 import { fstatSync, readdirSync } from "node:fs";
+import { isIP } from "node:net";
 import { constants, getPriority, setPriority } from "node:os";
-import { EXIT, errorText } from "../../../os/errors.ts";
+import { EXIT, errorText, SystoleError } from "../../../os/errors.ts";
+import type { ProxyOptions } from "../../../web/auth/origin.ts";
 import { TokenDirectory } from "../../../web/auth/token-directory.ts";
 import { LINK_LIFETIME_HOURS, startWeb } from "../../../web/server.ts";
 import { callerOf } from "../../caller.ts";
 import type { CliIo } from "../../io.ts";
-import { socketPath } from "../../options.ts";
-import { printResult, type SessionOptions } from "../../session.ts";
+import { printResult, type SessionOptions, socketPath } from "../../session.ts";
 import { type ListenFlags, parseListenAddress, readTlsFiles } from "../listen-flags.ts";
-import { type ProxyFlags, readProxyFlags } from "./proxy-flags.ts";
 
 export interface ServeFlags extends ListenFlags, ProxyFlags, SessionOptions {
   readonly dir: string;
@@ -87,4 +87,34 @@ function lowerPriority(): void {
       // The thread has ended.
     }
   }
+}
+
+interface ProxyFlags {
+  readonly publicUrl?: string;
+  readonly trustedProxy?: string;
+}
+
+/** What a cookie's path can hold. */
+const COOKIE_PATH = /^[\w.~/-]*$/;
+
+function readProxyFlags({ publicUrl, trustedProxy }: ProxyFlags): ProxyOptions {
+  const trustedProxies = trustedProxy?.split(",").map((address) => address.trim());
+  if (trustedProxies?.some((address) => isIP(address) === 0))
+    throw new SystoleError("usage", `--trusted-proxy is "${trustedProxy}". Give IP addresses, such as 127.0.0.1,::1.`);
+  return { trustedProxies, publicUrl: publicUrl === undefined ? undefined : parsePublicUrl(publicUrl) };
+}
+
+function parsePublicUrl(text: string): URL {
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (url?.protocol === "http:")
+    throw new SystoleError(
+      "tls-required",
+      "--public-url begins with http:, so tokens would cross the network unencrypted. Use https:.",
+    );
+  if (url?.protocol !== "https:" || url.href !== url.origin + url.pathname || !COOKIE_PATH.test(url.pathname))
+    throw new SystoleError(
+      "usage",
+      "--public-url is not valid. Give a host and perhaps a port and a path, such as https://ha.example.com/console/.",
+    );
+  return new URL(url.href.replace(/\/*$/, "/"));
 }
