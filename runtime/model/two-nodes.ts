@@ -39,7 +39,7 @@ export const FAILOVER_CHOICES = [
     consequence:
       "A node that is cut off resets itself, and the other takes over after that time. Safe for any data. The arbiter needs a third machine.",
     flags: "--arbiter URL",
-    how: "systole docs watchdog",
+    how: "see docs/watchdog.md",
   },
   {
     name: "The unfenced mode",

@@ -41,7 +41,7 @@ function has(found: Found, ...names: readonly string[]): boolean {
 function checkPermission({ element, place }: Found, problems: Problems): void {
   const { xpath } = element.attributes;
   if (xpath === undefined || parseSelector(xpath) !== undefined) return;
-  const text = `${shownValue("xpath", xpath)} is not in the XPath subset that ACLs can use. "systole docs acls" describes it.`;
+  const text = `${shownValue("xpath", xpath)} is not in the XPath subset that ACLs can use. docs/acls.md describes it.`;
   problems.add("error", "invalid-value", place, text);
 }
 
