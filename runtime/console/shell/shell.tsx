@@ -1,9 +1,10 @@
 // The frame around the views: navigation, connection state and the dialog of changes.
 
-import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
+import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
 import { ActionDialog } from "../actions/dialog.tsx";
 import { href, route } from "../data/route.ts";
 import { freshness, snapshot } from "../data/state.ts";
+import { chooseTimeZone, offsetText, timeZone } from "../data/time-zone.ts";
 import { Time } from "../ui/format.tsx";
 import { Icon } from "../ui/icon.tsx";
 import { Badge, Callout, Loading } from "../ui/status.tsx";
@@ -11,7 +12,6 @@ import { Account } from "./account.tsx";
 import { Banners } from "./banners.tsx";
 import { CurrentView, SECTIONS } from "./sections.tsx";
 import { ThemeButton } from "./theme.tsx";
-import { TimeZonePicker } from "./time-zone.tsx";
 import "./shell.css";
 
 export function Shell() {
@@ -102,5 +102,33 @@ function Content() {
     <Loading text="Waiting for the node" />
   ) : (
     <CurrentView route={route.value} snapshot={current} />
+  );
+}
+
+/** Names the time zone of the page, and lets the viewer choose another. */
+function TimeZonePicker() {
+  const chosen = timeZone.value;
+  // The list has hundreds of names, so it is made when it is about to open.
+  const [names, setNames] = useState(chosen === undefined ? [] : [chosen]);
+  const listAll = () => setNames(Intl.supportedValuesOf("timeZone"));
+
+  return (
+    <label class="time-zone">
+      <span class="muted">Times in {offsetText(new Date())}</span>
+      <select
+        aria-label="Time zone"
+        value={chosen ?? ""}
+        onFocus={listAll}
+        onPointerDown={listAll}
+        onChange={(event) => chooseTimeZone(event.currentTarget.value)}
+      >
+        <option value="">This browser's zone</option>
+        {[...new Set(["UTC", ...names])].map((name) => (
+          <option key={name} value={name}>
+            {name}
+          </option>
+        ))}
+      </select>
+    </label>
   );
 }

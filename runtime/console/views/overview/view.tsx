@@ -1,14 +1,22 @@
 // The view "Overview": health, nodes with their resources, problems, replication and current activity.
 
-import { ClusterActions, CreateResourceButton } from "../../actions/buttons.tsx";
+import type { ClusterStatus } from "../../../model/status/schema.ts";
+import {
+  ClusterActions,
+  CreateFenceDeviceButton,
+  CreateResourceButton,
+  LeftBehindAction,
+} from "../../actions/buttons.tsx";
+import { href } from "../../data/route.ts";
 import { isNarrow } from "../../data/screen.ts";
-import { Page } from "../../ui/layout.tsx";
+import { Command, usePaged } from "../../ui/controls.tsx";
+import { duration } from "../../ui/format.tsx";
+import { Card, Page } from "../../ui/layout.tsx";
+import { Badge } from "../../ui/status.tsx";
 import { OpenIncidents } from "../timeline/open-incidents.tsx";
 import type { ViewProps } from "../view.ts";
 import { Activity } from "./activity.tsx";
-import { GettingStarted } from "./getting-started.tsx";
 import { HealthSummary } from "./health.tsx";
-import { LeftBehindCard } from "./left-behind.tsx";
 import { isDense, NodeCards } from "./node-cards.tsx";
 import { Problems } from "./problems.tsx";
 import { ReplicationCard } from "./replication.tsx";
@@ -56,4 +64,66 @@ export function OverviewView({ snapshot }: ViewProps) {
       </div>
     </Page>
   );
+}
+
+/** The first steps of a cluster without resources. */
+function GettingStarted({ status: { fencing } }: { status: ClusterStatus }) {
+  return (
+    <Card title="Get started">
+      <ol class="overview-steps">
+        <li>
+          <h3>Add a fence device {fencing.devices > 0 && <Badge tone="good">done</Badge>}</h3>
+          <p class="muted">It powers off a lost node, so that no service runs twice.</p>
+          <CreateFenceDeviceButton />
+          <Command text="systole fence-device create" />
+        </li>
+        <li>
+          <h3>Check the fencing</h3>
+          <p class="muted">Each node reads the power state of the others. Nothing is switched.</p>
+          <a class="button" href={href("nodes")}>
+            Show the readiness
+          </a>
+          <Command text="systole fencing" />
+        </li>
+        <li>
+          <h3>Create a resource</h3>
+          <p class="muted">A virtual IP, a database, or any service that the cluster is to keep running.</p>
+          <CreateResourceButton />
+          <Command text="systole resource create" />
+        </li>
+      </ol>
+    </Card>
+  );
+}
+
+const LEFT_BEHIND_PAGE = 5;
+const MINUTE_MS = 60_000;
+
+/** Moves, standby and maintenance that are still in effect, each with the way to end it. */
+function LeftBehindCard({ status: { leftBehind, epochMs } }: { status: ClusterStatus }) {
+  const [shown, more] = usePaged(leftBehind, LEFT_BEHIND_PAGE);
+  if (leftBehind.length === 0) return null;
+  return (
+    <Card title="Left behind" aside={<span class="muted">{leftBehind.length}</span>} flush>
+      <ul class="list">
+        {shown.map((item) => (
+          <li key={item.element ?? item.text} class="overview-left">
+            <div>
+              <p>
+                <strong>{item.text}</strong>
+                {item.sinceEpochMs !== undefined && <span class="muted"> for {age(epochMs - item.sinceEpochMs)}</span>}
+              </p>
+              <Command text={item.command} />
+            </div>
+            <LeftBehindAction item={item} />
+          </li>
+        ))}
+      </ul>
+      {more}
+    </Card>
+  );
+}
+
+function age(ms: number): string {
+  return ms < MINUTE_MS ? "less than a minute" : duration(ms - (ms % MINUTE_MS));
 }

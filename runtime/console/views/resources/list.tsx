@@ -1,19 +1,19 @@
 // The tree of all resources, with its search and filters.
 
 import { useMemo, useState } from "preact/hooks";
+import type { ResourceStatus } from "../../../model/status/schema.ts";
 import type { Snapshot } from "../../../web/contract.ts";
 import { CreateResourceButton } from "../../actions/buttons.tsx";
 import { matchesSearch } from "../../data/search.ts";
-import { ResourceLink, SearchBox, usePaged } from "../../ui/controls.tsx";
+import { NodeLink, ResourceLink, SearchBox, usePaged } from "../../ui/controls.tsx";
 import { type Choice, Choices, setFilters } from "../../ui/filters.tsx";
-import { counted } from "../../ui/format.tsx";
+import { compareNames, counted } from "../../ui/format.tsx";
 import { Icon } from "../../ui/icon.tsx";
 import { Card, Page, Table } from "../../ui/layout.tsx";
 import { ResourceState, resourceWord } from "../../ui/states.tsx";
 import { Badge, Empty } from "../../ui/status.tsx";
 import type { ViewProps } from "../view.ts";
-import { NodeLinks } from "./node-links.tsx";
-import { filterRows, kindOf, nodesOf, type TreeRow, treeRows, withoutInstance } from "./tree.ts";
+import { filterRows, kindOf, nodesOf, primariesOf, type TreeRow, treeRows, withoutInstance } from "./tree.ts";
 
 const PAGE_ROWS = 60;
 /** A value of the state filter beside the states: a resource that has recovered is running. */
@@ -138,5 +138,31 @@ function Tree(props: { rows: readonly TreeRow[]; failing: ReadonlySet<string>; s
       </Table>
       {more}
     </div>
+  );
+}
+
+const MAX_NODES = 4;
+
+/** Links to the nodes of a resource, primaries first. */
+function NodeLinks({ resource }: { resource: ResourceStatus }) {
+  const primaries = primariesOf(resource);
+  const nodes = [...new Set([...primaries, ...nodesOf(resource).sort(compareNames)])];
+  if (nodes.length === 0) return <span class="muted">–</span>;
+  const shown = nodes.length > MAX_NODES ? nodes.slice(0, MAX_NODES - 1) : nodes;
+  return (
+    <span class="resource-nodes">
+      {shown.map((name) => (
+        <span key={name}>
+          <NodeLink name={name} />
+          {primaries.includes(name) && (
+            <span title="primary">
+              <Icon name="star" />
+              <span class="visually-hidden">(primary)</span>
+            </span>
+          )}{" "}
+        </span>
+      ))}
+      {shown.length < nodes.length && <span class="muted">and {nodes.length - shown.length} more</span>}
+    </span>
   );
 }

@@ -2,8 +2,9 @@
 
 import { useEffect, useState } from "preact/hooks";
 import type { HistoryEvent } from "../../../model/incidents/types.ts";
-import type { ClusterStatus, ResourceStatus } from "../../../model/status/schema.ts";
+import type { ClusterStatus } from "../../../model/status/schema.ts";
 import type { QueryParams, QueryResult } from "../../../web/queries/table.ts";
+import { allResources } from "../../actions/resources.ts";
 import { useQuery } from "../../data/queries.ts";
 import { timeZone } from "../../data/time-zone.ts";
 import { SearchBox, usePaged } from "../../ui/controls.tsx";
@@ -69,10 +70,6 @@ export function Events({ search, status }: { search: URLSearchParams; status: Cl
   );
 }
 
-function idsOf({ id, members }: ResourceStatus): string[] {
-  return [id, ...members.flatMap(idsOf)];
-}
-
 function Filters({ filter, status }: { filter: Filter; status: ClusterStatus }) {
   const select = (name: keyof Filter, label: string, all: string, options: readonly (readonly [string, string])[]) => {
     const value = filter[name] ?? "";
@@ -103,7 +100,7 @@ function Filters({ filter, status }: { filter: Filter; status: ClusterStatus }) 
         "resource",
         "Resource",
         "All resources",
-        status.resources.flatMap(idsOf).map((id) => [id, id]),
+        allResources(status.resources).map(({ id }) => [id, id]),
       )}
       {select("severity", "Severity", "All severities", [
         ["warning", "Warnings and errors"],
