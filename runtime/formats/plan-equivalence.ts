@@ -2,6 +2,7 @@
 // anonymous instances do not count.
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
+import { idOf } from "../model/cib/elements.ts";
 
 /** Operations are written "OPERATION RESOURCE on NODE"; missing and extra ones are followed by their attributes. */
 export interface PlanDifferences {
@@ -68,7 +69,7 @@ export function planSteps(graph: Element): Map<string, PlanStep> {
   const steps = new Map<string, PlanStep>();
   for (const synapse of childrenNamed(graph, "synapse")) {
     const triggers = childrenNamed(childNamed(synapse, "inputs"), "trigger").flatMap(({ children }) => children);
-    const inputs = triggers.map(({ attributes }) => attributes["id"] ?? "");
+    const inputs = triggers.map(idOf);
     for (const action of childNamed(synapse, "action_set")?.children ?? [])
       steps.set(action.attributes["id"] ?? "", { action, inputs });
   }

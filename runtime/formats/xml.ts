@@ -8,6 +8,7 @@ import { SaxesParser } from "saxes";
 import { commentElement, commentText } from "../kernel/cib/comment.ts";
 import { sanitizeValue } from "../kernel/cib/content.ts";
 import type { Element } from "../kernel/cib/element.ts";
+import { escapeAttribute } from "../model/history/digest-text.ts";
 
 export type XmlErrorCode = "xml-malformed" | "xml-doctype" | "xml-too-deep" | "xml-too-large" | "xml-reserved-name";
 
@@ -166,23 +167,10 @@ function write(node: Element, indent: string | undefined, margin: string, parts:
   parts.push(margin, "</", node.name, ">", end);
 }
 
-const NEEDS_ESCAPE = /[&<>"\t\n\r]/;
-const ESCAPES: Readonly<Record<string, string>> = {
-  "&": "&amp;",
-  "<": "&lt;",
-  ">": "&gt;",
-  '"': "&quot;",
-  "\t": "&#9;",
-  "\n": "&#10;",
-  "\r": "&#13;",
-};
-
 /**
  * Also escapes line ends and tabs, so that they survive parsing, and replaces non-XML characters, which older releases
  * let into a CIB.
  */
 export function escapeXml(value: string): string {
-  const fit = sanitizeValue(value);
-  if (!NEEDS_ESCAPE.test(fit)) return fit;
-  return fit.replace(/[&<>"\t\n\r]/g, (character) => ESCAPES[character] ?? character);
+  return escapeAttribute(sanitizeValue(value));
 }

@@ -1,9 +1,9 @@
 // Checks clones against their agents' requirements (`cloneMeta` and `exclusive` in the SDK).
 
 import type { Exclusive } from "../../sdk/mod.ts";
-import { childNamed, type Element } from "../kernel/cib/element.ts";
+import { childNamed } from "../kernel/cib/element.ts";
 import { type Configuration, cachedPerConfiguration } from "./cib/configuration.ts";
-import { agentOf, type ConfiguredResource, primitivesOf, readResource } from "./cib/resources.ts";
+import { agentOf, type ConfiguredResource, isClone, primitivesOf, readResource } from "./cib/resources.ts";
 import { parseScore } from "./values/score.ts";
 import { parseBoolean } from "./values/text.ts";
 
@@ -15,8 +15,6 @@ export interface Cloned {
   readonly clone: ConfiguredResource;
   readonly primitive: ConfiguredResource;
 }
-
-const isClone = ({ name }: Element): boolean => name === "clone" || name === "master";
 
 /** By the id of the primitive. */
 export const clonedIn = cachedPerConfiguration((configuration): ReadonlyMap<string, Cloned> => {

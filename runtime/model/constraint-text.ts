@@ -1,6 +1,7 @@
 // Formats constraints in the syntax of `systole constraint add`, as far as it can express them.
 
 import { childrenNamed, type Element } from "../kernel/cib/element.ts";
+import { idOf } from "./cib/elements.ts";
 import { conditionText } from "./values/rule-syntax.ts";
 
 export const VERBS = [
@@ -115,7 +116,7 @@ function formatAction(id: string | undefined, action = "start"): string {
 
 function setsText(constraint: Element, between: string): string {
   return childrenNamed(constraint, "resource_set")
-    .map((set) => childrenNamed(set, "resource_ref").map(({ attributes }) => attributes["id"] ?? ""))
+    .map((set) => childrenNamed(set, "resource_ref").map(idOf))
     .map((ids) => ids.join(", "))
     .join(between);
 }

@@ -1,12 +1,14 @@
 // Finds what a resource depends on and what depends on it, from the orderings and colocations of a configuration.
 
 import { childrenNamed, type Element } from "../kernel/cib/element.ts";
+import { append } from "../kernel/objects.ts";
 import { makeResolver } from "./cib/attribute-sets.ts";
-import { baseId, isResource, primitivesIn } from "./cib/resources.ts";
+import { idOf } from "./cib/elements.ts";
+import { baseId, isResource, primitivesIn, resourceIds } from "./cib/resources.ts";
 import { configSection, constraintsOf } from "./cib/sections.ts";
 import { tagsOf } from "./edits/tag.ts";
 import { readResourcePattern } from "./values/pattern.ts";
-import { parseBoolean } from "./values/text.ts";
+import { isPromotedRole, isUnpromotedRole, parseBoolean } from "./values/text.ts";
 
 /** As many as one picture can show. */
 export const MAX_RESOURCES = 16;
@@ -123,14 +125,11 @@ function readIndex(cib: Element): Index {
   const primaries = new Map<string, (readonly string[])[]>();
   const parents = new Map<string, string>();
   const elements = new Map<string, Element>();
-  const relate = (dependent: string, ids: readonly string[]): void => {
-    if (primaries.get(dependent)?.push(ids) === undefined) primaries.set(dependent, [ids]);
-  };
   const visit = (resource: Element): void => {
     const members = resource.children.filter(isResource);
     elements.set(idOf(resource), resource);
     for (const member of members) parents.set(idOf(member), idOf(resource));
-    for (const [first, next] of neighbours(members)) relate(idOf(next), [idOf(first)]);
+    for (const [first, next] of neighbours(members)) append(primaries, idOf(next), [idOf(first)]);
     members.forEach(visit);
   };
   configSection(cib, "resources")?.children.filter(isResource).forEach(visit);
@@ -138,9 +137,8 @@ function readIndex(cib: Element): Index {
   const names = new Names(cib, outermostIds(cib));
   const followers = new Map<string, (readonly string[])[]>();
   for (const { kind, mandatory, primary, dependent } of constraintsOf(cib).flatMap((one) => relationsOf(one, names))) {
-    if (kind !== "anti-colocation") for (const id of dependent.ids) relate(id, primary.ids);
-    for (const id of kind === "colocation" && mandatory ? primary.ids : [])
-      if (followers.get(id)?.push(dependent.ids) === undefined) followers.set(id, [dependent.ids]);
+    if (kind !== "anti-colocation") for (const id of dependent.ids) append(primaries, id, primary.ids);
+    for (const id of kind === "colocation" && mandatory ? primary.ids : []) append(followers, id, dependent.ids);
   }
 
   const locations = constraintsOf(cib).filter(({ name }) => name === "rsc_location");
@@ -203,13 +201,8 @@ function locatedBy(location: Element, names: Names, resources: ReadonlyMap<strin
 }
 
 function outermostIds(cib: Element): ReadonlyMap<string, string> {
-  const ids = new Map<string, string>();
-  const visit = (resource: Element, top: string): void => {
-    ids.set(idOf(resource), top);
-    for (const member of resource.children.filter(isResource)) visit(member, top);
-  };
-  for (const top of configSection(cib, "resources")?.children.filter(isResource) ?? []) visit(top, idOf(top));
-  return ids;
+  const tops = configSection(cib, "resources")?.children.filter(isResource) ?? [];
+  return new Map(tops.flatMap((top) => resourceIds(top).map((id) => [id, idOf(top)])));
 }
 
 /** Resolves the names in constraints: resources, tags, templates and references to sets. */
@@ -319,8 +312,8 @@ function described(relation: Relation, primary: string, dependent: string): Depe
 }
 
 function roleOf({ part = "" }: Side): string | undefined {
-  if (/^(?:promoted|master)$/i.test(part)) return "primary";
-  return /^(?:unpromoted|slave)$/i.test(part) ? "replica" : undefined;
+  if (isPromotedRole(part)) return "primary";
+  return isUnpromotedRole(part) ? "replica" : undefined;
 }
 
 function isSequential({ attributes }: Pick<Element, "attributes">): boolean {
@@ -336,8 +329,4 @@ function neighbours<Item>(items: readonly Item[]): [Item, Item][] {
     const next = items[at + 1];
     return next === undefined ? [] : [[item, next]];
   });
-}
-
-function idOf({ attributes }: Element): string {
-  return attributes["id"] ?? "";
 }

@@ -7,7 +7,8 @@
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { makeResolver } from "./cib/attribute-sets.ts";
 import type { Configuration } from "./cib/configuration.ts";
-import { type ConfiguredResource, isResource, primitiveIds, readResource } from "./cib/resources.ts";
+import { idOf } from "./cib/elements.ts";
+import { type ConfiguredResource, isClone, isResource, primitiveIds, readResource } from "./cib/resources.ts";
 import { eachInSteps, type Steps } from "./steps.ts";
 import { parseScore } from "./values/score.ts";
 import { isTrue, parseBoolean } from "./values/text.ts";
@@ -55,7 +56,6 @@ const INVERSE: ReadonlyMap<string, string> = new Map([
 
 const isStop = (action: string): boolean => action === "stop" || action === "demote";
 const inverted = ({ ids, action }: Side): Side => ({ ids, action: INVERSE.get(action) ?? "" });
-const idOf = ({ attributes }: Element): string => attributes["id"] ?? "";
 
 export function canBePromoted({ config, meta }: ConfiguredResource): boolean {
   if (config.name !== "bundle")
@@ -91,7 +91,7 @@ class Builder {
     const input = { nowEpochSeconds: 0, zoneMinutes: 0, resolve: makeResolver(configuration) };
     this.#configuration = { element: configuration, input };
     for (const top of childNamed(configuration, "resources")?.children.filter(isResource) ?? []) {
-      if (top.name === "clone" || top.name === "master") for (const id of primitiveIds(top)) this.#clones.set(id, top);
+      if (isClone(top)) for (const id of primitiveIds(top)) this.#clones.set(id, top);
       for (const resource of [top, ...(top.name === "group" ? childrenNamed(top, "primitive") : [])]) {
         this.#topResources.set(idOf(resource), top);
         const { template } = resource.attributes;

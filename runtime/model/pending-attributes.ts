@@ -5,10 +5,12 @@
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { type Configuration, cachedPerConfiguration, configurationAt } from "./cib/configuration.ts";
+import { attributesReadBy } from "./cib/elements.ts";
 import type { Moment } from "./cib/moment.ts";
 import { nodeAttributes } from "./cib/node-attributes.ts";
 import { OCF } from "./cib/ocf-codes.ts";
 import { baseId, isResource, primitivesOf, readParameters, readResource } from "./cib/resources.ts";
+import { nodeStates } from "./cib/status-section.ts";
 import { historiesOf, isLastOperation, recordedResult } from "./history/entries.ts";
 import { parseIntervalMs } from "./values/duration.ts";
 
@@ -31,7 +33,7 @@ export function pendingAttributes(cib: Element, moment: Moment): PendingAttribut
   const names = attributesInRules(configuration);
   if (names.length === 0) return [];
   const sources = sourcesIn(configuration);
-  const nodes = childrenNamed(childNamed(cib, "status"), "node_state").map((state) => ({
+  const nodes = nodeStates(cib).map((state) => ({
     attributes: nodeAttributes(configuration, state.attributes["id"] ?? "", state),
     started: historiesOf(state).flatMap((history) => {
       const source = sources.get(baseId(history.attributes["id"] ?? ""));
@@ -64,9 +66,7 @@ export function attributesSetBy(
 }
 
 const attributesInRules = cachedPerConfiguration(({ element }): readonly string[] => {
-  const namesIn = ({ attributes, children }: Element): string[] =>
-    [attributes["attribute"] ?? attributes["score-attribute"] ?? [], ...children.map(namesIn)].flat();
-  const names = childrenNamed(childNamed(element, "constraints"), "rsc_location").flatMap(namesIn);
+  const names = childrenNamed(childNamed(element, "constraints"), "rsc_location").flatMap(attributesReadBy);
   return [...new Set(names)].filter((name) => !name.startsWith("#"));
 });
 

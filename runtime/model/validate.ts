@@ -107,7 +107,7 @@ function isError({ severity }: Problem): boolean {
   return severity === "error";
 }
 
-function problemKey(problem: Problem): string {
+export function problemKey(problem: Problem): string {
   return `${problem.code} ${problem.path} ${problem.text}`;
 }
 

@@ -1,16 +1,15 @@
 // Reads the watchdog fencing configuration: whether it is enabled, the timeout after which a lost node counts as
 // fenced, and which nodes have promised a reset.
 
-import { childrenNamed, type Element } from "../kernel/cib/element.ts";
+import type { Element } from "../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { cachedPerConfiguration, configurationAt } from "./cib/configuration.ts";
 import { lastWritten, type Moment, momentAt } from "./cib/moment.ts";
 import { propertiesIn } from "./cib/properties.ts";
 import { fenceDevicesOf, hasServicesIn, isDisabled, readParameters } from "./cib/resources.ts";
-import { configSection, configuredNode, configuredNodes } from "./cib/sections.ts";
+import { configuredNode, configuredNodes, findConfiguredNode } from "./cib/sections.ts";
 import { nodeRecord, nodeRecordEdits, WATCHDOG_PROMISE } from "./records/node-records.ts";
-import { sameText } from "./values/text.ts";
 
 /** The type of the fence device that represents the watchdogs of all nodes. */
 export const WATCHDOG = "systole:watchdog";
@@ -74,8 +73,7 @@ export function promiseOfNode(cib: Element, id: string): WatchdogPromise | undef
 }
 
 export function promiseByName(cib: Element, name: string): WatchdogPromise | undefined {
-  const nodes = configSection(cib, "nodes");
-  const node = childrenNamed(nodes, "node").find(({ attributes: { uname = "" } }) => sameText(uname, name));
+  const node = findConfiguredNode(cib, name);
   return node && promiseOfNode(cib, node.attributes["id"] ?? "");
 }
 

@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import type { Connection } from "../client/connection.ts";
 import { type Cluster, connect } from "../client/mod.ts";
 import type { ReportTime } from "../client/report/data.ts";
+import { withMembers } from "../model/status/kinds.ts";
 import type { ResourceStatus } from "../model/status/schema.ts";
 import { SystoleError } from "../os/errors.ts";
 import { pageHtml, readAsset } from "./assets.ts";
@@ -103,7 +104,6 @@ function isDown({ members, activities, disabled }: ResourceStatus): boolean {
 
 /** All resources with their members, the failed and stopped ones first. */
 function byUrgency(resources: readonly ResourceStatus[]): ResourceStatus[] {
-  const withMembers = (one: ResourceStatus): ResourceStatus[] => [one, ...one.members.flatMap(withMembers)];
   const urgency = (one: ResourceStatus): number => (one.failed ? 2 : Number(isDown(one)));
   return resources.flatMap(withMembers).sort((a, b) => urgency(b) - urgency(a));
 }

@@ -2,13 +2,13 @@
 
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import { type OperationKey, parseOperationKey } from "../../model/cib/operation-key.ts";
+import { findConfiguredNode } from "../../model/cib/sections.ts";
 import type { Agent, Definition, Instance, Observation } from "../../services/scheduler/mod.ts";
 import { type DraftOptions, StatusDraft } from "./status-draft.ts";
 import {
   asSuccessor,
   editBelow,
   editChild,
-  findConfiguredNode,
   findNodeState,
   NODE_UP,
   withMembership,

@@ -13,7 +13,14 @@ import {
   scheduleCluster,
 } from "../../services/scheduler/mod.ts";
 import { readCluster } from "../../services/scheduler/read.ts";
+import { attributeSection } from "../status/attributes.ts";
+import { failureSection } from "../status/failures.ts";
+import { historySection } from "../status/history.ts";
+import { nodeSection } from "../status/nodes.ts";
+import { outlineLines } from "../status/outline.ts";
+import { resourceSection } from "../status/resource-text.ts";
 import { countInstances } from "../status/resources.ts";
+import { viewOf } from "../status/view.ts";
 import { transitionElement } from "../transition-xml.ts";
 import { formatXml } from "../xml.ts";
 import { assignmentHeader, assignmentText } from "./assignment-text.ts";
@@ -24,7 +31,6 @@ import { hasInjections, type Injections, inject, type OperationSpec } from "./in
 import { type RunResult, runTransition } from "./run-transition.ts";
 import { schemaNotices } from "./schema-notices.ts";
 import type { DraftOptions } from "./status-draft.ts";
-import { statusLines } from "./status-text.ts";
 
 export interface SimulateOptions {
   /** The current time, used if neither the CIB nor `date` gives one. */
@@ -276,4 +282,15 @@ export function simulate(cib: Element, options: SimulateOptions): Simulation {
 export function textOf(lines: readonly OutputLine[], stream?: OutputLine["stream"]): string {
   const wanted = stream === undefined ? lines : lines.filter((line) => line.stream === stream);
   return wanted.map(({ text }) => `${text}\n`).join("");
+}
+
+/** Selects the sections of the status that crm_simulate prints. */
+function statusLines(cluster: Cluster, details: DetailOptions, pending: boolean): string[] {
+  const view = viewOf(cluster, { release: "3.0", pending });
+  const sections = [...nodeSection(view), ...resourceSection(view)];
+  if (details.attributes) sections.push(...attributeSection(view));
+  if (details.failCounts)
+    sections.push(...historySection(view, { operations: false, timing: false }), ...failureSection(view));
+
+  return sections.flatMap((section) => ["", ...outlineLines([section], 1)]).slice(1);
 }

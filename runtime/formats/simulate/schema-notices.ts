@@ -7,7 +7,7 @@
 
 import { withoutComments } from "../../kernel/cib/comment.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import { elementLines } from "./element-lines.ts";
+import { subtree } from "../../model/cib/elements.ts";
 
 const NONE =
   'Schema validation of configuration is disabled (support for validate-with set to "none" is deprecated and will be removed in a future release)';
@@ -125,4 +125,25 @@ export function schemaNotices(cib: Element, text: string): string[] {
     notices.push(...messages);
   }
   return notices;
+}
+
+const PART =
+  /<!--[\s\S]*?-->|<!\[CDATA\[[\s\S]*?\]\]>|<\?[\s\S]*?\?>|<([A-Za-z_][\w.:-]*)(?:[^"'>]|"[^"]*"|'[^']*')*>/g;
+
+/** The 1-based line on which each opening tag ends. `tree` must be the first element of its name in the document. */
+function elementLines(tree: Element, text: string): Map<Element, number> {
+  const tagLines: number[] = [];
+  let line = 1;
+  let place = 0;
+  let inside = false;
+  for (const part of text.matchAll(PART)) {
+    const name = part[1];
+    if (name === undefined) continue;
+    inside ||= name === tree.name;
+    if (!inside) continue;
+    const end = part.index + part[0].length;
+    for (; place < end; place += 1) if (text.charCodeAt(place) === 10) line += 1;
+    tagLines.push(line);
+  }
+  return new Map(subtree(tree).map((element, at) => [element, tagLines[at] ?? 0]));
 }

@@ -3,8 +3,9 @@
 // The histories are kept in maps and written back at the end, so that recording a result does not copy a node's whole
 // list of resources.
 
-import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
+import { type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
+import { historiesOf } from "../../model/history/entries.ts";
 import { addScores, formatScore, INFINITY, parseScore } from "../../model/values/score.ts";
 import type { Agent } from "../../services/scheduler/mod.ts";
 import { type FakeResult, type Recorder, withResult } from "./history-edit.ts";
@@ -97,8 +98,7 @@ export class StatusDraft {
     const known = this.#histories.get(node.toLowerCase());
     if (known !== undefined) return known;
 
-    const list = childNamed(childNamed(findNodeState(this.#cib, node), "lrm"), "lrm_resources");
-    const resources = [...childrenNamed(list, "lrm_resource")];
+    const resources = [...historiesOf(findNodeState(this.#cib, node))];
     const positionById = new Map(resources.map(({ attributes }, position) => [attributes["id"] ?? "", position]));
     const history = { resources, positionById };
     this.#histories.set(node.toLowerCase(), history);

@@ -2,8 +2,11 @@
 
 import { childNamed, type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { versionOf, withVersion } from "../../kernel/cib/version.ts";
-import { configuredNodes, filterChildren } from "../../model/cib/sections.ts";
+import { filterChildren, findConfiguredNode } from "../../model/cib/sections.ts";
+import { findNodeState, transientSets } from "../../model/cib/status-section.ts";
 import { sameText } from "../../model/values/text.ts";
+
+export { findNodeState };
 
 type Edit = (element: Element) => Element;
 type Attributes = Readonly<Record<string, string | undefined>>;
@@ -50,18 +53,10 @@ function isStateOf(node: string): (child: Element) => boolean {
   return ({ name, attributes }) => name === "node_state" && sameText(attributes["uname"], node);
 }
 
-export function findNodeState(cib: Element, node: string): Element | undefined {
-  return childNamed(cib, "status")?.children.find(isStateOf(node));
-}
-
 /** Changes nothing if the node has no state. */
 export function editNodeState(cib: Element, node: string, edit: Edit): Element {
   const state = findNodeState(cib, node);
   return state === undefined ? cib : editBelow(cib, [STATUS], (all) => editChild(all, isStateOf(node), state, edit));
-}
-
-export function findConfiguredNode(cib: Element, node: string): Element | undefined {
-  return configuredNodes(cib).find(({ attributes }) => sameText(attributes["uname"], node));
 }
 
 /** Adds a node_state if the node has none. `id` is for a node that is not configured, such as a remote one. */
@@ -94,7 +89,7 @@ export function withPair(set: Element, name: string, value: string): Element {
 }
 
 export function transientAttribute(state: Element, name: string): string | undefined {
-  const set = childNamed(childNamed(state, "transient_attributes"), "instance_attributes");
+  const [set] = transientSets(state);
   return set?.children.find(({ attributes }) => attributes["name"] === name)?.attributes["value"];
 }
 

@@ -1,6 +1,6 @@
 // Formats a clone as text: copies in an ordinary state are reduced to lists of nodes.
 
-import { compareNames } from "../../model/values/text.ts";
+import { compareNames, isUnpromotedRole } from "../../model/values/text.ts";
 import type { Node } from "../../services/scheduler/mod.ts";
 import { unlistedGuests } from "../../services/scheduler/read.ts";
 import {
@@ -61,7 +61,7 @@ function nodesLine(label: string, nodes: readonly Node[]): string[] {
 }
 
 function roleLines(clone: Resource, copies: readonly Resource[]): string[] {
-  const isHeldBack = /^(unpromoted|slave)$/i.test(targetRoleOf(clone) ?? "");
+  const isHeldBack = isUnpromotedRole(targetRoleOf(clone));
   return (["Promoted", "Unpromoted", "Started"] as const).flatMap((role) =>
     nodesLine(
       role === "Unpromoted" && isHeldBack ? `${role} (target-role)` : role,

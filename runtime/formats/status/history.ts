@@ -1,8 +1,9 @@
 // Formats the fail counts and the operation history of a status, as text and as XML.
 
-import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { type Element, element } from "../../kernel/cib/element.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import { nodeStates } from "../../model/cib/status-section.ts";
 import { type Entry, entriesOf, historiesOf, isProbe } from "../../model/history/entries.ts";
 import type { Node, Observation } from "../../services/scheduler/mod.ts";
 import { failCountsOn, NO_FAILURES } from "../../services/scheduler/read.ts";
@@ -36,9 +37,7 @@ interface History extends FailCount {
 /** The nodes that have a state, in the order of the status section. */
 export function recordedNodes({ definitions, nodes }: Observation): Node[] {
   const byState = new Map(nodes.map((node) => [node.state, node]));
-  return childrenNamed(childNamed(definitions.cib, "status"), "node_state").flatMap(
-    (state) => byState.get(state) ?? [],
-  );
+  return nodeStates(definitions.cib).flatMap((state) => byState.get(state) ?? []);
 }
 
 /**

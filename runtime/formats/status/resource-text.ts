@@ -1,6 +1,7 @@
 // Formats the resource tree as text, as crm_mon, crm_resource and crm_simulate do.
 
 import { compareNames, compareText } from "../../model/values/text.ts";
+import { counted } from "../../model/values/wording.ts";
 import type { Node } from "../../services/scheduler/mod.ts";
 import { cloneItems } from "./clone-text.ts";
 import { agentText, isActive, nodesOf } from "./conditions.ts";
@@ -85,7 +86,7 @@ function groupItems(view: View, group: Resource): Item[] {
   const { cluster } = view;
   const isPartial = isActive(cluster, group, "partly") && !view.inactive;
   const count = isPartial ? group.children.filter((member) => !isActive(cluster, member, "fully")).length : 0;
-  const hidden = count > 0 && `${count} member${count === 1 ? "" : "s"} inactive`;
+  const hidden = count > 0 && `${counted(count, "member")} inactive`;
   const header = `Resource Group: ${group.id}${remarks(hidden, ...headerRemarks(view, group))}`;
   if (view.brief) return listOf(header, briefItems({ ...view, inactive: true }, group.children));
 

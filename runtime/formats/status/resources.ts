@@ -1,7 +1,9 @@
 // The resources of a cluster as the tree that Pacemaker's tools show, and the lookups in it.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { memoize } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import { nodeStates } from "../../model/cib/status-section.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import type { Definition, Fact, Instance, Node, Observation, Row, Service } from "../../services/scheduler/mod.ts";
 import { factOn, isFenceable } from "../../services/scheduler/read.ts";
@@ -39,13 +41,7 @@ interface Tree {
   readonly running: ReadonlyMap<Node, readonly Resource[]>;
 }
 
-const trees = new WeakMap<Observation, Tree>();
-
-export function treeOf(cluster: Observation): Tree {
-  const tree = trees.get(cluster) ?? buildTree(cluster);
-  trees.set(cluster, tree);
-  return tree;
-}
+export const treeOf = memoize(buildTree);
 
 const priorityOf = ({ definition }: Resource): number => definition.settings.priority;
 
@@ -59,7 +55,7 @@ function buildTree(cluster: Observation): Tree {
 
   const subjects = new Map<Element, Subject>();
   const running = new Map<Node, Resource[]>(nodes.map((node) => [node, []]));
-  const states = childrenNamed(childNamed(definitions.cib, "status"), "node_state");
+  const states = nodeStates(definitions.cib);
   const positions = new Map<Element | undefined, number>(states.flatMap(historiesOf).map((one, at) => [one, at]));
   const positionOf = (subject: Subject): number => positions.get(evidenceOf(subject)) ?? -1;
   const facts = all.flatMap((resource) => resource.instance?.facts.map((fact) => ({ resource, fact })) ?? []);

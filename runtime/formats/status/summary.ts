@@ -4,6 +4,7 @@ import { type Element, element } from "../../kernel/cib/element.ts";
 import type { NoQuorumPolicy } from "../../model/cib/properties.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
 import { isTrue } from "../../model/values/text.ts";
+import { counted } from "../../model/values/wording.ts";
 import type { Node, Observation } from "../../services/scheduler/mod.ts";
 import { isOnline } from "./conditions.ts";
 import { featureSetOf, nodeLabel } from "./nodes.ts";
@@ -38,8 +39,6 @@ export function recordedProvenance({ definitions: { cib, properties }, nodes }: 
     },
   };
 }
-
-const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? "" : "s"}`;
 
 const POLICY_TEXTS: Readonly<Record<NoQuorumPolicy, string>> = {
   freeze: "Freeze resources",

@@ -2,6 +2,7 @@
 // overwritten.
 
 import { childrenNamed, type Element, sameAttributes, sameElement } from "../../kernel/cib/element.ts";
+import { append } from "../../kernel/objects.ts";
 import type { Rights } from "./rights.ts";
 import { siblingKeys } from "./writes.ts";
 
@@ -58,7 +59,7 @@ function splitChildren({ children }: Rights, kept: ReadonlySet<string>) {
   for (const child of children) {
     const key = child === visible[shown.size] ? keys[shown.size] : undefined;
     if (key !== undefined) shown.set(key, child);
-    else if (!hiddenAfter.get(anchor)?.push(child.element)) hiddenAfter.set(anchor, [child.element]);
+    else append(hiddenAfter, anchor, child.element);
     if (key !== undefined && kept.has(key)) anchor = key;
   }
   return { shown, hiddenAfter };

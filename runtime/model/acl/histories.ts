@@ -1,11 +1,13 @@
 // Which operation histories a status needs. Without its history, a resource that runs looks stopped.
 
-import { childNamed, childrenNamed, type Element, sameElement } from "../../kernel/cib/element.ts";
+import { type Element, sameElement } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../cib/configuration.ts";
+import { idOf } from "../cib/elements.ts";
 import { implyingBundle } from "../cib/implicit-resources.ts";
 import { lastWritten } from "../cib/moment.ts";
 import { remoteNodes } from "../cib/remote-nodes.ts";
 import { baseId, type ConfiguredResource } from "../cib/resources.ts";
+import { nodeState, nodeStates } from "../cib/status-section.ts";
 import { tagsOf } from "../edits/tag.ts";
 import { historiesOf } from "../history/entries.ts";
 import { primitivesById } from "../records/preflight.ts";
@@ -30,10 +32,9 @@ export function impliedByTag(cib: Element, tag: string): string[] {
 export function withHiddenHistory(whole: Element, view: Element): string | undefined {
   const primitives = primitivesIn(view);
   const remotes = remoteNodes(view);
-  const idOf = ({ attributes }: Element): string => attributes["id"] ?? "";
 
-  for (const state of childrenNamed(childNamed(whole, "status"), "node_state")) {
-    const shownState = childNamed(childNamed(view, "status"), "node_state", idOf(state));
+  for (const state of nodeStates(whole)) {
+    const shownState = nodeState(view, idOf(state));
     const shown = new Map(historiesOf(shownState).map((history) => [idOf(history), history]));
     for (const history of historiesOf(state)) {
       const id = baseId(idOf(history));

@@ -2,6 +2,7 @@
 // Source: Pacemaker Explained, "Access Control Lists".
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { idOf } from "../cib/elements.ts";
 import { configSection } from "../cib/sections.ts";
 import { type Condition, parseSelector, type Step } from "../xpath/parse.ts";
 import { impliedByTag } from "./histories.ts";
@@ -41,7 +42,7 @@ export function subjectOf({ attributes }: Element): string {
 }
 
 export function roleIdsOf(subject: Element): string[] {
-  return childrenNamed(subject, "role").map(({ attributes }) => attributes["id"] ?? "");
+  return childrenNamed(subject, "role").map(idOf);
 }
 
 export function rulesOf(cib: Element, { name, groups, hasUnknownGroups }: AclUser): Rule[] {

@@ -5,6 +5,7 @@
 // pass a reference on without any write to it.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { groupBy } from "../../kernel/objects.ts";
 import { isDefault, makeResolver, type Resolver } from "../cib/attribute-sets.ts";
 import { engineOf } from "../cib/replicas.ts";
 import { isResource, withTemplate } from "../cib/resources.ts";
@@ -33,8 +34,7 @@ export function spreadsSecretReference(before: Element, after: Element): boolean
   if (wanted === undefined || wanted === present || !hasReference(wanted)) return false;
   if (present === undefined) return true;
 
-  const approved = new Map<string, Use[]>();
-  for (const use of usesIn(present)) approved.set(use.key, [...(approved.get(use.key) ?? []), use]);
+  const approved = groupBy(usesIn(present), ({ key }) => key);
 
   for (const { key, overrides } of usesIn(wanted)) {
     const isApproved = approved.get(key)?.some((use) => use.overrides.every((kept) => overrides.includes(kept)));

@@ -1,12 +1,11 @@
 // Validates a changed copy of a user's view. The node validates the whole CIB.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { type Problem, validateCib } from "../validate.ts";
+import { type Problem, problemKey, validateCib } from "../validate.ts";
 import { isPartialView } from "./partial.ts";
 
 /** What a partial view has already, such as a reference to a hidden resource, is no fault of the copy. */
 export function validateChangedView(changed: Element, view: Element): Problem[] {
-  const keyOf = ({ code, path, text }: Problem): string => `${code} ${path} ${text}`;
-  const known = new Set(isPartialView(view) ? validateCib(view).map(keyOf) : []);
-  return validateCib(changed).filter((problem) => !known.has(keyOf(problem)));
+  const known = new Set(isPartialView(view) ? validateCib(view).map(problemKey) : []);
+  return validateCib(changed).filter((problem) => !known.has(problemKey(problem)));
 }

@@ -1,16 +1,10 @@
 // Builds CIB elements from a configuration file. It shares its builders with `resource create` and `constraint add`, so
 // both give the same result.
 
-import {
-  childNamed,
-  childrenNamed,
-  type Element,
-  element,
-  withAttributes,
-  withChildren,
-} from "../../kernel/cib/element.ts";
+import { childNamed, type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { type AgentAttributes, parseAgentName, parseFenceAgentName } from "../agent-names.ts";
 import type { PortMapping, StorageMapping } from "../cib/container-options.ts";
+import { writtenOperations } from "../cib/resources.ts";
 import type { CloneMeta } from "../clone-requirements.ts";
 import {
   adviceOf,
@@ -318,7 +312,7 @@ export function shortDefaultWarnings(cib: Element, agents: Agents): string[] {
   const primitives = [...resourcePlaces(cib).values()].flatMap(({ element: primitive }) => {
     if (primitive.name !== "primitive") return [];
     const { timeouts } = agents(primitive.attributes);
-    const operations = childrenNamed(childNamed(primitive, "operations"), "op").flatMap((one) => {
+    const operations = writtenOperations(primitive).flatMap((one) => {
       const { id = "", name = "", timeout } = one.attributes;
       return timeout === undefined ? [withAttributes(one, { id: advisedId(id, adviceOf(one) ?? timeouts[name]) })] : [];
     });

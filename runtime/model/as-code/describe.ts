@@ -1,7 +1,6 @@
 // Exports a configuration as a `ClusterDocument`. Each high-level form is built again and compared with the original
 // element; if they differ, the raw element is exported, so nothing is lost.
 
-import { commentText } from "../../kernel/cib/comment.ts";
 import {
   childNamed,
   childrenNamed,
@@ -11,12 +10,13 @@ import {
 } from "../../kernel/cib/element.ts";
 import { shortName } from "../agent-names.ts";
 import { containerOptions } from "../cib/container-options.ts";
+import { isComment } from "../cib/elements.ts";
+import { isResource, writtenOperations } from "../cib/resources.ts";
 import { constraintText } from "../constraint-text.ts";
 import { adviceOf } from "../edits/advised-timeouts.ts";
 import { FAILURES_ONLY } from "../edits/alert.ts";
 import { ALERT_KINDS } from "../edits/alert-kinds.ts";
 import { referencedIds } from "../records/agent-written.ts";
-import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import { CLUSTER_PROPERTIES, RESOURCE_META } from "../validate/options.ts";
 import { parseIntervalMs } from "../values/duration.ts";
 import {
@@ -58,7 +58,7 @@ function literalOf(text: string): Value {
 }
 
 function withoutComments(children: readonly Element[]): Element[] {
-  return children.filter((child) => commentText(child) === undefined);
+  return children.filter((child) => !isComment(child));
 }
 
 /** An attribute set that is exported as an object. */
@@ -69,7 +69,6 @@ interface PlainSet {
 
 const NO_SET: PlainSet = { set: undefined, pairs: {} };
 
-const isResource = ({ name }: Element): boolean => RESOURCE_ELEMENTS.some((one) => one === name);
 const hasMembers = (values: object): boolean => Object.keys(values).length > 0;
 
 /** Elements whose ids are omitted from the export. */
@@ -97,7 +96,7 @@ function operationOptions(
   primitive: Element,
   { timeouts, defaultTimeout }: KnownAgent,
 ): Pick<Service, "monitor" | "timeouts"> {
-  const operations = childrenNamed(childNamed(primitive, "operations"), "op");
+  const operations = writtenOperations(primitive);
   const all = operations.map(({ attributes }) => attributes);
   const monitors = all.filter(({ name, interval }) => name === "monitor" && parseIntervalMs(interval) > 0);
   const first = monitors.find(({ role }) => role === "Promoted") ?? monitors[0];

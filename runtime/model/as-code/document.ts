@@ -3,7 +3,7 @@
 
 import Type, { type Static } from "typebox";
 import { Compile } from "typebox/schema";
-import { isRecord } from "../../kernel/objects.ts";
+import { given, isRecord } from "../../kernel/objects.ts";
 import type { ContainerOptions } from "../cib/container-options.ts";
 import { ALERT_KINDS } from "../edits/alert-kinds.ts";
 import { didYouMean } from "../nearest.ts";
@@ -167,10 +167,7 @@ export function readDocument(exported: unknown): ClusterDocument {
   if (!checkCluster.Check(exported)) throw schemaError("cluster", exported, clusterSchema, checkCluster);
   const { resources = [], constraints = [], more = [], alerts, properties, defaults, nodes } = exported;
   const document = {
-    ...(properties === undefined ? {} : { properties }),
-    ...(defaults === undefined ? {} : { defaults }),
-    ...(nodes === undefined ? {} : { nodes }),
-    ...(alerts === undefined ? {} : { alerts: alerts.map(readPart) }),
+    ...given({ properties, defaults, nodes, alerts: alerts?.map(readPart) }),
     resources: resources.map(readPart),
     constraints: constraints.map((one) => (typeof one === "string" ? one : readPart(one))),
     more: more.map(readPart),

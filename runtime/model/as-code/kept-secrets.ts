@@ -2,9 +2,9 @@
 // The original element is never matched by position, because sets and recipients can be deleted and reordered.
 
 import type { Renames } from "../../../sdk/parameters.ts";
-import { commentText } from "../../kernel/cib/comment.ts";
 import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
-import { given } from "../../kernel/objects.ts";
+import { append, given } from "../../kernel/objects.ts";
+import { isComment } from "../cib/elements.ts";
 import { embeddedPasswords } from "../embedded-passwords.ts";
 import { isDistinctive, secretsInRecipient } from "../secrets.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
@@ -74,7 +74,7 @@ function isSecretRecipient({ name, attributes: { value = "" } }: Element): boole
 }
 
 function ruleKey({ name, attributes: { id, ...attributes }, children }: Element): unknown {
-  const terms = children.filter((child) => commentText(child) === undefined);
+  const terms = children.filter((child) => !isComment(child));
   return [name, Object.entries(attributes).sort(), terms.map(ruleKey)];
 }
 
@@ -117,7 +117,7 @@ function secretSitesIn(
 function byKey(sites: readonly SecretSite[]): ReadonlyMap<string, readonly Element[]> {
   const found = new Map<string, Element[]>();
   for (const { element, keys } of sites) {
-    for (const key of keys) if (found.get(key)?.push(element) === undefined) found.set(key, [element]);
+    for (const key of keys) append(found, key, element);
   }
   return found;
 }

@@ -1,8 +1,9 @@
 // Reconciles a configuration from a file with the running one, changing as little as possible. Generated ids,
 // insignificant order and comments are kept, as are nodes and runtime state (state.ts).
 
-import { commentText } from "../../kernel/cib/comment.ts";
 import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { groupBy } from "../../kernel/objects.ts";
+import { isComment } from "../cib/elements.ts";
 import { filterChildren } from "../cib/sections.ts";
 import { constraintText, isConstraint } from "../constraint-text.ts";
 import { adviceOf } from "../edits/advised-timeouts.ts";
@@ -28,7 +29,7 @@ const TOGGLES = /^(target-role|is-managed|maintenance)$/;
 
 /** An empty section, or one of empty sets. */
 function isEmpty(element: Element, isSection: boolean): boolean {
-  if (commentText(element) !== undefined) return true;
+  if (isComment(element)) return true;
   const canBeEmpty = isSection || OPTION_SETS.has(element.name) || element.name === "operations";
   return canBeEmpty && isPlain(element) && element.children.every((child) => isEmpty(child, false));
 }
@@ -78,7 +79,7 @@ function matchKeys(element: Element): readonly [string, string] {
   if (name === "recipient") return [attributes["value"] ?? "", ""];
   if (OPTION_SETS.has(name)) return twice(isPlain(element) ? "plain" : "");
   if (!isConstraint(element)) return twice("");
-  const hasMore = children.some((child) => commentText(child) === undefined);
+  const hasMore = children.some((child) => !isComment(child));
   const { id, ...given } = name === "rsc_order" ? normalizeOrder(attributes) : attributes;
   const keyOf = ({ score, ...others }: Readonly<Record<string, string>>, weight: string): string =>
     JSON.stringify([Object.entries(others).sort(), hasMore, weight]);
@@ -120,12 +121,12 @@ function withComments(
   origins: ReadonlyMap<Element, Element>,
   before: readonly Element[],
 ): Element[] {
-  if (!before.some((child) => commentText(child) !== undefined)) return [...children];
+  if (!before.some(isComment)) return [...children];
   const first = new Map([...origins].map(([child, running]) => [running, child]));
   const over = new Map<Element | undefined, Element[]>();
   let waiting: Element[] = [];
   for (const child of before) {
-    if (commentText(child) !== undefined) waiting.push(child);
+    if (isComment(child)) waiting.push(child);
     else if (first.has(child)) {
       over.set(first.get(child), waiting);
       waiting = [];
@@ -159,7 +160,7 @@ class Reconciler {
     const pairs = this.#pairs(wanted.children, before);
     const found = new Set(pairs.map((pair) => pair.running));
     const reconciled = pairs.map((pair) => [this.reconcile(pair, names), pair.running] as const);
-    const left = before.filter((child) => !found.has(child) && commentText(child) === undefined);
+    const left = before.filter((child) => !found.has(child) && !isComment(child));
     const kept = new Map(
       left.flatMap((child) => {
         const rest = this.#remainder(child, names);
@@ -211,7 +212,7 @@ class Reconciler {
     };
 
     // A reference, such as <resource_ref>, may occur twice with one id.
-    const byId = grouped(running, (child) => `${child.name} ${child.attributes["id"]}`);
+    const byId = groupBy(running, (child) => `${child.name} ${child.attributes["id"]}`);
     for (const child of wanted) {
       const key = `${child.name} ${child.attributes["id"]}`;
       if (!isGeneratedId(child.attributes["id"])) take(child, byId.get(key)?.shift() ?? this.#resources.get(key));
@@ -219,7 +220,7 @@ class Reconciler {
 
     for (const pass of [0, 1] as const) {
       const candidates = [...free].filter((old) => old.name === "nvpair" || !this.#state.has(old));
-      const open = grouped(candidates, (old) => `${old.name} ${matchKeys(old)[pass]}`);
+      const open = groupBy(candidates, (old) => `${old.name} ${matchKeys(old)[pass]}`);
       for (const child of wanted) {
         if (found.has(child) || !isGeneratedId(child.attributes["id"])) continue;
         const fitting = open.get(`${child.name} ${matchKeys(child)[pass]}`);
@@ -233,15 +234,6 @@ class Reconciler {
 
     return wanted.map((child) => ({ wanted: child, running: found.get(child) }));
   }
-}
-
-function grouped(elements: readonly Element[], keyOf: (element: Element) => string): Map<string, Element[]> {
-  const groups = new Map<string, Element[]>();
-  for (const element of elements) {
-    const key = keyOf(element);
-    if (groups.get(key)?.push(element) === undefined) groups.set(key, [element]);
-  }
-  return groups;
 }
 
 /** Finds a set that holds only state and can take these options too. Systole's internal sets do not qualify. */

@@ -1,9 +1,9 @@
 // Separates runtime state from intent in a configuration. State is written by agents, by the cluster, or temporarily by
 // commands. An export omits it, and applying a file preserves it.
 
-import { commentText } from "../../kernel/cib/comment.ts";
 import { childNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
-import { mapChildren } from "../cib/sections.ts";
+import { isComment } from "../cib/elements.ts";
+import { filterChildren, mapChildren } from "../cib/sections.ts";
 import { KEPT } from "../edits/cluster-stop.ts";
 import { isAgentName, isAgentWritten, referencedIds } from "../records/agent-written.ts";
 import { HOLD } from "../records/cluster-stop.ts";
@@ -99,7 +99,7 @@ function select(configuration: Element, referenced: ReadonlySet<string>, test: P
   for (const place of writableSets(configuration)) {
     const isFree = ({ attributes }: Element): boolean =>
       place.section === "nodes" || !referenced.has(attributes["id"] ?? "");
-    const pairs = place.set.children.filter((child) => commentText(child) === undefined);
+    const pairs = place.set.children.filter((child) => !isComment(child));
     const selected = pairs.filter((pair) => isFree(pair) && test(pair, place));
     for (const pair of selected) found.add(pair);
     if (selected.length === pairs.length && isPlain(place.set) && isFree(place.set)) found.add(place.set);
@@ -120,11 +120,8 @@ export function stateOf(running: Element): ReadonlySet<Element> {
 }
 
 function without(parent: Element, unwanted: ReadonlySet<Element>): Element {
-  const kept = parent.children.filter((child) => !unwanted.has(child));
-  return withChildren(
-    parent,
-    kept.map((child) => without(child, unwanted)),
-  );
+  const kept = filterChildren(parent, (child) => !unwanted.has(child));
+  return mapChildren(kept, (child) => without(child, unwanted));
 }
 
 function withPropertyNames(configuration: Element, rename: (name: string) => string): Element {

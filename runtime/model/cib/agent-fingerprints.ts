@@ -1,6 +1,7 @@
 // Fingerprints of resources and alerts, which change only if the change could affect whether their agent can run.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { isClone } from "./resources.ts";
 
 export const AGENT_SECTIONS = ["resources", "alerts"];
 /** Elements that name an agent. */
@@ -14,8 +15,7 @@ export function agentFingerprints(configuration: Element, other: Element): Map<s
   const visit = (element: Element, clone: unknown): void => {
     if (AGENT_USERS.has(element.name))
       prints.set(element.attributes["id"] ?? "", JSON.stringify([clone, checkedPart(element)]));
-    const isClone = element.name === "clone" || element.name === "master";
-    const inner = isClone ? childrenNamed(element, "meta_attributes").flatMap(checkedPart) : clone;
+    const inner = isClone(element) ? childrenNamed(element, "meta_attributes").flatMap(checkedPart) : clone;
     for (const child of element.children) visit(child, inner);
   };
   for (const section of AGENT_SECTIONS) {

@@ -5,7 +5,7 @@ import { childNamed, childrenNamed, type Element, element } from "../../kernel/c
 import { memoize } from "../../kernel/objects.ts";
 import type { Configuration } from "./configuration.ts";
 import { engineOf, replicaAddress, replicaHosts } from "./replicas.ts";
-import { type ConfiguredResource, isResource, primitiveIds, readResource } from "./resources.ts";
+import { type ConfiguredResource, isResource, primitiveIds, readResource, resourceIds } from "./resources.ts";
 import { configSection } from "./sections.ts";
 
 export interface ImplicitResource {
@@ -22,9 +22,8 @@ const SUFFIXES: readonly (readonly [ImplicitResource["kind"], RegExp])[] = [
 
 const indexOf = memoize((resources: Element) => {
   const bundles = childrenNamed(resources, "bundle");
-  const ids = (parent: Element): string[] =>
-    parent.children.filter(isResource).flatMap((child) => [child.attributes["id"] ?? "", ...ids(child)]);
-  return { bundles, written: new Set(bundles.length === 0 ? [] : ids(resources)) };
+  const ids = bundles.length === 0 ? [] : resources.children.filter(isResource).flatMap(resourceIds);
+  return { bundles, written: new Set(ids) };
 });
 
 /** It judges by the id, so that it also knows the parts of a replica that the bundle no longer has. */

@@ -8,6 +8,7 @@ import type { Moment } from "./moment.ts";
 import { propertiesOf } from "./properties.ts";
 import { remoteNodesIn } from "./remote-nodes.ts";
 import { hasParameterRules, type Lineage, readParameters } from "./resources.ts";
+import { nodeState } from "./status-section.ts";
 
 function nodesOf({ element }: Configuration): readonly Element[] {
   return childrenNamed(childNamed(element, "nodes"), "node");
@@ -34,7 +35,7 @@ export function ruleAttributes(cib: Element, moment: Moment, name: string): Read
   const node = nodesOf(configuration).find(({ attributes }) => sameText(attributes["uname"], name));
   const kind = remoteNodesIn(configuration).get(name)?.kind;
   const { id = name, uname = name } = node?.attributes ?? {};
-  const values = nodeAttributes(configuration, id, childNamed(childNamed(cib, "status"), "node_state", id));
+  const values = nodeAttributes(configuration, id, nodeState(cib, id));
   const { clusterName } = propertiesOf(cib, moment);
   const site = permanentAttributes(configuration, name).get("site-name") ?? clusterName ?? values.get("site-name");
   const builtIn = {

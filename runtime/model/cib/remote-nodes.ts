@@ -11,6 +11,7 @@ import { lastWritten } from "./moment.ts";
 import { engineOf, replicaHosts } from "./replicas.ts";
 import { agentOf, type ConfiguredResource, primitivesOf, readParameters, readResource } from "./resources.ts";
 import { configuredNodes } from "./sections.ts";
+import { nodeState } from "./status-section.ts";
 
 export const DEFAULT_REMOTE_PORT = 3121;
 
@@ -46,7 +47,7 @@ export function remoteNodes(cib: Element): ReadonlyMap<string, RemoteNode> {
 
 /** As the coordinator has recorded it. */
 export function isConnected(cib: Element, name: string): boolean {
-  return isTrue(childNamed(childNamed(cib, "status"), "node_state", name)?.attributes["in_ccm"]);
+  return isTrue(nodeState(cib, name)?.attributes["in_ccm"]);
 }
 
 /**
@@ -54,7 +55,7 @@ export function isConnected(cib: Element, name: string): boolean {
  * there.
  */
 export function isSeen(cib: Element, name: string): boolean {
-  return childNamed(childNamed(cib, "status"), "node_state", name)?.attributes["node_fenced"] !== undefined;
+  return nodeState(cib, name)?.attributes["node_fenced"] !== undefined;
 }
 
 /**

@@ -6,6 +6,7 @@ import { inheritedOperations } from "../operations.ts";
 import type { RuleInput } from "../values/rule.ts";
 import { hasRules, isDefault, type Resolver, readSets, valuesOf } from "./attribute-sets.ts";
 import { type Configuration, cachedPerConfiguration } from "./configuration.ts";
+import { idOf } from "./elements.ts";
 
 /** Strips the clone instance number. */
 export function baseId(resource: string): string {
@@ -19,6 +20,20 @@ export function isResource({ name }: Element): boolean {
   return RESOURCE_ELEMENTS.has(name);
 }
 
+/** <master> is the old form of a promotable clone. */
+export function isClone({ name }: Element): boolean {
+  return name === "clone" || name === "master";
+}
+
+/** The ids of a resource and of all resources within it. */
+export function resourceIds(resource: Element): string[] {
+  return [idOf(resource), ...resource.children.filter(isResource).flatMap(resourceIds)];
+}
+
+export function writtenOperations(resource: Element | undefined): readonly Element[] {
+  return childrenNamed(childNamed(resource, "operations"), "op");
+}
+
 /** The primitives below <resources> or within a resource (itself, if it is one), as written and in document order. */
 export function primitivesIn(parent: Element | undefined, found: Element[] = []): Element[] {
   if (parent?.name === "primitive") found.push(parent);
@@ -27,7 +42,7 @@ export function primitivesIn(parent: Element | undefined, found: Element[] = [])
 }
 
 export function primitiveIds(resource: Element): string[] {
-  return primitivesIn(resource).map(({ attributes }) => attributes["id"] ?? "");
+  return primitivesIn(resource).map(idOf);
 }
 
 /**

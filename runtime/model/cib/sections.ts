@@ -2,7 +2,7 @@
 
 import { childNamed, childrenNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
-import { isTrue } from "../values/text.ts";
+import { isTrue, sameText } from "../values/text.ts";
 
 export const CRM_CONFIG: CibPath = [{ name: "configuration" }, { name: "crm_config" }];
 export const NODES: CibPath = [{ name: "configuration" }, { name: "nodes" }];
@@ -39,4 +39,9 @@ export function filterChildren(parent: Element, keep: (child: Element) => boolea
 /** For `in_ccm` of a node_state: a boolean, or the time at which the node joined. */
 export function isInMembership(recorded: string | undefined): boolean {
   return isTrue(recorded) || Number(recorded) > 0;
+}
+
+/** Finds a node by its name, ignoring case. */
+export function findConfiguredNode(cib: Element, node: string): Element | undefined {
+  return configuredNodes(cib).find(({ attributes }) => sameText(attributes["uname"], node));
 }

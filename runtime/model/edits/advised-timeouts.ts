@@ -8,8 +8,10 @@ import { childNamed, childrenNamed, type Element, withAttributes } from "../../k
 import type { CibEdit } from "../../kernel/messages.ts";
 import { makeResolver, type Resolver, valuesOf } from "../cib/attribute-sets.ts";
 import { momentAt } from "../cib/moment.ts";
+import { writtenOperations } from "../cib/resources.ts";
 import { filterChildren } from "../cib/sections.ts";
 import { parseIntervalMs, parseMilliseconds } from "../values/duration.ts";
+import { abridged } from "../values/wording.ts";
 import { resourcePlaces, stepTo } from "./plan.ts";
 
 type Attributes = Readonly<Record<string, string>>;
@@ -74,7 +76,7 @@ export function shortDefaultCautions(
   remedy = 'systole resource update ID --op "stop timeout=DURATION"',
 ): string[] {
   const short = primitives.flatMap((primitive) =>
-    childrenNamed(childNamed(primitive, "operations"), "op").flatMap((operation) => {
+    writtenOperations(primitive).flatMap((operation) => {
       const advice = adviceOf(operation);
       const timeout = defaults(primitive.attributes, operation);
       if (timeout === undefined || parseIntervalMs(timeout) >= parseIntervalMs(advice)) return [];
@@ -83,9 +85,8 @@ export function shortDefaultCautions(
   );
   const named = [...new Set(short)];
   if (named.length === 0) return [];
-  const more = named.length > MAX_NAMED ? ` and ${named.length - MAX_NAMED} more` : "";
   return [
-    `Warning: the default timeout is shorter than the agent advises for ${named.slice(0, MAX_NAMED).join(", ")}${more}. A stop that times out gets its node fenced. To give an operation more time: ${remedy}`,
+    `Warning: the default timeout is shorter than the agent advises for ${abridged(named, MAX_NAMED)}. A stop that times out gets its node fenced. To give an operation more time: ${remedy}`,
   ];
 }
 

@@ -2,6 +2,7 @@
 
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
+import { idOf } from "../cib/elements.ts";
 import { configSection } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { isTrue } from "../values/text.ts";
@@ -40,7 +41,7 @@ export function findAlert(cib: Element, id: string): Element | Refused {
   const alerts = alertsOf(cib);
   const found = alerts.find(({ attributes }) => attributes["id"] === id);
   if (found !== undefined) return found;
-  const ids = alerts.map(({ attributes }) => attributes["id"] ?? "");
+  const ids = alerts.map(idOf);
   const hint = didYouMean(id, ids);
   const list = ids.length === 0 ? " None is configured." : ` The alerts are ${ids.join(", ")}.`;
   return { refused: `There is no alert "${id}".${hint === "" ? list : hint}` };

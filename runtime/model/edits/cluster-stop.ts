@@ -5,11 +5,13 @@
 // location constraints, because the status section does not survive a full restart. The coordinator removes them once
 // everything runs again.
 
-import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { isSeen } from "../cib/remote-nodes.ts";
 import { CONSTRAINTS, CRM_CONFIG, configSection, configuredNode } from "../cib/sections.ts";
+import { nodeState, nodeStatePath, nodeStates } from "../cib/status-section.ts";
 import { cleanlyStoppedIncarnation, HOLD, holdOf, NOTES, noteOf, propertySets } from "../records/cluster-stop.ts";
+import { activitiesIn } from "../status/kinds.ts";
 import type { Activity, NodeStatus, ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
 import { type EditResult, plan, stepTo } from "./plan.ts";
@@ -102,11 +104,11 @@ export function releaseEdits(cib: Element, without: readonly string[] = []): Edi
 function awayEdits(cib: Element, id: string): CibEdit[] {
   const incarnation = cleanlyStoppedIncarnation(cib, id);
   const uname = configuredNode(cib, id)?.attributes["uname"];
-  const hasState = childNamed(childNamed(cib, "status"), "node_state", id) !== undefined;
+  const hasState = nodeState(cib, id) !== undefined;
   if (incarnation === undefined || uname === undefined || hasState) return [];
   const gone = { in_ccm: "false", crmd: "offline", join: "down", expected: "down" };
   const attributes = { uname, ...gone, "systole-incarnation": `${incarnation}` };
-  return [{ edit: "set", path: [{ name: "status" }, { name: "node_state", id }], attributes }];
+  return [{ edit: "set", path: nodeStatePath(id), attributes }];
 }
 
 export function clearPlacementEdits(cib: Element): CibEdit[] {
@@ -118,7 +120,7 @@ export function clearPlacementEdits(cib: Element): CibEdit[] {
 
 /** Formats the members as `id:incarnation`, except those named in `but`. */
 function formatIncarnations(cib: Element, but: ReadonlySet<string> = new Set()): string {
-  return childrenNamed(childNamed(cib, "status"), "node_state")
+  return nodeStates(cib)
     .filter(({ attributes }) => attributes["remote_node"] !== "true")
     .filter(({ attributes }) => attributes["in_ccm"] === "true" && !but.has(attributes["uname"] ?? ""))
     .map(({ attributes }) => `${attributes["id"]}:${attributes["systole-incarnation"] ?? 0}`)
@@ -148,8 +150,4 @@ function placementConstraints(resource: ResourceStatus, online: number): Element
     ...(isEverywhere ? [] : running.map((node) => place("Started", node))),
     ...nodes(({ role }) => role === "Promoted").map((node) => place("Promoted", node)),
   ];
-}
-
-function activitiesIn({ activities, members }: ResourceStatus): readonly Activity[] {
-  return [...activities, ...members.flatMap(activitiesIn)];
 }

@@ -1,10 +1,11 @@
 // Edits for nodes and the cluster: standby, maintenance, permanent node attributes, cluster properties.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { propertyNames } from "../cib/properties.ts";
 import { CRM_CONFIG, configSection, NODES } from "../cib/sections.ts";
+import { nodeState, transientSets } from "../cib/status-section.ts";
 import { didYouMean } from "../nearest.ts";
 import { activationEdit, dormantSetting } from "../records/activation.ts";
 import { CLUSTER_PROPERTIES } from "../validate/options.ts";
@@ -77,9 +78,8 @@ export function onlineEdits(cib: Element, node: string): EditResult {
  * attribute.
  */
 function transientMaintenance(cib: Element, { id, name }: AnyNode): string | undefined {
-  const state = childNamed(childNamed(cib, "status"), "node_state", id);
-  const sets = childrenNamed(childNamed(state, "transient_attributes"), "instance_attributes");
-  const pairs = sets.flatMap((set) => childrenNamed(set, "nvpair"));
+  const state = nodeState(cib, id);
+  const pairs = transientSets(state).flatMap((set) => childrenNamed(set, "nvpair"));
   if (!pairs.some(({ attributes }) => attributes["name"] === "maintenance" && isTrue(attributes["value"]))) {
     return undefined;
   }

@@ -2,12 +2,16 @@
 // resources and nodes, so that the two cannot contradict each other.
 
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
+import { configurationAt } from "../cib/configuration.ts";
+import { lastWritten } from "../cib/moment.ts";
+import { isClone, readResource } from "../cib/resources.ts";
 import { CONSTRAINTS, constraintsOf, mapChildren, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
+import { commandLine } from "../command-line.ts";
 import { constraintText, VERBS, type Verb } from "../constraint-text.ts";
 import { didYouMean } from "../nearest.ts";
+import { canBePromoted } from "../order-graph.ts";
 import { ID, SCORE } from "../validate/values.ts";
 import { conditionText } from "../values/rule-syntax.ts";
-import { checkNewConstraint, unknownNodeWarnings } from "./constraint-check.ts";
 import { ACTIONS, type Action, orderOf, phaseOf, type Step } from "./constraint-order.ts";
 import { DEFAULT_SCORE, locationByRule, locationWhere } from "./constraint-rule.ts";
 import { onlyOn } from "./create.ts";
@@ -76,7 +80,7 @@ export function addConstraint(cib: Element, tokens: readonly string[], ownId?: s
   const fresh = idMaker(cib);
   const id = isSame ? wanted : fresh(wanted);
   const named = withAttributes(withFreshIds(created, fresh), { id });
-  const refusal = checkNewConstraint(cib, named);
+  const refusal = named.name === "rsc_order" ? unpromotable(cib, named) : undefined;
   if (refusal !== undefined) return refusal;
 
   const put = { edit: "put", parent: CONSTRAINTS, element: named } as const;
@@ -120,7 +124,7 @@ function syntaxError(tokens: readonly string[], hint = ""): Refused {
 
 function enclosingClone(cib: Element, id: string): string | undefined {
   const parents = resourcePlaces(cib).get(id)?.parents;
-  return parents?.find(({ name }) => name === "clone" || name === "master")?.attributes["id"];
+  return parents?.find(isClone)?.attributes["id"];
 }
 
 /**
@@ -232,4 +236,33 @@ function keyOf(cib: Element, constraint: Element): string | undefined {
     return undefined;
   if (rule !== undefined) return key(rule.attributes["role"], conditionText(rule));
   return name === "rsc_order" ? key(phaseOf(constraint)) : key();
+}
+
+/**
+ * An ordering on a promote or demote that never happens has no effect. Only `constraint add` refuses it, so that
+ * existing files stay valid.
+ */
+function unpromotable(cib: Element, { attributes }: Element): Refused | undefined {
+  for (const side of ["first", "then"]) {
+    const id = attributes[side] ?? "";
+    const place = resourcePlaces(cib).get(id);
+    if (place === undefined || !["promote", "demote"].includes(attributes[`${side}-action`] ?? "")) continue;
+    const [top = place.element] = place.parents;
+    if (canBePromoted(readResource(configurationAt(cib, lastWritten(cib)), top))) continue;
+    const remedy =
+      top.name === "bundle"
+        ? "set its promoted-max"
+        : `make it promotable: ${commandLine("resource", "promotable", top.attributes["id"] ?? id)}`;
+    return { refused: `${id} is not promotable. Order its start instead, or ${remedy}`, code: "not-promotable" };
+  }
+  return undefined;
+}
+
+/** A warning for each unknown node that a rule names. It is no error, because the node may join later. */
+function unknownNodeWarnings(cib: Element, { attributes, children }: Element): string[] {
+  const { attribute, operation, value = "", "value-source": source = "literal" } = attributes;
+  if (attribute !== "#uname" || source !== "literal" || (operation !== "eq" && operation !== "ne"))
+    return children.flatMap((child) => unknownNodeWarnings(cib, child));
+  const node = findAnyNode(cib, value);
+  return "refused" in node ? [`Warning: ${node.refused}`] : [];
 }

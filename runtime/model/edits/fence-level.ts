@@ -7,7 +7,7 @@ import { didYouMean } from "../nearest.ts";
 import { POSITIVE } from "../validate/values.ts";
 import { type EditResult, findAnyNode, freshId, plan, type Refused, resourcePlaces, stepTo } from "./plan.ts";
 
-const TOPOLOGY: CibPath = [{ name: "configuration" }, { name: "fencing-topology" }];
+export const TOPOLOGY: CibPath = [{ name: "configuration" }, { name: "fencing-topology" }];
 
 export interface Level {
   readonly id: string;

@@ -3,10 +3,11 @@
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { mapChildren } from "../cib/sections.ts";
 import { parseIntervalMs } from "../values/duration.ts";
+import { isPromotedRole, isUnpromotedRole } from "../values/text.ts";
 import { adviceOf, advisedId } from "./advised-timeouts.ts";
 
-const isPromoted = ({ attributes }: Element): boolean => /^(promoted|master)$/i.test(attributes["role"] ?? "");
-const isUnpromoted = ({ attributes }: Element): boolean => /^(unpromoted|slave)$/i.test(attributes["role"] ?? "");
+const isPromoted = ({ attributes }: Element): boolean => isPromotedRole(attributes["role"]);
+const isUnpromoted = ({ attributes }: Element): boolean => isUnpromotedRole(attributes["role"]);
 const isMonitor = ({ attributes }: Element): boolean => attributes["name"] === "monitor";
 
 /** Adds a monitor for the promoted role, which a monitor without a role does not cover. */

@@ -11,9 +11,10 @@ import { CONSTRAINTS, configSection } from "../cib/sections.ts";
 import { commandLine } from "../command-line.ts";
 import { handoverId } from "../records/handover.ts";
 import { lockingNodes } from "../records/shutdown-lock.ts";
+import { activitiesIn } from "../status/kinds.ts";
 import type { ClusterStatus, ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
-import { isTrue } from "../values/text.ts";
+import { isPromotedRole, isTrue } from "../values/text.ts";
 import { type EditResult, findAnyNode, findResource, plan, putConstraint, type ResourcePlace } from "./plan.ts";
 
 export interface MoveOptions {
@@ -50,8 +51,7 @@ export function addedPromotion(before: Element, after: Element): { resource: str
     const { role = "", score = "" } = (childNamed(location, "rule") ?? location).attributes;
     const node = nodeOf(location);
     const earlier = childNamed(old, "rsc_location", id);
-    if (resource === undefined || node === undefined || !/^(promoted|master)$/i.test(role) || score.startsWith("-"))
-      continue;
+    if (resource === undefined || node === undefined || !isPromotedRole(role) || score.startsWith("-")) continue;
     if (earlier === undefined || !sameElement(earlier, location)) return { resource, node };
   }
   return undefined;
@@ -216,14 +216,8 @@ export function activeHosts(status: ClusterStatus, id: string, promoted: boolean
 }
 
 function activeNodes(resource: ResourceStatus | undefined, promoted: boolean): string[] {
-  if (resource === undefined) return [];
-  const own = resource.activities.filter((activity) =>
-    promoted ? activity.role === "Promoted" : activity.role !== "Stopped",
-  );
-  return [
-    ...own.map((activity) => activity.node),
-    ...resource.members.flatMap((member) => activeNodes(member, promoted)),
-  ];
+  const activities = resource === undefined ? [] : activitiesIn(resource);
+  return activities.filter(({ role }) => (promoted ? role === "Promoted" : role !== "Stopped")).map(({ node }) => node);
 }
 
 /** Deletes a resource's move constraints, optionally for one node only. */

@@ -12,6 +12,7 @@ import {
 import { filterChildren } from "../cib/sections.ts";
 import { inheritedOperations } from "../operations.ts";
 import { parseIntervalMs } from "../values/duration.ts";
+import { isPromotedRole } from "../values/text.ts";
 import { adviceOf, advisedId, type DefaultTimeout, underDefaults } from "./advised-timeouts.ts";
 import { CHECK_LEVEL, OPERATION_OPTIONS, type OperationSpec } from "./operation-syntax.ts";
 import type { Refused } from "./plan.ts";
@@ -43,8 +44,7 @@ export interface OperationOwner {
 }
 
 const intervalOf = ({ attributes }: Element): number => parseIntervalMs(attributes["interval"]);
-const isPromoted = (role = ""): boolean => /^(promoted|master)$/i.test(role);
-const isForPromoted = ({ attributes }: Element): boolean => isPromoted(attributes["role"]);
+const isForPromoted = ({ attributes }: Element): boolean => isPromotedRole(attributes["role"]);
 const refuse = (refused: string): Refused => ({ refused: `${refused} Nothing was changed.`, code: "operation" });
 
 /** Formats an operation in the syntax of `--op`: `monitor interval=10s role=Promoted timeout=20s`. */
@@ -206,7 +206,7 @@ function matching(operations: readonly Element[], { name, options: { role, inter
       one.name === "op" &&
       one.attributes["name"] === name &&
       (name !== "monitor" || intervalOf(one) > 0 === recurs) &&
-      (role === undefined || isPromoted(role) === isForPromoted(one)),
+      (role === undefined || isPromotedRole(role) === isForPromoted(one)),
   );
 }
 

@@ -4,6 +4,7 @@
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { makeResolver, valuesOf } from "../cib/attribute-sets.ts";
+import { hasRule } from "../cib/elements.ts";
 import { momentAt } from "../cib/moment.ts";
 import { baseId } from "../cib/resources.ts";
 import { didYouMean } from "../nearest.ts";
@@ -29,7 +30,7 @@ interface FoundPair {
 /** The sets that commands may edit: no rule and no id-ref. */
 function plainSets(optionTarget: OptionTarget): readonly Element[] {
   return childrenNamed(optionTarget.owner, optionTarget.set).filter(
-    (set) => set.attributes["id-ref"] === undefined && !set.children.some((child) => child.name === "rule"),
+    (set) => set.attributes["id-ref"] === undefined && !hasRule(set),
   );
 }
 

@@ -1,16 +1,20 @@
 // Shared types and lookups for edits. An edit function returns CIB changes with a summary, or a refusal with a reason
 // and a remedy.
 
-import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { stepOf as stepTo } from "../../kernel/cib/version.ts";
 import type { ErrorCode } from "../../kernel/error-codes.ts";
-import type { CibEdit, CibPath, PathStep } from "../../kernel/messages.ts";
+import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { memoize } from "../../kernel/objects.ts";
+import { idOf, subtree } from "../cib/elements.ts";
 import { implicitResource } from "../cib/implicit-resources.ts";
 import { remoteNodes } from "../cib/remote-nodes.ts";
-import { baseId } from "../cib/resources.ts";
+import { baseId, isResource } from "../cib/resources.ts";
 import { CONSTRAINTS, configSection, configuredNodes, NODES, RESOURCES } from "../cib/sections.ts";
+import { nodeStates } from "../cib/status-section.ts";
 import { didYouMean } from "../nearest.ts";
-import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import { isTrue } from "../values/text.ts";
+import { abridged } from "../values/wording.ts";
 
 /** No edits means that the CIB is already in the requested state. */
 export interface EditPlan {
@@ -56,37 +60,31 @@ export interface ResourcePlace {
 }
 
 /** Elements are immutable, so each section is indexed once. */
-const KNOWN_PLACES = new WeakMap<Element, ReadonlyMap<string, ResourcePlace>>();
+const placesIn = memoize((section: Element) => {
+  const places = new Map<string, ResourcePlace>();
+  const collect = (parent: Element, path: CibPath, parents: readonly Element[]): void => {
+    for (const child of parent.children.filter(isResource)) {
+      const here = [...path, stepTo(child)];
+      if (!places.has(idOf(child))) places.set(idOf(child), { element: child, path: here, parents });
+      collect(child, here, [...parents, child]);
+    }
+  };
+
+  collect(section, RESOURCES, []);
+  return places;
+});
 
 /** All resources by id, in document order. */
 export function resourcePlaces(cib: Element): ReadonlyMap<string, ResourcePlace> {
   const section = configSection(cib, "resources");
-  if (section === undefined) return new Map();
-  const known = KNOWN_PLACES.get(section);
-  if (known !== undefined) return known;
-  const places = new Map<string, ResourcePlace>();
-  const collect = (parent: Element | undefined, path: CibPath, parents: readonly Element[]): void => {
-    for (const child of parent?.children ?? []) {
-      if (!RESOURCE_ELEMENTS.some((name) => name === child.name)) continue;
-      const here = [...path, stepTo(child)];
-      const id = child.attributes["id"] ?? "";
-      if (!places.has(id)) places.set(id, { element: child, path: here, parents });
-      collect(child, here, [...parents, child]);
-    }
-  };
-  collect(section, RESOURCES, []);
-  KNOWN_PLACES.set(section, places);
-  return places;
+  return section === undefined ? new Map() : placesIn(section);
 }
 
 export function putConstraint(element: Element): CibEdit {
   return { edit: "put", parent: CONSTRAINTS, element };
 }
 
-export function stepTo(element: Element): PathStep {
-  const id = element.attributes["id"];
-  return id === undefined ? { name: element.name } : { name: element.name, id };
-}
+export { stepTo };
 
 /** Finds a resource, or suggests the nearest name. An instance id (`db:0`) resolves to its primitive. */
 export function findResource(cib: Element, id: string): ResourcePlace | Refused {
@@ -126,7 +124,7 @@ export interface AnyNode {
 /** The configured remote nodes, and former ones that still have a state. */
 function remoteNames(cib: Element): string[] {
   const names = [...remoteNodes(cib).keys()];
-  for (const { attributes } of childrenNamed(childNamed(cib, "status"), "node_state")) {
+  for (const { attributes } of nodeStates(cib)) {
     if (isTrue(attributes["remote_node"])) names.push(attributes["uname"] ?? attributes["id"] ?? "");
   }
   return names;
@@ -168,9 +166,8 @@ function nearest<Place extends AnyNode>(places: readonly Place[], name: string):
   if (found !== undefined) return found;
   const names = places.map((node) => node.name);
   const hint = didYouMean(name, names);
-  const more = names.length - MAX_LISTED_NODES;
-  const listed = names.slice(0, MAX_LISTED_NODES).join(", ") + (more > 0 ? ` and ${more} more` : "");
-  const list = names.length === 0 ? " No nodes are configured." : ` The nodes are ${listed}.`;
+  const list =
+    names.length === 0 ? " No nodes are configured." : ` The nodes are ${abridged(names, MAX_LISTED_NODES)}.`;
   return { refused: `There is no node "${name}".${hint === "" ? list : hint}` };
 }
 
@@ -181,14 +178,7 @@ export function freshId(cib: Element, wanted: string): string {
 
 /** Like `freshId`, for several ids in one change. */
 export function idMaker(cib: Element): (wanted: string) => string {
-  const taken = new Set<string>();
-  const collect = (element: Element): void => {
-    const id = element.attributes["id"];
-    if (id !== undefined) taken.add(id);
-    for (const child of element.children) collect(child);
-  };
-  const configuration = childNamed(cib, "configuration");
-  if (configuration !== undefined) collect(configuration);
+  const taken = new Set(subtree(childNamed(cib, "configuration")).map(idOf));
   return (wanted) => {
     const base = asId(wanted);
     let id = base;

@@ -2,6 +2,7 @@
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { subtree } from "../cib/elements.ts";
 import { CRM_CONFIG } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { isPluginKind, KINDS } from "../plugin-kinds.ts";
@@ -18,6 +19,7 @@ import {
   readPluginLock,
 } from "../records/plugin-lock.ts";
 import { type AgentVersion, nextRecordValue, PARAMETERS_PREFIX } from "../records/renamed-parameters.ts";
+import { plural } from "../values/wording.ts";
 import { deleteOption, type OptionTarget, setOption } from "./options.ts";
 import { type EditPlan, type EditResult, plan, type Refused } from "./plan.ts";
 
@@ -33,7 +35,7 @@ function optionTarget(cib: Element): OptionTarget {
   return { owner, path: CRM_CONFIG, set: "cluster_property_set", newSetId: SET_ID };
 }
 
-function put(cib: Element, entry: LockedPlugin, summary: string, notes: readonly string[] = []): EditResult {
+function put(cib: Element, entry: LockedPlugin, summary: string): EditResult {
   const value = lockValue(entry);
   if (value.length > MAX_ENTRY_CHARACTERS) {
     return {
@@ -45,7 +47,6 @@ function put(cib: Element, entry: LockedPlugin, summary: string, notes: readonly
   return plan(
     edits,
     edits.length === 0 ? `Nothing to change: ${summary.charAt(0).toLowerCase()}${summary.slice(1)}` : summary,
-    notes,
   );
 }
 
@@ -169,7 +170,7 @@ export function removePluginEdits(
   if (users.length > 0) {
     return {
       code: "plugin-used",
-      refused: `The ${known.kind} ${name} is used by ${users.join(", ")}, which could not be stopped or monitored without it. Delete ${users.length === 1 ? "that" : "those"} first.`,
+      refused: `The ${known.kind} ${name} is used by ${users.join(", ")}, which could not be stopped or monitored without it. Delete ${plural(users.length, "that", "those")} first.`,
     };
   }
   const properties = [
@@ -184,15 +185,11 @@ export function removePluginEdits(
 
 /** The ids of the resources, fence devices or alerts that use a plugin. */
 export function usersOf(cib: Element, kind: string, name: string): string[] {
-  const users: string[] = [];
-  if (!isPluginKind(kind)) return users;
-  const visit = (element: Element): void => {
-    const { id } = element.attributes;
-    if (id !== undefined && KINDS[kind].usedBy(element) === name) users.push(id);
-    for (const child of element.children) visit(child);
-  };
-  const configuration = childNamed(cib, "configuration");
+  if (!isPluginKind(kind)) return [];
+
   // Rules of other sections name agents too, without using them.
-  for (const section of ["resources", "alerts"]) childrenNamed(configuration, section).forEach(visit);
-  return users.sort();
+  const configuration = childNamed(cib, "configuration");
+  const sections = ["resources", "alerts"].flatMap((section) => childrenNamed(configuration, section));
+  const users = sections.flatMap(subtree).filter((part) => KINDS[kind].usedBy(part) === name);
+  return users.flatMap(({ attributes }) => attributes["id"] ?? []).sort();
 }

@@ -2,12 +2,13 @@
 
 import { type Element, sameElement, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { idOf } from "../cib/elements.ts";
 import { CONSTRAINTS, constraintsOf, mapChildren, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
 
 export function constraintsOn(cib: Element, id: string): string[] {
   return constraintsOf(cib)
     .filter((constraint) => !sameElement(constraint, renamed(constraint, id, `${id}-`)))
-    .map(({ attributes }) => attributes["id"] ?? "");
+    .map(idOf);
 }
 
 export function renameEdits(cib: Element, from: string, to: string): CibEdit[] {

@@ -6,7 +6,7 @@ import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import { lastWritten } from "../cib/moment.ts";
 import { propertiesIn } from "../cib/properties.ts";
-import { fenceDevicesOf, isResource } from "../cib/resources.ts";
+import { fenceDevicesOf, isResource, resourceIds } from "../cib/resources.ts";
 import { CONSTRAINTS, configSection, constraintsOf, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
 import { type EditResult, findResource, plan, type Refused, type ResourcePlace, stepTo } from "./plan.ts";
 
@@ -14,7 +14,7 @@ import { type EditResult, findResource, plan, type Refused, type ResourcePlace, 
 export function deleteEdits(cib: Element, id: string, force = false): EditResult {
   const top = deletionRoot(cib, id);
   if ("refused" in top) return top;
-  const ids = new Set(idsIn(top.element));
+  const ids = new Set(resourceIds(top.element));
   const constraints = fromConstraints(cib, ids);
   const levels = fromLevels(cib, ids);
   const losses = [...groupDependents(top), ...constraints.losses, ...levels.losses, ...lastDevice(cib, ids)];
@@ -51,10 +51,6 @@ export function deletionRoot(cib: Element, id: string): ResourcePlace | Refused 
 
 function resourcesIn(parent: Element): Element[] {
   return parent.children.filter(isResource);
-}
-
-function idsIn(resource: Element): string[] {
-  return [resource.attributes["id"] ?? "", ...resourcesIn(resource).flatMap(idsIn)];
 }
 
 /** Each group member depends on the ones before it. */

@@ -2,12 +2,14 @@
 // dependents in place, in one transition, so the client need not stay to start it again. A timestamp in the
 // configuration records author and reason in the history.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { idOf } from "../cib/elements.ts";
 import { implicitResource } from "../cib/implicit-resources.ts";
 import { OCF } from "../cib/ocf-codes.ts";
 import { remoteNodes } from "../cib/remote-nodes.ts";
 import { baseId, primitiveIds } from "../cib/resources.ts";
+import { historyPlaces, nodeStates } from "../cib/status-section.ts";
 import { ENTRY, historiesOf, recordedResult } from "../history/entries.ts";
 import { metaTarget } from "./meta.ts";
 import { setOption } from "./options.ts";
@@ -34,18 +36,11 @@ export function restartEdits(cib: Element, id: string, moment: string, node?: st
   // The node may be a replica, and then only its container is meant.
   const container = element.name === "bundle" && node !== undefined ? remoteNodes(cib).get(node)?.host : undefined;
   const edits: CibEdit[] = [];
-  for (const state of childrenNamed(childNamed(cib, "status"), "node_state")) {
-    const lrm = childNamed(state, "lrm");
-    const list = childNamed(lrm, "lrm_resources");
-    if (lrm === undefined || list === undefined) continue;
-    const isOnNode = node === undefined || state.attributes["uname"] === node;
-    for (const resource of list.children) {
-      const isMeant = isOnNode || (container !== undefined && resource.attributes["id"] === container);
-      if (!isMeant || !ids.has(ownerOf(cib, resource)) || !hasStarted(resource)) continue;
-      const path: CibPath = [{ name: "status" }, ...[state, lrm, list, resource].map(stepTo)];
-      for (const operation of resource.children.filter(isRecordOfStart)) {
-        edits.push({ edit: "set", path: [...path, stepTo(operation)], attributes: MARK });
-      }
+  for (const { nodeName, history, path } of historyPlaces(cib)) {
+    const isMeant = node === undefined || nodeName === node || idOf(history) === container;
+    if (!isMeant || !ids.has(ownerOf(cib, history)) || !hasStarted(history)) continue;
+    for (const operation of history.children.filter(isRecordOfStart)) {
+      edits.push({ edit: "set", path: [...path, stepTo(operation)], attributes: MARK });
     }
   }
 
@@ -75,7 +70,7 @@ export function restartRequests({ name, attributes, children }: Element): string
 
 /** True while a requested restart has not begun. */
 export function isRestartDue(cib: Element, ids: ReadonlySet<string>): boolean {
-  return childrenNamed(childNamed(cib, "status"), "node_state").some((state) =>
+  return nodeStates(cib).some((state) =>
     historiesOf(state).some(
       (resource) =>
         ids.has(ownerOf(cib, resource)) &&

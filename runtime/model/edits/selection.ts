@@ -2,7 +2,7 @@
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import type { ResourceStatus } from "../status/schema.ts";
+import { activitiesIn, withMembers } from "../status/kinds.ts";
 import { clusterStatus } from "../status.ts";
 import {
   type EditPlan,
@@ -43,14 +43,14 @@ export function selectResources(cib: Element, wanted: Selection): readonly strin
   }
 
   const patterns = ids.map((id) => new RegExp(`^${id.split("*").map(escapeRegExp).join(".*")}$`));
-  const found = flat(clusterStatus(cib).resources, tag !== undefined || ids.length > 0).filter(
+  const { resources } = clusterStatus(cib);
+  const found = (tag !== undefined || ids.length > 0 ? resources.flatMap(withMembers) : resources).filter(
     (one) =>
-      !parts(one).some(({ agent = "" }) => agent.startsWith("stonith:")) &&
+      !withMembers(one).some(({ agent = "" }) => agent.startsWith("stonith:")) &&
       (patterns.length === 0 || patterns.some((pattern) => pattern.test(one.id))) &&
       (members === undefined || members.members.includes(one.id)) &&
-      (type === undefined || parts(one).some(({ agent = "" }) => agent === type || agent.endsWith(`:${type}`))) &&
-      (place === undefined ||
-        parts(one).some((part) => part.activities.some((at) => at.node === place.name && at.role !== "Stopped"))),
+      (type === undefined || withMembers(one).some(({ agent = "" }) => agent === type || agent.endsWith(`:${type}`))) &&
+      (place === undefined || activitiesIn(one).some((at) => at.node === place.name && at.role !== "Stopped")),
   );
 
   if (found.length > 0) return found.map(({ id }) => id);
@@ -59,15 +59,6 @@ export function selectResources(cib: Element, wanted: Selection): readonly strin
 
 function escapeRegExp(text: string): string {
   return text.replace(/[^\w]/g, "\\$&");
-}
-
-/** The top-level resources; with `inner`, their members too. */
-function flat(resources: readonly ResourceStatus[], inner: boolean): readonly ResourceStatus[] {
-  return resources.flatMap((one) => (inner ? [one, ...flat(one.members, true)] : [one]));
-}
-
-function parts(one: ResourceStatus): readonly ResourceStatus[] {
-  return [one, ...one.members.flatMap(parts)];
 }
 
 /** Drops the resources whose ancestor is also selected. */

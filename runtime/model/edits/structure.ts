@@ -2,9 +2,11 @@
 
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { isClone } from "../cib/resources.ts";
 import { RESOURCES } from "../cib/sections.ts";
 import type { CloneMeta } from "../clone-requirements.ts";
 import { isTrue } from "../values/text.ts";
+import { plural } from "../values/wording.ts";
 import { type GroupPlace, joinGroup, pairSet, refusedId } from "./create.ts";
 import { metaTarget } from "./meta.ts";
 import { withoutMonitorRoles, withPromotedMonitor } from "./monitor-roles.ts";
@@ -34,7 +36,7 @@ export function groupEdits(cib: Element, group: GroupPlace, ids: readonly string
     edits.push({ edit: "delete", path: place.path });
   }
   const names = members.map(({ attributes }) => `"${attributes["id"]}"`).join(", ");
-  const summary = `${names} ${members.length === 1 ? "is" : "are"} in the group "${group.id}" now.`;
+  const summary = `${names} ${plural(members.length, "is", "are")} in the group "${group.id}" now.`;
   const notes = ["A group runs on one node. It starts in its order, and stops in the opposite order."];
   if (resourcePlaces(cib).has(group.id)) {
     const joined = joinGroup(cib, group, members);
@@ -149,14 +151,14 @@ function promotionEdits(cib: Element, clone: Element, promotable: boolean): Edit
 export function enclosingClone(cib: Element, id: string): string | undefined {
   const place = findResource(cib, id);
   if ("refused" in place) return undefined;
-  return [place.element, ...place.parents].find(({ name }) => name === "clone" || name === "master")?.attributes["id"];
+  return [place.element, ...place.parents].find(isClone)?.attributes["id"];
 }
 
 /** Replaces a clone by its child, which inherits its constraints. */
 export function uncloneEdits(cib: Element, id: string): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
-  const clone = [place.element, ...place.parents].find(({ name }) => name === "clone" || name === "master");
+  const clone = [place.element, ...place.parents].find(isClone);
   if (clone === undefined) return { refused: `"${id}" is not cloned.`, code: "no-clone" };
   const inner = clone.children.find(({ name }) => name === "primitive" || name === "group");
   const whole = clone.attributes["id"] ?? "";

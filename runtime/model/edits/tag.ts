@@ -2,6 +2,7 @@
 
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
+import { idOf } from "../cib/elements.ts";
 import { configSection } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { refusedId } from "./create.ts";
@@ -16,7 +17,7 @@ export function tagsOf(cib: Element): ReadonlyMap<string, readonly string[]> {
 }
 
 function membersOf(tag: Element | undefined): string[] {
-  return childrenNamed(tag, "obj_ref").map(({ attributes }) => attributes["id"] ?? "");
+  return childrenNamed(tag, "obj_ref").map(idOf);
 }
 
 export function findTag(cib: Element, name: string): { readonly members: readonly string[] } | Refused {

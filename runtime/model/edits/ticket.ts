@@ -5,14 +5,14 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
+import { idOf } from "../cib/elements.ts";
 import { configSection } from "../cib/sections.ts";
+import { TICKETS, ticketStates } from "../cib/status-section.ts";
 import { didYouMean } from "../nearest.ts";
 import { leaseEnd, recordsIn } from "../records/ticket-record.ts";
 import { formatInstant } from "../values/iso8601.ts";
 import { isTrue } from "../values/text.ts";
 import { type EditResult, plan } from "./plan.ts";
-
-const TICKETS: CibPath = [{ name: "status" }, { name: "tickets" }];
 
 export const ticketPath = (id: string): CibPath => [...TICKETS, { name: "ticket_state", id }];
 
@@ -45,13 +45,10 @@ export interface Ticket {
 /** All tickets, sorted by name. */
 export function ticketsOf(cib: Element): readonly Ticket[] {
   const status = childNamed(cib, "status");
-  const states = childrenNamed(childNamed(status, "tickets"), "ticket_state");
+  const states = ticketStates(cib);
   const leased = recordsIn(status).filter(({ leaseMs = 0 }) => leaseMs > 0);
   const constraints = childrenNamed(configSection(cib, "constraints"), "rsc_ticket");
-  const names = new Set([
-    ...states.map(({ attributes }) => attributes["id"] ?? ""),
-    ...constraints.map(({ attributes }) => attributes["ticket"] ?? ""),
-  ]);
+  const names = new Set([...states.map(idOf), ...constraints.map(({ attributes }) => attributes["ticket"] ?? "")]);
 
   return [...names].sort().map((name) => {
     const {
@@ -74,7 +71,7 @@ export function ticketsOf(cib: Element): readonly Ticket[] {
 function resourcesIn({ attributes, children }: Element): string[] {
   const { rsc } = attributes;
   const refs = children.flatMap((set) => childrenNamed(set, "resource_ref"));
-  return [...(rsc === undefined ? [] : [rsc]), ...refs.map((ref) => ref.attributes["id"] ?? "")];
+  return [...(rsc === undefined ? [] : [rsc]), ...refs.map(idOf)];
 }
 
 export type TicketAction = "grant" | "revoke" | "standby" | "activate";

@@ -11,6 +11,7 @@ import {
   withChildren,
 } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { writtenOperations } from "../cib/resources.ts";
 import { didYouMean } from "../nearest.ts";
 import { parseIntervalMs } from "../values/duration.ts";
 import { isTrue } from "../values/text.ts";
@@ -125,7 +126,7 @@ function operationEdits(cib: Element, id: string, { monitor, operations = {}, ad
       agent: (template ?? primitive).attributes,
       advised,
       isPromotable: parents.some(isPromotable),
-      template: childrenNamed(childNamed(template, "operations"), "op"),
+      template: writtenOperations(template),
       defaults: defaultTimeouts(configuration),
       fresh: idMaker(cib),
     },

@@ -10,7 +10,8 @@ const ESCAPES: Readonly<Record<string, string>> = {
   "\r": "&#13;",
 };
 
-function escapeAttribute(text: string): string {
+/** Escapes the value of an XML attribute. Stored digests depend on the exact result. */
+export function escapeAttribute(text: string): string {
   return /[&<>"\t\n\r]/.test(text)
     ? text.replace(/[&<>"\t\n\r]/g, (character) => ESCAPES[character] ?? character)
     : text;

@@ -2,9 +2,11 @@
 // neither recovers the service nor reloads it again. The error is the entry's exit reason, and part of the instance's
 // report until a later reload or start succeeds.
 
-import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { nodeStates } from "../cib/status-section.ts";
 import { oneLine } from "../one-line.ts";
 import type { Report } from "../records/resource-report.ts";
+import { historiesOf } from "./entries.ts";
 
 const MAX_REASON_CHARACTERS = 400;
 
@@ -42,8 +44,7 @@ export interface FailedReload {
 
 /** The instances whose last operation was such a reload. No other successful entry has an exit reason. */
 export function failedReloads(cib: Element): FailedReload[] {
-  const path = ["status", "node_state", "lrm", "lrm_resources", "lrm_resource"];
-  const histories = path.reduce((parents, name) => parents.flatMap((one) => childrenNamed(one, name)), [cib]);
+  const histories = nodeStates(cib).flatMap(historiesOf);
   return histories.flatMap(({ attributes: { id: resource = "" }, children }) =>
     children.flatMap(({ attributes }) => {
       const { on_node: node = "", "exit-reason": reason = "", "transition-key": transitionKey = "" } = attributes;

@@ -3,6 +3,7 @@
 import { given } from "../../kernel/objects.ts";
 import type { DurationRange } from "../availability/totals.ts";
 import type { StyledText } from "../status/format.ts";
+import { plural } from "../values/wording.ts";
 import type { AffectedResource, Downtime, IncidentSummary, Step, StepKind } from "./types.ts";
 
 const NARROW_MS = 100;
@@ -80,5 +81,5 @@ export function resourceOutcome({ outcome, role, toNode }: AffectedResource): St
 
 /** For the nodes whose events are unavailable. */
 export function formatMissing(nodes: readonly string[]): string {
-  return `No events from ${nodes.join(", ")}: what only ${nodes.length === 1 ? "that node" : "those nodes"} recorded is missing.`;
+  return `No events from ${nodes.join(", ")}: what only ${plural(nodes.length, "that node", "those nodes")} recorded is missing.`;
 }

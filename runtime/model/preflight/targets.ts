@@ -1,13 +1,14 @@
 // Which resources a node checks with their preflight, and what it knows of them from the CIB.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { memoize } from "../../kernel/objects.ts";
 import { REMOTE_AGENT } from "../agent-names.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import { implyingBundle } from "../cib/implicit-resources.ts";
 import type { Moment } from "../cib/moment.ts";
 import { ruleAttributes } from "../cib/node-attributes.ts";
 import { propertiesIn } from "../cib/properties.ts";
-import { agentOf, type ConfiguredResource, isDisabled } from "../cib/resources.ts";
+import { agentOf, type ConfiguredResource, isClone, isDisabled, writtenOperations } from "../cib/resources.ts";
 import { configuredNodes } from "../cib/sections.ts";
 import { locatedResources } from "../dependencies.ts";
 import { historiesOf } from "../history/entries.ts";
@@ -15,7 +16,7 @@ import { type Definition, definitionOn, primitivesById } from "../records/prefli
 import { readHistory } from "../status/history.ts";
 import { ruleHolds } from "../values/rule.ts";
 import { INFINITY, parseScore } from "../values/score.ts";
-import { isTrue, parseBoolean, sameText } from "../values/text.ts";
+import { isPromotedRole, isTrue, parseBoolean, sameText } from "../values/text.ts";
 
 /** `unsettled`: it has failed, or an operation is pending. A resource without a history has none of these. */
 export type Presence = "stopped" | "running" | "promoted" | "unsettled";
@@ -31,7 +32,7 @@ function lineageOf(resource: ConfiguredResource): ConfiguredResource[] {
 }
 
 function cloneOf(resource: ConfiguredResource): ConfiguredResource | undefined {
-  return lineageOf(resource).find(({ config }) => config.name === "clone" || config.name === "master");
+  return lineageOf(resource).find(({ config }) => isClone(config));
 }
 
 export function isPromotable(resource: ConfiguredResource): boolean {
@@ -60,7 +61,7 @@ function locationsOn(cib: Element, attributes: ReadonlyMap<string, string>, mome
         : ruleHolds(rule, { ...input, ...moment, nodeAttributes: attributes });
     if (sameText(constraint.attributes["resource-discovery"], "exclusive"))
       for (const id of ids) exclusive.set(id, applies || exclusive.get(id) === true);
-    if (!applies || /^(?:promoted|master)$/i.test(role)) continue;
+    if (!applies || isPromotedRole(role)) continue;
 
     for (const id of ids) ((parseScore(score) ?? 0) <= -INFINITY ? banned : allowed).add(id);
   }
@@ -97,7 +98,7 @@ export function targetsOn(cib: Element, node: string, moment: Moment): Map<strin
 const HISTORY_CONTEXT = { promotable: true, failureTimeoutMs: 0, epochMs: 0, fencing: true };
 /** Of the instances of a unique clone, the later in this list counts. */
 const PRECEDENCE: readonly Presence[] = ["stopped", "unsettled", "running", "promoted"];
-const presenceOfHistory = new WeakMap<Element, readonly [id: string, Presence]>();
+const presenceOf = memoize(readPresence);
 
 function readPresence(history: Element): readonly [id: string, Presence] {
   const { base, activity } = readHistory(history, "", HISTORY_CONTEXT);
@@ -110,8 +111,7 @@ function readPresence(history: Element): readonly [id: string, Presence] {
 export function presencesIn(nodeState: Element | undefined): Map<string, Presence> {
   const presences = new Map<string, Presence>();
   for (const history of historiesOf(nodeState)) {
-    const [id, presence] = presenceOfHistory.get(history) ?? readPresence(history);
-    presenceOfHistory.set(history, [id, presence]);
+    const [id, presence] = presenceOf(history);
     if (PRECEDENCE.indexOf(presence) >= PRECEDENCE.indexOf(presences.get(id) ?? "stopped")) presences.set(id, presence);
   }
   return presences;
@@ -142,7 +142,7 @@ export function startMeta(cib: Element, resource: ConfiguredResource, node: stri
 
 /** Whether the start has parameters of its own, which a preflight does not get. */
 export function hasStartParameters({ config }: ConfiguredResource): boolean {
-  return childrenNamed(childNamed(config, "operations"), "op").some(
+  return writtenOperations(config).some(
     (operation) =>
       operation.attributes["name"] === "start" && childNamed(operation, "instance_attributes") !== undefined,
   );

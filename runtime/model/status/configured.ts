@@ -12,6 +12,7 @@ import {
   isResource,
   primitivesOf,
   readResource,
+  writtenOperations,
 } from "../cib/resources.ts";
 import { eachInSteps, type Steps } from "../steps.ts";
 import { parseIntervalMs } from "../values/duration.ts";
@@ -56,7 +57,7 @@ function isFencingPolicy(onFail: string | undefined): boolean {
 }
 
 function fencesOnFailedStop({ config }: ConfiguredResource, { input }: Configuration): boolean {
-  const stop = childrenNamed(childNamed(config, "operations"), "op").find((op) => op.attributes["name"] === "stop");
+  const stop = writtenOperations(config).find((op) => op.attributes["name"] === "stop");
   const onFail = stop && (stop.attributes["on-fail"] ?? valuesOf(stop, "meta_attributes", input).get("on-fail"));
   return isFencingPolicy(onFail);
 }

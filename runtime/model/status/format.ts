@@ -1,10 +1,12 @@
 // Formats the parts of a cluster status as text, for both the terminal and a web page. Layout and colours are left to
 // them.
 
+import { append } from "../../kernel/objects.ts";
 import { commandLine } from "../command-line.ts";
 import { formatRoughDuration } from "../values/duration.ts";
 import { formatInstant } from "../values/iso8601.ts";
 import { INFINITY } from "../values/score.ts";
+import { counted } from "../values/wording.ts";
 import { isLeaf } from "./kinds.ts";
 import { isDegraded } from "./reports.ts";
 import type {
@@ -123,7 +125,7 @@ export function connectionText({ connection, state }: NodeStatus): string {
 
 /** "offline for an upgrade; 6 resources were left running" */
 export function leftRunningText({ resources, upgrade }: NonNullable<NodeStatus["leftRunning"]>): string {
-  const count = resources === 1 ? "1 resource was" : `${resources} resources were`;
+  const count = counted(resources, "resource was", "resources were");
   return `offline${upgrade ? " for an upgrade" : ""}; ${count} left running`;
 }
 
@@ -175,9 +177,7 @@ function whereText(activities: readonly Activity[]): string {
     const isUnclean = activity.unclean && !activity.leftRunning;
     const role = activity.failed ? "FAILED" : isUnclean ? "UNCLEAN" : (activity.pending ?? activity.role);
     if (role === "Stopped") continue;
-    const nodes = byRole.get(role) ?? [];
-    nodes.push(activity.instance === undefined ? activity.node : `${activity.node} [${activity.instance}]`);
-    byRole.set(role, nodes);
+    append(byRole, role, activity.instance === undefined ? activity.node : `${activity.node} [${activity.instance}]`);
   }
   if (byRole.size === 0) return "Stopped";
   const order = ["Promoted", "Started", "Unpromoted"];
@@ -194,12 +194,11 @@ export function failureText(failure: Failure): string {
 
 /** "web is banned from node1 after a failed start" */
 export function failCountText({ resource, node, count, threshold, operation }: Failure): string {
-  const plural = count === 1 ? "" : "s";
   if (count >= INFINITY) return `${resource} is banned from ${node} after a failed ${operation ?? "operation"}`;
   // A threshold of 0 means none.
-  if (threshold === undefined || threshold <= 0) return `${resource} failed on ${node} ${count} time${plural}`;
-  if (count >= threshold) return `${resource} is banned from ${node} after ${count} failure${plural}`;
-  return `${resource} failed on ${node} ${count} time${plural}, moves away at ${threshold}`;
+  if (threshold === undefined || threshold <= 0) return `${resource} failed on ${node} ${counted(count, "time")}`;
+  if (count >= threshold) return `${resource} is banned from ${node} after ${counted(count, "failure")}`;
+  return `${resource} failed on ${node} ${counted(count, "time")}, moves away at ${threshold}`;
 }
 
 /** Identical failures of one operation, on one or more nodes. */

@@ -1,7 +1,7 @@
-// Tells the kinds of nodes and resources in a status apart. It reads no CIB, so that `systole status` loads little.
+// Classifies and traverses the nodes and resources of a status. It reads no CIB, so that `systole status` loads little.
 
 import { REMOTE_AGENT } from "../agent-names.ts";
-import type { NodeStatus, ResourceStatus } from "./schema.ts";
+import type { Activity, NodeStatus, ResourceStatus } from "./schema.ts";
 
 export function isRemote({ kind }: Pick<NodeStatus, "kind">): boolean {
   return kind === "remote" || kind === "guest";
@@ -31,4 +31,14 @@ export function promotablePrimitives(resources: readonly ResourceStatus[], isPro
     );
     return promotablePrimitives(members, isPromotable || kind === "promotable" || (kind === "bundle" && hasRoles));
   });
+}
+
+/** A resource and all resources within it, each before its members. */
+export function withMembers(resource: ResourceStatus): ResourceStatus[] {
+  return [resource, ...resource.members.flatMap(withMembers)];
+}
+
+/** The activities of a resource and of all resources within it. */
+export function activitiesIn({ activities, members }: ResourceStatus): readonly Activity[] {
+  return [...activities, ...members.flatMap(activitiesIn)];
 }

@@ -1,12 +1,13 @@
 // Derives each node's state from its recorded <node_state> and the current membership view.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import type { Configuration } from "../cib/configuration.ts";
 import { nodeAttributes } from "../cib/node-attributes.ts";
 import { propertiesIn } from "../cib/properties.ts";
 import { remoteNodesIn } from "../cib/remote-nodes.ts";
 import { configuredNodes } from "../cib/sections.ts";
+import { nodeStates } from "../cib/status-section.ts";
 import { isTrue } from "../values/text.ts";
 import type { ConnectionStatus, NodeState, NodeStatus } from "./schema.ts";
 
@@ -22,7 +23,7 @@ export const LEFT_RUNNING = "systole-left-running";
 
 /** False for a CIB of Pacemaker, which keeps the plans of Pacemaker. */
 export function isOwnStatus(cib: Element): boolean {
-  return childrenNamed(childNamed(cib, "status"), "node_state").some(({ attributes }) => INCARNATION in attributes);
+  return nodeStates(cib).some(({ attributes }) => INCARNATION in attributes);
 }
 
 /** The node is lost, or is a member again without having been fenced. */
@@ -57,7 +58,7 @@ export function readNodes(
   context: NodeContext,
 ): NodeFacts[] {
   const states = new Map<string, Element>();
-  for (const state of childrenNamed(childNamed(cib, "status"), "node_state")) {
+  for (const state of nodeStates(cib)) {
     states.set(state.attributes["id"] ?? state.attributes["uname"] ?? "", state);
   }
 

@@ -1,6 +1,7 @@
 // Marks the instances that have an operation in progress. The CIB gets an operation only with its result, so a slow
 // start would look like a stopped resource.
 
+import { append } from "../../kernel/objects.ts";
 import { baseId } from "../cib/resources.ts";
 import { PENDING } from "./history.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "./schema.ts";
@@ -24,8 +25,7 @@ export function withOperations(status: ClusterStatus, operations: readonly Pendi
     const pending = PENDING[action];
     const node = status.nodes.find((one) => one.id === `${id}` && one.state !== "unclean" && one.state !== "offline");
     if (pending === undefined || node === undefined) continue;
-    const primitive = baseId(resource);
-    marks.set(primitive, [...(marks.get(primitive) ?? []), { instance: resource, node: node.name, pending }]);
+    append(marks, baseId(resource), { instance: resource, node: node.name, pending });
   }
   if (marks.size === 0) return status;
 

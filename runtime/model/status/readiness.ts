@@ -1,6 +1,7 @@
 // The readiness assessment in the status: its placeholder, and its lines. The judgement itself is
 // runtime/client/what-if/assess.ts.
 
+import { append } from "../../kernel/objects.ts";
 import { formatRoughDuration } from "../values/duration.ts";
 import type { StyledText } from "./format.ts";
 import { named } from "./problems/problem.ts";
@@ -30,9 +31,7 @@ export function readinessLines({ verdict, text, losses, ageMs }: Readiness): Sty
   }
 
   const nodesByReason = new Map<string, string[]>();
-  for (const loss of losses) {
-    if (loss.verdict === verdict) nodesByReason.set(loss.text, [...(nodesByReason.get(loss.text) ?? []), loss.node]);
-  }
+  for (const loss of losses) if (loss.verdict === verdict) append(nodesByReason, loss.text, loss.node);
 
   const reasons = [...nodesByReason].map(([reason, nodes]) => `Without ${anyOf(nodes)}: ${reason}`);
   const more = reasons.length > MAX_LOSSES_SHOWN ? ['"systole what-if" shows the other nodes.'] : [];

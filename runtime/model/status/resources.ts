@@ -1,10 +1,11 @@
 // Builds the status's resource tree from the configuration and the operation histories.
 
+import { append } from "../../kernel/objects.ts";
 import type { RemoteNode } from "../cib/remote-nodes.ts";
 import { engineOf, promotedReplicas } from "../cib/replicas.ts";
 import { agentOf, type ConfiguredResource, isDisabled } from "../cib/resources.ts";
 import { eachInSteps, type Steps } from "../steps.ts";
-import { compareText, parseBoolean } from "../values/text.ts";
+import { compareText, isUnpromotedRole, parseBoolean } from "../values/text.ts";
 import type { ResourceOnNode } from "./history.ts";
 import type { Activity, ResourceStatus } from "./schema.ts";
 
@@ -15,11 +16,7 @@ export function* resourceTree(
   remotes: ReadonlyMap<string, RemoteNode>,
 ): Steps<ResourceStatus[]> {
   const byBase = new Map<string, ResourceOnNode[]>();
-  yield* eachInSteps(histories, (history) => {
-    const same = byBase.get(history.base);
-    if (same === undefined) byBase.set(history.base, [history]);
-    else same.push(history);
-  });
+  yield* eachInSteps(histories, (history) => append(byBase, history.base, history));
   // The connection of a guest is implicit, and no orphan.
   const used = new Set(remotes.keys());
   const tree: ResourceStatus[] = [];
@@ -42,7 +39,7 @@ export function isKeptUnpromoted(primitive: ConfiguredResource): boolean {
   const top = topOf(primitive);
   if (!isPromotable(top)) return false;
   const promotedMax = top.meta.get("promoted-max") ?? top.meta.get("master-max");
-  return promotedMax === "0" || /^(?:unpromoted|slave)$/i.test(primitive.meta.get("target-role") ?? "");
+  return promotedMax === "0" || isUnpromotedRole(primitive.meta.get("target-role"));
 }
 
 function kindOf(resource: ConfiguredResource): ResourceStatus["kind"] {

@@ -4,7 +4,7 @@
 import { type Element, withChildren } from "../../kernel/cib/element.ts";
 import { rewriteWithin } from "./rewrite.ts";
 
-const REMOVED_CLASSES = new Set(["nagios", "upstart"]);
+export const REMOVED_CLASSES = new Set(["nagios", "upstart"]);
 
 function isRemovedClass(entry: Element): boolean {
   return REMOVED_CLASSES.has((entry.attributes["class"] ?? "").toLowerCase());

@@ -3,7 +3,7 @@
 
 import { type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { memoize } from "../../kernel/objects.ts";
-import { withoutDropped } from "./dropped-resources.ts";
+import { REMOVED_CLASSES, withoutDropped } from "./dropped-resources.ts";
 import { renamedPair, rewriteWithin, someWithin } from "./rewrite.ts";
 
 const ID_PREFIX = "pcmk__3_10_upgrade-";
@@ -17,7 +17,6 @@ const RENAMED_PROPERTIES = new Map<string, string>([
 const PAIR_SETS = new Set(["cluster_property_set", "instance_attributes", "meta_attributes", "utilization"]);
 const RESOURCES = new Set(["primitive", "template", "group", "clone", "master", "bundle", "rsc_defaults"]);
 const OPERATIONS = new Set(["op", "op_defaults"]);
-const REMOVED_CLASSES = new Set(["nagios", "upstart"]);
 const REMOVED_ELEMENTS = new Set(["master", "rkt", "lifetime"]);
 
 function isRemovedMeta(name: string, set: Element, owner: Element): boolean {

@@ -3,6 +3,7 @@
 // Source: Pacemaker's schema 3.0, and its upgrade from 2.10.
 
 import { childrenNamed, type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { hasRule } from "../cib/elements.ts";
 import { renamedPair, rewriteWithin, someWithin } from "./rewrite.ts";
 
 /**
@@ -134,10 +135,6 @@ function upgradeProperties(set: Element, moved: Moved): Element {
     moved[change.to].push(renamed);
     return [];
   });
-}
-
-function hasRule(set: Element): boolean {
-  return set.children.some((child) => child.name === "rule");
 }
 
 function hasPair(set: Element, name: string | undefined): boolean {

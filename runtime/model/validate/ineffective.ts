@@ -1,7 +1,7 @@
 // Detects configuration that Pacemaker accepts but ignores: a monitor that never runs, a fence device without a plug, a
 // constraint that matches nothing. A change that introduces it is refused; in an existing CIB, `status` reports it.
 
-import type { Element } from "../../kernel/cib/element.ts";
+import { writtenOperations } from "../cib/resources.ts";
 import { inheritedOperations, NOT_RECURRING } from "../operations.ts";
 import { formatInterval, parseIntervalMs } from "../values/duration.ts";
 import { readPattern, readResourcePattern } from "../values/pattern.ts";
@@ -45,19 +45,14 @@ function checkRemoteMembers(group: Found, problems: Problems): void {
   }
 }
 
-function operationsOf(resource: Element | undefined): readonly Element[] {
-  const section = resource?.children.find((child) => child.name === "operations");
-  return section?.children.filter((child) => child.name === "op") ?? [];
-}
-
 /**
  * Of two recurring operations with the same name and interval, neither runs; of two non-recurring ones, the first is
  * used.
  */
 function checkOperations(resource: Found, survey: Survey, problems: Problems): void {
-  const own = operationsOf(resource.element);
+  const own = writtenOperations(resource.element);
   const template = survey.byId.get(resource.element.attributes["template"] ?? "")?.element;
-  const inherited = own.length === 0 ? [] : inheritedOperations(own, operationsOf(template));
+  const inherited = own.length === 0 ? [] : inheritedOperations(own, writtenOperations(template));
 
   const seen = new Map<string, string>();
   for (const operation of [...inherited, ...own]) {

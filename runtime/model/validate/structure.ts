@@ -1,9 +1,9 @@
 // Checks the configuration against the grammar in one pass: unknown and missing elements and attributes, malformed
 // values. The pass also indexes ids and references for the later checks.
 
-import { commentText } from "../../kernel/cib/comment.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
+import { isComment } from "../cib/elements.ts";
 import { isResource } from "../cib/resources.ts";
 import { didYouMean } from "../nearest.ts";
 import { type ElementRule, GRAMMAR } from "./grammar.ts";
@@ -72,7 +72,7 @@ function visit(
 
   const counts: Record<string, number> = {};
   for (const child of element.children) {
-    if (commentText(child) !== undefined) continue;
+    if (isComment(child)) continue;
     const childRule = Object.hasOwn(rule.children, child.name) ? rule.children[child.name] : undefined;
     counts[child.name] = (counts[child.name] ?? 0) + 1;
     if (childRule === undefined) unknownChild(child, element, rule, place, problems);

@@ -5,8 +5,8 @@
 //   term        ( condition )  |  defined NAME  |  not_defined NAME  |  NAME COMPARISON [TYPE] VALUE
 //               date gt DATE  |  date lt DATE  |  date in_range [DATE] to (DATE | duration PART=N…)  |  date-spec PART=RANGE…
 
-import { commentText } from "../../kernel/cib/comment.ts";
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { isComment } from "../cib/elements.ts";
 import { didYouMean } from "../nearest.ts";
 import { CALENDAR_RANGE, COUNT, INSTANT, type ValueKind } from "../validate/values.ts";
 import { parseRange } from "./rule-dates.ts";
@@ -226,7 +226,7 @@ export function conditionText(rule: Element): string {
   const { "id-ref": other, "boolean-op": operator = "and" } = rule.attributes;
   if (other !== undefined) return `the rule ${other} holds`;
   return rule.children
-    .filter((term) => commentText(term) === undefined)
+    .filter((term) => !isComment(term))
     .map(termText)
     .join(` ${operator} `);
 }

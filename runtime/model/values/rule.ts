@@ -1,7 +1,7 @@
 // Rule evaluation. A condition that is malformed or unknown does not hold.
 
-import { commentText } from "../../kernel/cib/comment.ts";
 import type { Element } from "../../kernel/cib/element.ts";
+import { isComment } from "../cib/elements.ts";
 import { parseIntervalMs } from "./duration.ts";
 import { attributeHolds } from "./rule-attributes.ts";
 import { dateHolds } from "./rule-dates.ts";
@@ -30,7 +30,7 @@ function holdsWithin(enclosing: readonly Element[], written: Element, input: Rul
     condition.name === "rule"
       ? holdsWithin([...enclosing, rule], condition, input)
       : (EXPRESSIONS.get(condition.name)?.(condition, input) ?? false);
-  const conditions = rule.children.filter((child) => commentText(child) === undefined);
+  const conditions = rule.children.filter((child) => !isComment(child));
   const operator = rule.attributes["boolean-op"]?.toLowerCase() ?? "and";
   if (operator === "or") return conditions.length === 0 || conditions.some(holds);
   return operator === "and" && conditions.every(holds);

@@ -1,4 +1,4 @@
-// Parsing and comparison of CIB attribute values: booleans, JSON, names and versions.
+// Parsing and comparison of CIB attribute values: booleans, roles, JSON, names and versions.
 
 export function parseBoolean(text: string | undefined): boolean | undefined {
   if (text === undefined) return undefined;
@@ -23,6 +23,9 @@ export function parseBoolean(text: string | undefined): boolean | undefined {
 export function isTrue(text: string | undefined): boolean {
   return text !== undefined && parseBoolean(text) === true;
 }
+
+export const isPromotedRole = (role = ""): boolean => /^(?:promoted|master)$/i.test(role);
+export const isUnpromotedRole = (role = ""): boolean => /^(?:unpromoted|slave)$/i.test(role);
 
 /** Undefined for invalid JSON. */
 export function tryParseJson(text: string): unknown {

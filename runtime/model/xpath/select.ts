@@ -1,7 +1,7 @@
 // Evaluates the paths of parse.ts, each in one pass over the tree.
 
-import { commentText } from "../../kernel/cib/comment.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { isComment } from "../cib/elements.ts";
 import type { Condition, Lookup, Operand, Step } from "./parse.ts";
 
 /** By <configuration>, which is all that a lookup can read. */
@@ -64,7 +64,7 @@ function holds(condition: Condition, one: Element, root: Element): boolean {
 
 /** Only a lookup needs `root`. */
 export function matchesStep(one: Element, { name, conditions }: Step, root = one): boolean {
-  if (name === "*" ? commentText(one) !== undefined : one.name !== name) return false;
+  if (name === "*" ? isComment(one) : one.name !== name) return false;
   return conditions.every((condition) => holds(condition, one, root));
 }
 

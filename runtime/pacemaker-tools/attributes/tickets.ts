@@ -4,12 +4,10 @@ import { clockText } from "../../formats/status/results.ts";
 import { formatXml } from "../../formats/xml.ts";
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { elementAt } from "../../kernel/cib/version.ts";
-import type { CibPath } from "../../kernel/messages.ts";
 import { configSection } from "../../model/cib/sections.ts";
+import { TICKETS } from "../../model/cib/status-section.ts";
 import { type Ticket, ticketPath, ticketsOf } from "../../model/edits/ticket.ts";
 import { ToolError } from "../exit-codes.ts";
-
-const TICKETS: CibPath = [{ name: "status" }, { name: "tickets" }];
 
 export const ticketState = (cib: Element, name: string): Element | undefined => elementAt(cib, ticketPath(name));
 

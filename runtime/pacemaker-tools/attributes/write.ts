@@ -2,6 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { hasRule } from "../../model/cib/elements.ts";
 import { propertyNames } from "../../model/cib/properties.ts";
 import { type OptionTarget, refusedOption } from "../../model/edits/options.ts";
 import { type EditPlan, plan } from "../../model/edits/plan.ts";
@@ -66,10 +67,6 @@ function addressedPairs(target: OptionTarget, { scope, name, set, id, byAgent }:
   const lines = pairs.map((pair) => `  Value: ${pair.value} \t(id=${pair.id})`);
   const remedy = "Nothing was changed. Choose one with --id or --set-name.";
   throw new ToolError("multiple", [`The attribute ${name} is set more than once.`, ...lines, remedy].join("\n"));
-}
-
-function hasRule(set: Element): boolean {
-  return set.children.some(({ name }) => name === "rule");
 }
 
 function checkValue({ scope, utilization }: Place, name: string, value: string): void {

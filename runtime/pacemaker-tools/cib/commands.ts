@@ -1,8 +1,9 @@
 // The commands of cibadmin that change the CIB.
 
-import type { Element } from "../../kernel/cib/element.ts";
+import { type Element, sameElement, withAttributes } from "../../kernel/cib/element.ts";
+import { versionOf } from "../../kernel/cib/version.ts";
+import { writeCibFile } from "../cib-store.ts";
 import type { ToolContext } from "../context.ts";
-import { changeFile } from "./change-file.ts";
 import {
   create,
   deleteAt,
@@ -14,8 +15,8 @@ import {
   type Target,
   upgrade,
 } from "./operations.ts";
-import { applyPatch, sourceVersion } from "./patch.ts";
-import type { CibRequest } from "./request.ts";
+import { applyPatch, requireVersion, sourceVersion } from "./patch.ts";
+import { type CibRequest, requireNotOlder, transformed } from "./request.ts";
 
 export type ChangeCommand =
   | "create"
@@ -65,4 +66,20 @@ export async function carryOut(context: ToolContext, tool: string, request: CibR
   // Work on files does not need the client library.
   const { changeCluster } = await import("./change-cluster.ts");
   return changeCluster(context, tool, request);
+}
+
+/** Carries out a request on the CIB in a file. */
+async function changeFile(context: ToolContext, path: string, request: CibRequest): Promise<void> {
+  const before = await context.cib.read();
+  const version = versionOf(before);
+  if (request.source !== undefined) requireVersion(request.source, version);
+  const raised = {
+    edit: {},
+    replace: {},
+    erase: { admin_epoch: `${version.adminEpoch + 1}` },
+    bump: { epoch: `${version.epoch + 1}` },
+  }[request.kind];
+  const after = withAttributes(transformed(before, request), raised);
+  requireNotOlder(versionOf(after), version);
+  if (!sameElement(before, after)) writeCibFile(context.process(), path, before, after);
 }

@@ -25,19 +25,14 @@ export function inputSource<Name extends string>(
   return options.has("xml-pipe") ? { file: "-" } : undefined;
 }
 
-/** Each tool has exit codes of its own for input that cannot be read or parsed. */
-export async function readXml(
-  files: ProcessContext,
-  source: XmlSource,
-  unreadable: Exit,
-  malformed = unreadable,
-): Promise<Element> {
+/** Each tool has an exit code of its own for input that cannot be read or parsed. */
+export async function readXml(files: ProcessContext, source: XmlSource, unreadable: Exit): Promise<Element> {
   try {
     return parseXmlFragment("text" in source ? source.text : await files.readFile(source.file));
   } catch (error) {
     if (error instanceof ToolError) throw new ToolError(unreadable, error.message);
     if (!(error instanceof XmlError)) throw error;
     const name = "text" in source || source.file === "-" ? "the input" : source.file;
-    throw new ToolError(malformed, `${name} is not valid XML: ${error.message}`);
+    throw new ToolError(unreadable, `${name} is not valid XML: ${error.message}`);
   }
 }

@@ -3,12 +3,13 @@
 import { commentText, withoutComments } from "../../kernel/cib/comment.ts";
 import { childNamed, type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { emptyCib, SCHEMA } from "../../kernel/cib/version.ts";
+import { isComment } from "../../model/cib/elements.ts";
 import { mapChildren } from "../../model/cib/sections.ts";
 import { needsThirdGeneration, toThirdGeneration } from "../../model/upgrade/third-generation.ts";
 import { addScores, parseScore } from "../../model/values/score.ts";
 import { callFailed } from "./failures.ts";
 import { findSection, type Selector } from "./selection.ts";
-import { elementOf, findFirst, isComment, type Position, removeAt, updateAt } from "./tree.ts";
+import { elementOf, findFirst, type Position, removeAt, updateAt } from "./tree.ts";
 
 /** Where an operation applies: the matches of an XPath expression, or else a scope. */
 export interface Target {

@@ -9,13 +9,14 @@ import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { compareVersions, elementAt, formatVersion, versionOf } from "../../kernel/cib/version.ts";
 import type { CibChange, CibVersion } from "../../kernel/messages.ts";
+import { isComment } from "../../model/cib/elements.ts";
 import { filterChildren, mapChildren } from "../../model/cib/sections.ts";
 import { parseSimplePath } from "../../model/xpath/parse.ts";
 import { matchesStep } from "../../model/xpath/select.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { ToolError } from "../exit-codes.ts";
 import { callFailed } from "./failures.ts";
-import { elementOf, isComment, type Position, removeAt, updateAt } from "./tree.ts";
+import { elementOf, type Position, removeAt, updateAt } from "./tree.ts";
 
 const NO_VERSION = { admin_epoch: undefined, epoch: undefined, num_updates: undefined };
 /** The step of a path that names a comment. The change's position says which. */

@@ -3,11 +3,12 @@
 import { formatXml } from "../../formats/xml.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { formatPath, stepOf } from "../../kernel/cib/version.ts";
+import { isComment } from "../../model/cib/elements.ts";
 import { SECTIONS } from "../../model/validate/grammar.ts";
 import { parseSimplePath } from "../../model/xpath/parse.ts";
 import { selectBySteps } from "../../model/xpath/select.ts";
 import { ToolError } from "../exit-codes.ts";
-import { elementOf, isComment, lineage, type Position } from "./tree.ts";
+import { elementOf, lineage, type Position } from "./tree.ts";
 
 export const INDENTED = { indent: "  " };
 

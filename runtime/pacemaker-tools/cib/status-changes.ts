@@ -3,10 +3,11 @@
 
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
-import { childNamed, childrenNamed, type Element, element, sameElement } from "../../kernel/cib/element.ts";
+import { childNamed, type Element, element, sameElement } from "../../kernel/cib/element.ts";
 import { statusOf, stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { filterChildren } from "../../model/cib/sections.ts";
+import { nodeStates } from "../../model/cib/status-section.ts";
 import { isSameState, recordsIn, shownState, statesIn } from "../../model/records/ticket-record.ts";
 import { attributeEdit, nodeState, nodeStatePath, transientPairs } from "../../services/attributes/edits.ts";
 import { callFailed } from "./failures.ts";
@@ -36,7 +37,7 @@ export function statusChanges(before: Element, after: Element): StatusChanges {
   if (unknown !== undefined) throw refusal(`Only the cluster adds a <${unknown.name}> to the status section.`);
   const attributes: AttributeChange[] = [];
   const edits = ticketEdits(before, after);
-  for (const state of childrenNamed(statusOf(before), "node_state")) {
+  for (const state of nodeStates(before)) {
     const { id = "", uname: node = id, in_ccm: isMember } = state.attributes;
     const wanted = nodeState(after, id);
     // The coordinator allows that only for a node that is known to run nothing.

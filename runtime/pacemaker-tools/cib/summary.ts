@@ -6,8 +6,8 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { elementAt, stepOf } from "../../kernel/cib/version.ts";
 import type { CibChange, CibPath } from "../../kernel/messages.ts";
 import { OPTION_SETS } from "../../model/as-code/state.ts";
+import { isComment } from "../../model/cib/elements.ts";
 import { isSecretName } from "../../model/values/secret-name.ts";
-import { isComment } from "./tree.ts";
 
 const MAX_PARTS = 8;
 const VERBS = { create: "create", delete: "delete", modify: "change", move: "reorder" } as const;

@@ -2,6 +2,7 @@
 
 import { commentElement, commentText } from "../../kernel/cib/comment.ts";
 import { type Element, sameElement, withChildren } from "../../kernel/cib/element.ts";
+import { append } from "../../kernel/objects.ts";
 
 /** The index of each child on the way from the root. */
 export type Position = readonly number[];
@@ -29,10 +30,7 @@ export function updateAt(root: Element, [index, ...rest]: Position, update: (fou
 /** The root itself stays. */
 export function removeAt(root: Element, positions: readonly Position[]): Element {
   const below = new Map<number, Position[]>();
-  for (const [index, ...rest] of positions) {
-    if (index === undefined) continue;
-    if (!below.get(index)?.push(rest)) below.set(index, [rest]);
-  }
+  for (const [index, ...rest] of positions) if (index !== undefined) append(below, index, rest);
   const kept = root.children.flatMap((child, index) => {
     const inner = below.get(index);
     if (inner === undefined) return [child];
@@ -54,8 +52,6 @@ export function findFirst(root: Element, start: Position, matches: (one: Element
   const found = search(elementOf(root, start));
   return found && [...start, ...found];
 }
-
-export const isComment = (one: Element): boolean => commentText(one) !== undefined;
 
 /** Gives each comment the id that parsing would give it. Comments from two documents may have the same. */
 export function renumberComments(parent: Element): Element {

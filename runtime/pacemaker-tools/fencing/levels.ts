@@ -3,11 +3,9 @@
 
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { configSection } from "../../model/cib/sections.ts";
-import { addLevelEdits, refusedDevice, removeLevelEdits } from "../../model/edits/fence-level.ts";
+import { addLevelEdits, refusedDevice, removeLevelEdits, TOPOLOGY } from "../../model/edits/fence-level.ts";
 import { type EditResult, freshId, plan, stepTo } from "../../model/edits/plan.ts";
 import { levelGap } from "../../services/fence-coverage.ts";
-
-const TOPOLOGY = [{ name: "configuration" }, { name: "fencing-topology" }];
 
 /** Undefined for a node name. */
 function selectorOf(target: string): Readonly<Record<string, string>> | undefined {

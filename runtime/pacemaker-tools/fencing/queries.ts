@@ -4,6 +4,7 @@ import { readFencingBoard } from "../../client/fencing.ts";
 import { clockText, zonedText } from "../../formats/status/results.ts";
 import { escapeXml, formatXml } from "../../formats/xml.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
+import { counted } from "../../model/values/wording.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { rateReading } from "../../protocol/peer/power-status.ts";
 import { fenceTargets } from "../../services/fence-coverage.ts";
@@ -18,7 +19,7 @@ export interface Output extends ToolContext {
 
 export const printElement = (output: Output, root: Element): void => output.print(formatXml(root, { indent: "  " }));
 
-const countLine = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? "" : "s"} found\n`;
+const countLine = (count: number, noun: string): string => `${counted(count, noun)} found\n`;
 
 export function printList(output: Output, title: string, kind: "device" | "target", items: readonly string[]): void {
   if (!output.isXml) {

@@ -6,17 +6,18 @@ import { banElements, banSection, ticketElements, ticketSection } from "../../fo
 import { failureElements, failureSection } from "../../formats/status/failures.ts";
 import { historyElements, historySection } from "../../formats/status/history.ts";
 import { nodeSection, nodesElement } from "../../formats/status/nodes.ts";
-import { outlineLines } from "../../formats/status/outline.ts";
+import { type List, listOf, outlineLines } from "../../formats/status/outline.ts";
 import { resourceSection } from "../../formats/status/resource-text.ts";
-import { resourceListElements } from "../../formats/status/resource-xml.ts";
+import { parentOf, resourceListElements } from "../../formats/status/resource-xml.ts";
 import { findResource, shownId } from "../../formats/status/resources.ts";
 import { managementWarning, summaryElements, summarySection } from "../../formats/status/summary.ts";
-import { listedResources, type View, viewOf } from "../../formats/status/view.ts";
+import { listedResources, showsNode, type View, viewOf } from "../../formats/status/view.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { tagsOf } from "../../model/edits/tag.ts";
+import type { FenceRecord } from "../../services/fencer/types.ts";
 import type { Cluster } from "../../services/scheduler/mod.ts";
-import { fenceElements, fenceSections } from "./fence-history.ts";
-import { isXml, type MonOptions, type Section, type Selection } from "./options.ts";
+import { describeEvent, eventElement, summarizeEvent } from "../fencing/events.ts";
+import { FENCING, isXml, type MonOptions, type Section, type Selection } from "./options.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 function nodesNamed(cluster: Cluster, name: string | undefined): Set<string> | undefined {
@@ -101,4 +102,40 @@ export function reportElements(snapshot: Snapshot, options: MonOptions, selectio
     ...selected(["tickets"], () => ticketElements(view)),
     ...selected(["bans"], () => banElements(view, banPrefix)),
   ];
+}
+
+function shownEvents(view: View, events: readonly FenceRecord[], { isFenceHistoryReduced }: Selection): FenceRecord[] {
+  const kindOf = ({ target, action, state }: FenceRecord): string => `${target} ${action} ${state}`;
+  const isLast = (event: FenceRecord): boolean => events.find((one) => kindOf(one) === kindOf(event)) === event;
+  return events.filter((event) => showsNode(view, { name: event.target }) && (!isFenceHistoryReduced || isLast(event)));
+}
+
+const isComplete = ({ sections }: Selection): boolean => FENCING.every((section) => sections.has(section));
+
+/** Two sections, because tickets and bans stand between them. `events`: the newest first. */
+function fenceSections(
+  view: View,
+  events: readonly FenceRecord[],
+  selection: Selection,
+): { readonly failed: List[]; readonly others: List[] } {
+  const { sections } = selection;
+  const shown = shownEvents(view, events, selection);
+  const format = view.detail ? describeEvent : summarizeEvent;
+  const section = (header: string, ...states: FenceRecord["state"][]): List[] =>
+    listOf(
+      header,
+      shown
+        .filter(({ state }) => states.includes(state))
+        .map((event) => format(event, isComplete(selection) ? events : undefined)),
+    );
+  const pending = sections.has("fencing-pending") ? section("Pending Fencing Actions", "pending") : [];
+  return {
+    failed: sections.has("fencing-failed") ? section("Failed Fencing Actions", "failed") : [],
+    others: sections.has("fencing-succeeded") ? section("Fencing History", "pending", "done") : pending,
+  };
+}
+
+function fenceElements(view: View, events: readonly FenceRecord[], selection: Selection): Element[] {
+  const shown = isComplete(selection) ? shownEvents(view, events, selection) : [];
+  return parentOf("fence_history", {}, shown.map(eventElement));
 }

@@ -4,6 +4,7 @@ import { childrenNamed, type Element, element } from "../../kernel/cib/element.t
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { valuesOf } from "../../model/cib/attribute-sets.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
+import { idOf } from "../../model/cib/elements.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { type ConfiguredResource, hasParameterRules, readParameters, readResource } from "../../model/cib/resources.ts";
 import { setOption } from "../../model/edits/options.ts";
@@ -12,7 +13,7 @@ import { markedEdits } from "../../model/records/agent-written.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { ToolError } from "../exit-codes.ts";
 import { failure, type Handler, parentElement, type ResourceCall, textElement } from "./call.ts";
-import { idOf, ownersOf, withClone } from "./owners.ts";
+import { ownersOf, withClone } from "./owners.ts";
 
 type SetKind = "instance_attributes" | "meta_attributes" | "utilization";
 

@@ -9,12 +9,13 @@ import { type Resource, rootOf, shownId } from "../../formats/status/resources.t
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import { nodeStates } from "../../model/cib/status-section.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import { compareText } from "../../model/values/text.ts";
 import { isDown } from "../../services/controller/status/node-states.ts";
 import { failure, type Handler, type ResourceCall } from "./call.ts";
-import { type Failure, failedOperations, failureAttributes, nodeStates, operationKey } from "./fail-counts.ts";
+import { type Failure, failedOperations, failureAttributes, operationKey } from "./fail-counts.ts";
 import { obstaclesOf } from "./queries.ts";
 import { clusterOf, primitivesOf, requireResource } from "./state.ts";
 

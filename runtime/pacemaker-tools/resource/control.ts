@@ -5,12 +5,12 @@ import { checkRestart } from "../../client/resources/restart-check.ts";
 import { UNFINISHED } from "../../client/wait/goal.ts";
 import { awaitIdle, plannedWork } from "../../client/wait/idle.ts";
 import type { Element } from "../../kernel/cib/element.ts";
+import { findNodeState } from "../../model/cib/status-section.ts";
 import { type EditResult, plan } from "../../model/edits/plan.ts";
 import { restartEdits } from "../../model/edits/restart.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { ToolError } from "../exit-codes.ts";
 import { failure, type Handler } from "./call.ts";
-import { nodeStateOf } from "./fail-counts.ts";
 import { whereabouts } from "./state.ts";
 
 /** Pacemaker's default. */
@@ -31,7 +31,7 @@ export const wait: Handler = async (call) => {
 function restartOn(cib: Element, id: string, node: string | undefined, moment: string): EditResult {
   const result = restartEdits(cib, id, moment);
   if ("refused" in result || node === undefined) return result;
-  const nodeId = nodeStateOf(cib, node)?.attributes["id"];
+  const nodeId = findNodeState(cib, node)?.attributes["id"];
   const edits = result.edits.filter(
     (edit) => edit.edit !== "set" || edit.path[0]?.name !== "status" || edit.path[1]?.id === nodeId,
   );

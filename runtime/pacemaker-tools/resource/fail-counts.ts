@@ -1,11 +1,11 @@
 // Reads the fail counts and failed operations of a node from the status section.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import { isPlainState } from "../../model/cib/ocf-codes.ts";
+import { findNodeState } from "../../model/cib/status-section.ts";
 import { historiesOf, isLastFailure, recordedResult } from "../../model/history/entries.ts";
 import { DURATION } from "../../model/validate/values.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
-import { sameText } from "../../model/values/text.ts";
 import { transientPairs } from "../../services/attributes/edits.ts";
 import { ToolError } from "../exit-codes.ts";
 
@@ -14,12 +14,6 @@ export interface Failure {
   readonly resource: string;
   /** `monitor_10000`. Undefined for a count from before Pacemaker 1.1.17. */
   readonly operation: string | undefined;
-}
-
-export const nodeStates = (cib: Element): readonly Element[] => childrenNamed(childNamed(cib, "status"), "node_state");
-
-export function nodeStateOf(cib: Element, node: string): Element | undefined {
-  return nodeStates(cib).find(({ attributes }) => sameText(attributes["uname"], node));
 }
 
 /** `monitor_10000` for --operation and --interval; undefined for all operations. */
@@ -31,7 +25,7 @@ export function operationKey(name: string | undefined, interval = "0"): string |
 
 /** The attributes `fail-count-…` or `last-failure-…`. */
 export function failureAttributes(cib: Element, node: string, kind: "fail-count" | "last-failure") {
-  return transientPairs(cib, nodeStateOf(cib, node)?.attributes["id"] ?? "").flatMap(({ attributes }) => {
+  return transientPairs(cib, findNodeState(cib, node)?.attributes["id"] ?? "").flatMap(({ attributes }) => {
     const { name = "", value = "0" } = attributes;
     const [resource = "", operation] = name.slice(kind.length + 1).split("#");
     return name.startsWith(`${kind}-`) ? [{ resource, operation, name, value }] : [];
@@ -40,8 +34,7 @@ export function failureAttributes(cib: Element, node: string, kind: "fail-count"
 
 /** The operations whose result was not the expected one. */
 export function failedOperations(cib: Element, node: string): Failure[] {
-  const state = nodeStateOf(cib, node);
-  return (state === undefined ? [] : historiesOf(state)).flatMap(({ attributes: { id: resource = "" }, children }) =>
+  return historiesOf(findNodeState(cib, node)).flatMap(({ attributes: { id: resource = "" }, children }) =>
     children.flatMap((entry) => {
       const { operation, interval = "0" } = entry.attributes;
       // A probe that finds the service running is recorded as a failure, too.

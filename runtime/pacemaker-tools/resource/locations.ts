@@ -8,6 +8,7 @@ import { clearEdits } from "../../model/edits/move.ts";
 import { plan, putConstraint } from "../../model/edits/plan.ts";
 import { parseIsoDuration } from "../../model/values/duration.ts";
 import { addDuration, formatInstant, parseInstant } from "../../model/values/iso8601.ts";
+import { isPromotedRole } from "../../model/values/text.ts";
 import { orThrow } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { ToolError } from "../exit-codes.ts";
@@ -151,7 +152,7 @@ function clearExpired(cib: Element, call: ResourceCall): Step {
       id.startsWith("cli-") &&
       rsc === (resource ?? rsc) &&
       (node === undefined || childNamed(rule, "expression")?.attributes["value"] === node) &&
-      (!call.options.has("promoted") || /^(promoted|master)$/i.test(role));
+      (!call.options.has("promoted") || isPromotedRole(role));
     const hasEnded =
       operation === "lt" && (parseInstant(end, localZone) ?? Number.POSITIVE_INFINITY) < nowEpochSeconds();
     return fits && hasEnded ? [{ edit: "delete", path: [...CONSTRAINTS, { name: location.name, id }] }] : [];

@@ -1,7 +1,8 @@
 // Finds the resources on which a change of a meta attribute takes effect.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { isResource } from "../../model/cib/resources.ts";
+import { idOf } from "../../model/cib/elements.ts";
+import { isClone, isResource } from "../../model/cib/resources.ts";
 import { type ResourcePlace, resourcePlaces } from "../../model/edits/plan.ts";
 
 interface Owners {
@@ -9,8 +10,6 @@ interface Owners {
   /** Tells the operator that the change goes to another resource than the named one. */
   readonly notes: readonly string[];
 }
-
-export const idOf = ({ attributes }: Element): string => attributes["id"] ?? "";
 
 /** The resource, and the clone whose content it is. */
 export function withClone(cib: Element, place: ResourcePlace): ResourcePlace[] {
@@ -20,10 +19,6 @@ export function withClone(cib: Element, place: ResourcePlace): ResourcePlace[] {
 function placesOf(cib: Element, resources: readonly Element[]): ResourcePlace[] {
   const places = resourcePlaces(cib);
   return resources.flatMap((resource) => places.get(idOf(resource)) ?? []);
-}
-
-function isClone(resource: Element | undefined): resource is Element {
-  return resource?.name === "clone" || resource?.name === "master";
 }
 
 /**
@@ -39,7 +34,7 @@ export function ownersOf(cib: Element, place: ResourcePlace, hasValue: (place: R
     const notes = holders.map((holder) => `Using '${idOf(holder.element)}', whose value overrides that of its clone.`);
     return { places: holders, notes };
   }
-  if (isClone(parent) && !hasValue(place)) {
+  if (parent !== undefined && isClone(parent) && !hasValue(place)) {
     return { places: placesOf(cib, [parent]), notes: [`Using '${idOf(parent)}', the clone of '${idOf(element)}'.`] };
   }
   return { places: [...holders, place], notes: [] };

@@ -6,9 +6,10 @@
 import { planChange } from "../../client/change/plan.ts";
 import type { SecretParameter } from "../../client/pacemaker-secrets.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import { historyPlaces } from "../../model/cib/status-section.ts";
 import { parametersOf, setOption } from "../../model/edits/options.ts";
 import { findResource, stepTo } from "../../model/edits/plan.ts";
 import { orThrow, refused } from "../../os/errors.ts";
@@ -48,7 +49,7 @@ function digestEdits(before: Element, after: Element): CibEdit[] {
     ({ primitives }) => new Map(primitives.map((one) => [one.id, one])),
   );
 
-  return histories(before).flatMap(({ nodeName, history, path }) => {
+  return historyPlaces(before).flatMap(({ nodeName, history, path }) => {
     const id = baseId(history.attributes["id"] ?? "");
     const node = nodes.get(nodeName);
     const was = oldPrimitives?.get(id);
@@ -61,19 +62,5 @@ function digestEdits(before: Element, after: Element): CibEdit[] {
       .map((entry): CibEdit => {
         return { edit: "set", path: [...path, stepTo(entry)], attributes: currentDigests(next, is, node, entry) };
       });
-  });
-}
-
-function histories(cib: Element): { nodeName: string; history: Element; path: CibPath }[] {
-  return childrenNamed(childNamed(cib, "status"), "node_state").flatMap((state) => {
-    const lrm = childNamed(state, "lrm");
-    const list = childNamed(lrm, "lrm_resources");
-    if (lrm === undefined || list === undefined) return [];
-
-    return list.children.map((history) => ({
-      nodeName: state.attributes["uname"] ?? "",
-      history,
-      path: [{ name: "status" }, ...[state, lrm, list, history].map(stepTo)],
-    }));
   });
 }

@@ -1,5 +1,6 @@
 // Groups the placements and actions of a plan by primitive.
 
+import { memoize } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import type { GraphAction } from "../transition.ts";
 import type { Placement, Schedule } from "./result.ts";
@@ -10,11 +11,7 @@ export interface PrimitivePlan {
   readonly actions: readonly GraphAction[];
 }
 
-const KNOWN_PLANS = new WeakMap<Schedule, ReadonlyMap<string, PrimitivePlan>>();
-
-export function byPrimitive(plan: Schedule): ReadonlyMap<string, PrimitivePlan> {
-  const known = KNOWN_PLANS.get(plan);
-  if (known !== undefined) return known;
+export const byPrimitive = memoize((plan: Schedule): ReadonlyMap<string, PrimitivePlan> => {
   const list = new Map<string, { placements: Placement[]; actions: GraphAction[] }>();
   const entry = (id: string) => {
     const own = list.get(id) ?? { placements: [], actions: [] };
@@ -26,6 +23,5 @@ export function byPrimitive(plan: Schedule): ReadonlyMap<string, PrimitivePlan> 
     const id = action.primitive?.longId ?? action.primitive?.id;
     if (id !== undefined) entry(baseId(id)).actions.push(action);
   }
-  KNOWN_PLANS.set(plan, list);
   return list;
-}
+});

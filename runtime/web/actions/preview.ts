@@ -13,6 +13,7 @@ import { queryCib } from "../../client/session.ts";
 import { given } from "../../kernel/objects.ts";
 import { parseAgentName, parseFenceAgentName } from "../../model/agent-names.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import { abridged } from "../../model/values/wording.ts";
 import { type ChangeAction, changeOf } from "./changes.ts";
 import { commandOf } from "./commands.ts";
 import type { Action, ActionPreview, PreviewRequest, Step } from "./contract.ts";
@@ -151,9 +152,8 @@ function stepsOf({ before, actions, interruptions }: Pick<Preview, "before" | "a
 
 function planNotes({ alreadyPlanned, probesPending }: Plan): string[] {
   const busy = [...new Set(alreadyPlanned.map(({ verb, subject }) => `${verb.toLowerCase()} ${baseId(subject)}`))];
-  const more = busy.length > 5 ? ` and ${busy.length - 5} more` : "";
   return [
-    ...(busy.length === 0 ? [] : [`Under way or planned already: ${busy.slice(0, 5).join(", ")}${more}.`]),
+    ...(busy.length === 0 ? [] : [`Under way or planned already: ${abridged(busy, 5)}.`]),
     ...(probesPending ? ["Probes are pending. What they find may change this plan."] : []),
   ];
 }

@@ -1,39 +1,59 @@
-// All queries, by the name in `POST /api/query/NAME`.
+// All queries, by the name in `POST /api/query/NAME`. Those that only call the client library are defined here.
 
+import * as Type from "typebox";
+import { listAgents } from "../../client/forms/agents.ts";
+import { constraintForm } from "../../client/forms/constraint.ts";
+import { propertiesForm } from "../../client/forms/properties.ts";
+import { createForm, editForm } from "../../client/forms/resource.ts";
 import type { Cluster } from "../../client/mod.ts";
+import { pluginInventory } from "../../client/plugins/inventory.ts";
+import { inspectResource } from "../../client/resources/inspect.ts";
+import { closed } from "../../model/values/schema.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { changeDiff, changes } from "./changes.ts";
-import { agents, constraintForm, createForm, editForm, propertiesForm } from "./forms.ts";
 import { fencingReadiness, links, topology } from "./nodes.ts";
 import { recentEvents, stopCauses } from "./overview.ts";
-import { plugins, pluginVerification } from "./plugins.ts";
-import { failedOperations, resource } from "./resources.ts";
+import { defineQuery } from "./query.ts";
 import { availability, events, incident, incidents, openIncidents } from "./timeline.ts";
-import { whatIf } from "./what-if.ts";
+
+const none = closed({});
+const kind = Type.Enum(["resource-agent", "fence-device"]);
+const name = Type.String({ minLength: 1, maxLength: 256 });
 
 export const QUERIES = {
-  agents,
   availability,
   changeDiff,
   changes,
-  constraintForm,
-  createForm,
-  editForm,
   events,
-  failedOperations,
   fencingReadiness,
   incident,
   incidents,
   links,
   openIncidents,
-  plugins,
-  pluginVerification,
-  propertiesForm,
   recentEvents,
-  resource,
   stopCauses,
   topology,
-  whatIf,
+
+  agents: defineQuery(closed({ kind }), ({ connection }, params) => listAgents(connection, params.kind)),
+  createForm: defineQuery(closed({ kind, agent: name }), ({ connection }, params) =>
+    createForm(connection, params.kind, params.agent),
+  ),
+  editForm: defineQuery(closed({ id: name }), ({ connection }, { id }) => editForm(connection, id)),
+  propertiesForm: defineQuery(none, ({ connection }) => propertiesForm(connection)),
+  constraintForm: defineQuery(closed({ id: name }), ({ connection }, { id }) => constraintForm(connection, id)),
+
+  resource: defineQuery(closed({ id: Type.String({ maxLength: 1_024 }) }), (cluster, { id }) =>
+    inspectResource(cluster.connection, id),
+  ),
+  /** Those of the feed, which all viewers share, lack the output of services. */
+  failedOperations: defineQuery(none, async (cluster) => (await cluster.status()).failedOperations),
+
+  plugins: defineQuery(none, (cluster) => pluginInventory(cluster.connection)),
+  /** Of the plugins in the lock. The node reads and evaluates each bundle again. */
+  pluginVerification: defineQuery(none, (cluster) => cluster.plugins.verify()),
+
+  /** Runs the scheduler for each node and reads real fence devices, so a view must not repeat it on each change. */
+  whatIf: defineQuery(none, (cluster) => cluster.diagnostics.whatIf()),
 };
 
 export type QueryName = keyof typeof QUERIES;

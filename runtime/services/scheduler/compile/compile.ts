@@ -3,6 +3,7 @@
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import { flatMap, groupBy } from "../../../kernel/objects.ts";
+import { idOf } from "../../../model/cib/elements.ts";
 import { errorIn } from "../define/problems.ts";
 import { observe } from "../observe/observe.ts";
 import type { Observation } from "../observe/state.ts";
@@ -12,7 +13,7 @@ import { colocationsOf } from "./colocations.ts";
 import { locationsOf } from "./locations.ts";
 import { orderingsOf } from "./orderings.ts";
 import { ConstraintFault, type Scope } from "./reading.ts";
-import { idOf, namesIn } from "./subjects.ts";
+import { namesIn } from "./subjects.ts";
 import { frozenByTickets, ticketDependenciesOf, withTicketLosses } from "./tickets.ts";
 
 const KINDS = new Set(["rsc_location", "rsc_colocation", "rsc_order", "rsc_ticket"]);

@@ -4,6 +4,7 @@ import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import { flatMap } from "../../../kernel/objects.ts";
 import { valuesOf } from "../../../model/cib/attribute-sets.ts";
+import { idOf } from "../../../model/cib/elements.ts";
 import { readResourcePattern } from "../../../model/values/pattern.ts";
 import { type RuleInput, ruleHolds } from "../../../model/values/rule.ts";
 import { parseScore } from "../../../model/values/score.ts";
@@ -14,7 +15,6 @@ import { choiceOf } from "../define/settings.ts";
 import type { Node } from "../observe/state.ts";
 import type { Location, Subject } from "./cluster.ts";
 import { ConstraintFault, roleIn, type Scope, scoreIn, setsOf, sideOf } from "./reading.ts";
-import { idOf } from "./subjects.ts";
 
 const DISCOVERY = ["always", "never", "exclusive"] as const;
 

@@ -2,12 +2,12 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { flatMap } from "../../../kernel/objects.ts";
+import { idOf } from "../../../model/cib/elements.ts";
 import { parseScore } from "../../../model/values/score.ts";
 import { parseBoolean } from "../../../model/values/text.ts";
 import { choiceOf } from "../define/settings.ts";
 import type { Event, Ordering, Subject, Verb } from "./cluster.ts";
 import { allPairs, ConstraintFault, isList, type Members, neighbours, type Scope, setsOf, sideOf } from "./reading.ts";
-import { idOf } from "./subjects.ts";
 
 const VERBS = ["start", "stop", "promote", "demote"] as const;
 const KINDS = ["mandatory", "optional", "serialize"] as const;

@@ -2,13 +2,14 @@
 
 import { childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { flatMap } from "../../../kernel/objects.ts";
+import { idOf } from "../../../model/cib/elements.ts";
 import { parseScore } from "../../../model/values/score.ts";
 import { parseBoolean } from "../../../model/values/text.ts";
 import type { Role } from "../define/definitions.ts";
 import { parseRole } from "../define/roles.ts";
 import type { Observation } from "../observe/state.ts";
 import type { Subject } from "./cluster.ts";
-import { idOf, type Names } from "./subjects.ts";
+import type { Names } from "./subjects.ts";
 
 export interface Scope {
   readonly observation: Observation;

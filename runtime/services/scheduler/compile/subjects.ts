@@ -2,6 +2,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { flat, flatMap } from "../../../kernel/objects.ts";
+import { idOf } from "../../../model/cib/elements.ts";
 import { primitivesIn } from "../../../model/cib/resources.ts";
 import type { Instance, Observation, Service } from "../observe/state.ts";
 import type { Subject } from "./cluster.ts";
@@ -81,8 +82,4 @@ function listsIn(configuration: Element): Map<string, string[]> {
     lists.set(idOf(tag), [...new Set(childrenNamed(tag, "obj_ref").map(idOf))]);
   }
   return lists;
-}
-
-export function idOf({ attributes }: Element): string {
-  return attributes["id"] ?? "";
 }

@@ -1,6 +1,7 @@
 // Reports the steps that a cycle of mandatory orderings keeps out of a plan.
 
 import { given } from "../../../kernel/objects.ts";
+import { abridged, counted } from "../../../model/values/wording.ts";
 import type { Cluster, Event, Ordering } from "../compile/cluster.ts";
 import { keyOf } from "../graph/names.ts";
 import type { Task } from "../order/plan.ts";
@@ -22,15 +23,14 @@ export function reportCycles({ orderings }: Cluster, cyclic: readonly Task[]): O
   );
   const awaited = new Map(suspects.flatMap((ordering) => keysOf(ordering.then).map((key) => [key, ordering])));
 
-  const named = steps.slice(0, MAX_NAMED).map((step) => keyOf(step).operationKey);
-  const more = steps.length > MAX_NAMED ? ` and ${steps.length - MAX_NAMED} more` : "";
-  const cut = steps.length === 1 ? "1 action is" : `${steps.length} actions are`;
+  const keys = steps.map((step) => keyOf(step).operationKey);
+  const cut = counted(steps.length, "action is", "actions are");
   const constraints = [...new Set(suspects.map(({ origin }) => origin.constraint))];
   const advice =
     constraints.length === 0
       ? "Check the order constraints between them."
       : `Change or remove one of these constraints: ${constraints.join(", ")}.`;
-  const text = `${named.join(", ")}${more} wait for each other, so ${cut} left out of the plan. ${advice}`;
+  const text = `${abridged(keys, MAX_NAMED)} wait for each other, so ${cut} left out of the plan. ${advice}`;
   const element = constraints[0] ?? steps[0]?.instance.service.id;
 
   return {

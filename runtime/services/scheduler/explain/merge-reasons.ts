@@ -1,6 +1,7 @@
 // Merges reasons that apply to several nodes: "n2 and n3 are offline".
 
 import { groupBy } from "../../../kernel/objects.ts";
+import { listed } from "../../../model/values/wording.ts";
 import type { Reason } from "../result.ts";
 import type { NodeReport } from "./remedies/searches.ts";
 import type { InstanceReport } from "./report.ts";
@@ -40,17 +41,13 @@ function ownId({ text, element }: Reason): string | undefined {
   return element !== undefined && text.endsWith(` (${element})`) ? element : undefined;
 }
 
-function joined(names: readonly string[]): string {
-  return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names[names.length - 1]}`;
-}
-
 export function mergedReasons(reasons: readonly Reason[]): Reason[] {
   const groups = groupBy(reasons, (reason) => (reason.because ? reason : `${reason.code} ${pattern(reason)}`));
   return [...groups.values()].flatMap((group) => {
     const list = group.filter((reason) => reason === group.find(({ text }) => text === reason.text));
     const [first] = list;
     if (first === undefined || list.length === 1) return list;
-    const names = joined(list.flatMap(({ node }) => node ?? []));
+    const names = listed(list.flatMap(({ node }) => node ?? []));
     return { ...first, text: commonText(first, list, NODE).replaceAll(NODE, names) };
   });
 }

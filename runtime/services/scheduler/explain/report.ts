@@ -1,20 +1,24 @@
 // Builds the report of `systole explain`: placement reasons, actions, and remedies.
 
+import { applyEdits } from "../../../kernel/cib/edits.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
+import type { CibEdit } from "../../../kernel/messages.ts";
 import { implicitResource } from "../../../model/cib/implicit-resources.ts";
-import { baseId } from "../../../model/cib/resources.ts";
+import { baseId, resourceIds } from "../../../model/cib/resources.ts";
+import { configuredNodes } from "../../../model/cib/sections.ts";
+import { maintenanceEdits } from "../../../model/edits/cluster.ts";
+import { metaTarget } from "../../../model/edits/meta.ts";
+import { deleteOption, readOption } from "../../../model/edits/options.ts";
 import { findResource, resourcePlaces } from "../../../model/edits/plan.ts";
-import { sameText } from "../../../model/values/text.ts";
-import type { ActionExplanation, InstanceExplanation, NodeExplanation } from "../result.ts";
+import { isTrue, sameText } from "../../../model/values/text.ts";
+import type { ActionExplanation, InstanceExplanation, NodeExplanation, Schedule } from "../result.ts";
 import { isBlocked } from "./action-explanation.ts";
-import { afterMaintenance } from "./after-maintenance.ts";
 import { type NodeView, nodeView } from "./node-view.ts";
 import { briefNodes, isBannedByFailures, MAX_NODES } from "./remedies/brief.ts";
-import type { Effect } from "./remedies/effects.ts";
+import { type Effect, effectsOf } from "./remedies/effects.ts";
 import { type Goal, isPromotable } from "./remedies/goal.ts";
-import { idsBelow } from "./remedies/neighbours.ts";
 import { createSearches, type NodeReport } from "./remedies/searches.ts";
-import type { Planned } from "./remedies/smallest-change.ts";
+import type { Planned, Planner } from "./remedies/smallest-change.ts";
 
 /** Without a resource or node, everything is explained. */
 export interface ReportRequest extends Planned {
@@ -47,7 +51,7 @@ export interface ExplainReport {
 /** Ids of a resource and its descendants; empty if it does not exist. */
 function idsIn(cib: Element, id: string): ReadonlySet<string | undefined> {
   const place = resourcePlaces(cib).get(id) ?? resourcePlaces(cib).get(baseId(id));
-  return new Set(place && idsBelow(place.element));
+  return new Set(place && resourceIds(place.element));
 }
 
 /** The instance with this id, or else all instances within the resource. */
@@ -112,4 +116,23 @@ function goalsOf(cib: Element, one: InstanceExplanation, each: NodeExplanation, 
   const isUnpromoted = one.role === "Unpromoted" || isBlocked(one, "promote");
   const goals: Goal[] = isUnpromoted && isPromotable(cib, one.resource) ? ["promoted"] : [];
   return isNodeNamed ? [...goals, "absent"] : goals;
+}
+
+/** Ends all maintenance: of the cluster, of nodes and of resources. */
+function maintenanceEndEdits(cib: Element): CibEdit[] {
+  const nodes = configuredNodes(cib);
+  const names = nodes.flatMap(({ attributes }) => attributes["uname"] ?? []);
+  const ended = [maintenanceEdits(cib, false), ...names.map((name) => maintenanceEdits(cib, false, name))];
+  const resources = [...resourcePlaces(cib).values()].map(metaTarget);
+  return [
+    ...ended.flatMap((result) => ("refused" in result ? [] : result.edits)),
+    ...resources.flatMap((home) => (isTrue(readOption(home, "maintenance")) ? deleteOption(home, "maintenance") : [])),
+  ];
+}
+
+/** Predicts what happens when maintenance ends, by comparing the plans with and without it. */
+function afterMaintenance(cib: Element, plan: Schedule, planner: Planner): Effect[] {
+  const edits = maintenanceEndEdits(cib);
+  const ended = edits.length === 0 ? undefined : applyEdits(cib, edits);
+  return ended?.ok ? effectsOf(plan, planner(ended.cib)) : [];
 }

@@ -1,8 +1,9 @@
 // The list of nodes with their attributes: cluster members, and the nodes that connection resources imply.
 
-import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { valuesOf } from "../../../model/cib/attribute-sets.ts";
 import { configuredNodes } from "../../../model/cib/sections.ts";
+import { nodeStates } from "../../../model/cib/status-section.ts";
 import { leadingInteger } from "../../../model/values/score.ts";
 import { compareNames, isTrue, sameText } from "../../../model/values/text.ts";
 import { isUnseen } from "../../remote/node-state.ts";
@@ -25,7 +26,7 @@ export function listNodes(definitions: Definitions, connections: readonly Primit
   const byId = new Map([...identities.values()].map((identity) => [identity.id, identity]));
 
   const states = new Map<Identity, Element | undefined>();
-  for (const state of childrenNamed(childNamed(definitions.cib, "status"), "node_state")) {
+  for (const state of nodeStates(definitions.cib)) {
     const { id = "", uname = "" } = state.attributes;
     const identity = byId.get(id) ?? identities.get(uname.toLowerCase());
     if (identity !== undefined && !isUnseen(state)) states.set(identity, state);

@@ -1,5 +1,7 @@
 // The observe stage: the state of nodes and resources, from the definitions and the status section.
 
+import type { Element } from "../../../kernel/cib/element.ts";
+import { ticketStates } from "../../../model/cib/status-section.ts";
 import { standsStillWithoutQuorum } from "../../../model/standstill.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
@@ -11,9 +13,8 @@ import { observeMembership } from "./membership.ts";
 import { lastingAttributes, listNodes, sortNodes } from "./nodes.ts";
 import { problemsOf } from "./problems.ts";
 import { findRemovedConnections, freezeHosts, isConnected, type LinkDraft, linksOf, observeLink } from "./remotes.ts";
-import type { Observation } from "./state.ts";
+import type { Observation, Ticket } from "./state.ts";
 import { distrust, type NodeDraft, type Survey } from "./survey.ts";
-import { ticketsOf } from "./tickets.ts";
 
 /** `frozenByTicket` are the ids of the instances that have lost a ticket with loss-policy=freeze. */
 export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<string> = new Set()): Observation {
@@ -94,4 +95,18 @@ function tiersOf(nodes: readonly NodeDraft[], primitives: readonly Primitive[]):
     guests.filter(({ name }) => !replicas.has(name)),
     guests.filter(({ name }) => replicas.has(name)),
   ].filter((tier) => tier.length > 0);
+}
+
+/** The state of tickets, from the status section. */
+function ticketsOf(cib: Element): Map<string, Ticket> {
+  const tickets = new Map<string, Ticket>();
+  for (const element of ticketStates(cib)) {
+    const { id, granted, standby, "last-granted": lastGranted } = element.attributes;
+    if (id === undefined) continue;
+
+    const epochSeconds = Number.parseInt(lastGranted ?? "", 10);
+    const lastGrantedEpochSeconds = epochSeconds >= 0 ? epochSeconds : undefined;
+    tickets.set(id, { id, granted: isTrue(granted), standby: isTrue(standby), lastGrantedEpochSeconds, element });
+  }
+  return tickets;
 }

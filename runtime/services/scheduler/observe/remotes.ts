@@ -1,6 +1,6 @@
 // The state of remote and guest nodes, which follows from that of their connection and their host.
 
-import { childNamed, childrenNamed } from "../../../kernel/cib/element.ts";
+import { nodeStates } from "../../../model/cib/status-section.ts";
 import { historiesOf, isProbe } from "../../../model/history/entries.ts";
 import { LEFT_RUNNING } from "../../../model/status/nodes.ts";
 import { isTrue } from "../../../model/values/text.ts";
@@ -20,7 +20,7 @@ export interface LinkDraft {
 export function findRemovedConnections(definitions: Definitions): Primitive[] {
   const found = new Map<string, Primitive>();
   let configured: ReadonlySet<string> | undefined;
-  for (const state of childrenNamed(childNamed(definitions.cib, "status"), "node_state")) {
+  for (const state of nodeStates(definitions.cib)) {
     for (const history of historiesOf(state)) {
       const { id, type, provider } = history.attributes;
       if (type !== "remote" || provider !== "pacemaker" || id === undefined) continue;

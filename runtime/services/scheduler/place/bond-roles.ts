@@ -13,7 +13,7 @@ export function isVoid(bond: Bond): boolean {
   return "row" in primary && !isForRole(bond) && [dependentRole, primaryRole].some(isPromotableRole);
 }
 
-function isPromotableRole(role: Role | undefined): boolean {
+export function isPromotableRole(role: Role | undefined): role is "Promoted" | "Unpromoted" {
   return role === "Promoted" || role === "Unpromoted";
 }
 

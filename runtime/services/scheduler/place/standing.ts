@@ -1,9 +1,9 @@
 // Standing terms: those that hold wherever the other resources are placed.
 
-import { append, flatMap } from "../../../kernel/objects.ts";
+import { append, flatMap, groupBy } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import { groupOf, neverFences, splitRows } from "../compile/accidents.ts";
-import type { Cluster, Location, Subject, TicketDependency } from "../compile/cluster.ts";
+import type { Cluster, Subject, TicketDependency } from "../compile/cluster.ts";
 import { outsidersOf } from "../compile/guests.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
 import type { AversionTerm } from "./aversions.ts";
@@ -88,8 +88,7 @@ function barsOnlyPromotion({ role, lossPolicy }: TicketDependency): boolean {
 /** Bans the nodes that no location names, in an opt-in cluster and under exclusive discovery. */
 function addAdmission(cluster: Cluster, terms: Terms): void {
   const { nodes, definitions } = cluster;
-  const byService = new Map<Service, Location[]>();
-  for (const location of cluster.locations) append(byService, location.subject.service, location);
+  const byService = groupBy(cluster.locations, ({ subject }) => subject.service);
 
   for (const service of cluster.services) {
     const locations = byService.get(service) ?? [];

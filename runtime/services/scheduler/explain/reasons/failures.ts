@@ -7,6 +7,7 @@ import { digestText, filterForDigest } from "../../../../model/history/digest-te
 import { oneLine } from "../../../../model/one-line.ts";
 import { formatRoughDuration, millisecondsToSeconds } from "../../../../model/values/duration.ts";
 import { formatScore, INFINITY } from "../../../../model/values/score.ts";
+import { counted } from "../../../../model/values/wording.ts";
 import type { Cluster } from "../../compile/cluster.ts";
 import { changeOf } from "../../define/changes.ts";
 import { parametersOf } from "../../define/parameters.ts";
@@ -54,7 +55,7 @@ export function failCountReason(cluster: Cluster, { id, primitive }: Instance, f
     ...(expiresInSeconds === undefined ? [] : [`expires in ${formatRoughDuration(expiresInSeconds)}`]),
     ...(last === undefined ? [] : [`last error: ${formatError(last.failure)}`]),
   ];
-  const often = count >= INFINITY ? "" : ` ${count} ${count === 1 ? "time" : "times"}`;
+  const often = count >= INFINITY ? "" : ` ${counted(count, "time")}`;
   const text = `${id} has failed on ${node.name}${often}${details.length === 0 ? "" : ` (${details.join(", ")})`}`;
   return cause("failures", text, { resource: id, node, count, threshold, expiresInSeconds });
 }

@@ -8,6 +8,7 @@ import { compareNames } from "../../../../model/values/text.ts";
 import type { Cluster, Colocation, Location, Origin, TicketDependency } from "../../compile/cluster.ts";
 import type { Role } from "../../define/definitions.ts";
 import type { Instance, Node } from "../../observe/state.ts";
+import { isPromotableRole } from "../../place/bond-roles.ts";
 import type { Source } from "../../place/placement.ts";
 import type { Reason } from "../../result.ts";
 import { assignmentOf, type Decisions } from "../decisions.ts";
@@ -21,10 +22,6 @@ export function groupId({ primitive }: Instance): string | undefined {
   return primitive.ancestors[0]?.attributes["id"];
 }
 
-function isSpecific(role: Role | undefined): role is "Promoted" | "Unpromoted" {
-  return role === "Promoted" || role === "Unpromoted";
-}
-
 export function locationReason(cluster: Cluster, location: Location, node: Node): Reason {
   const { origin, role, changesAtEpochSeconds } = location;
   const score = location.scores.get(node) ?? 0;
@@ -34,7 +31,7 @@ export function locationReason(cluster: Cluster, location: Location, node: Node)
   const verb = isBan ? "forbids" : score < 0 ? "avoids" : score > 0 ? "prefers" : "allows";
   const parts = [
     `location ${origin.constraint} ${verb} ${node.name}`,
-    isSpecific(role) ? ` as ${role}` : "",
+    isPromotableRole(role) ? ` as ${role}` : "",
     score >= INFINITY ? " (INFINITY)" : isBan || score === 0 ? "" : ` with ${score}`,
     ruleText(cluster, origin, node),
     expiresInSeconds === undefined ? "" : `, which a date rule can change in ${formatRoughDuration(expiresInSeconds)}`,
@@ -64,19 +61,19 @@ function attributesIn({ name, attributes: { attribute }, children }: Element): s
 
 export function ticketReason({ ticket, role, origin: { constraint } }: TicketDependency): Reason {
   const state = ticket.granted ? "is in standby" : "is not granted to this site";
-  const as = isSpecific(role) ? ` as ${role.toLowerCase()}` : "";
+  const as = isPromotableRole(role) ? ` as ${role.toLowerCase()}` : "";
   const text = `ticket ${ticket.id} ${state}, and ticket constraint ${constraint} requires it${as}`;
   return cause("ticket", text, { ticket: ticket.id, constraint });
 }
 
 /** "is on n1", "is to be on n2", "is stopped". */
 function whereText(decisions: Decisions, instances: readonly Instance[], role?: Role): string {
-  const hasRole = (other: Role) => !isSpecific(role) || other === role;
+  const hasRole = (other: Role) => !isPromotableRole(role) || other === role;
   const now = flatMap(instances, ({ active }) => active.filter((fact) => hasRole(fact.role)).map(({ node }) => node));
   const assignments = instances.map((instance) => assignmentOf(decisions, instance));
   const next = flatMap(assignments, (one) => (one.node !== undefined && hasRole(one.role) ? [one.node] : []));
   if (next.length === 0)
-    return isSpecific(role) ? "runs nowhere" : now.length === 0 ? "is stopped" : "is to be stopped";
+    return isPromotableRole(role) ? "runs nowhere" : now.length === 0 ? "is stopped" : "is to be stopped";
 
   const names = [...new Set(next.map(({ name }) => name))].sort(compareNames);
   const is = next.every((node) => now.includes(node)) ? "is" : "is to be";
@@ -95,11 +92,11 @@ export function colocationReason(decisions: Decisions, colocation: Colocation): 
   const isStrict = Math.abs(score) >= INFINITY;
   const verb =
     score >= 0 ? (isStrict ? "must be with" : "prefers to be with") : isStrict ? "must not be with" : "avoids";
-  const partner = isSpecific(role) ? `the ${role.toLowerCase()} instance of ${primary.id}` : primary.id;
+  const partner = isPromotableRole(role) ? `the ${role.toLowerCase()} instance of ${primary.id}` : primary.id;
 
   // A bundle is where its containers are, but only its content has roles.
   const isSeen = ({ service, primitive }: Instance) =>
-    service.definition.kind !== "bundle" || primitive.implicit === (isSpecific(role) ? undefined : "container");
+    service.definition.kind !== "bundle" || primitive.implicit === (isPromotableRole(role) ? undefined : "container");
   const place = whereText(decisions, flat(primary.rows).filter(isSeen), role);
   const by = attribute === "#uname" ? "" : `, by ${attribute}`;
   const text = `it ${verb} ${partner}, which ${place}${by} (colocation ${origin.constraint}, ${formatScore(score)})`;

@@ -49,7 +49,7 @@ interface Outcomes {
 }
 
 /** The nodes that a plan fences. Everything there stops, including what could not be stopped. */
-function fencedBy(plan: Schedule): ReadonlySet<string> {
+export function fencedBy(plan: Schedule): ReadonlySet<string> {
   const fences = plan.graph.synapses.filter(({ action }) => action.operation === "stonith" && action.downed);
   return new Set(fences.flatMap(({ action }) => action.node ?? []));
 }

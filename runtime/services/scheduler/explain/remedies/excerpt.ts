@@ -4,11 +4,13 @@
 
 import { childNamed, childrenNamed, type Element, withChildren } from "../../../../kernel/cib/element.ts";
 import { append, groupBy } from "../../../../kernel/objects.ts";
+import { idOf } from "../../../../model/cib/elements.ts";
 import { isPlainState, OCF } from "../../../../model/cib/ocf-codes.ts";
-import { baseId, primitivesIn } from "../../../../model/cib/resources.ts";
+import { baseId, primitivesIn, resourceIds } from "../../../../model/cib/resources.ts";
 import { configSection, constraintsOf, filterChildren, mapChildren } from "../../../../model/cib/sections.ts";
+import { nodeStates } from "../../../../model/cib/status-section.ts";
 import { historiesOf, recordedResult } from "../../../../model/history/entries.ts";
-import { idOf, idsBelow, isTie, referencedIds } from "./neighbours.ts";
+import { isTie, referencedIds } from "./neighbours.ts";
 
 export interface Excerpt {
   readonly cib: Element;
@@ -63,7 +65,7 @@ function hasFailed(entry: Element): boolean {
 
 /** The top-level resources and templates that every excerpt includes. */
 function generalResources(cib: Element, resources: Element): Element[] {
-  const histories = childrenNamed(childNamed(cib, "status"), "node_state").flatMap(historiesOf);
+  const histories = nodeStates(cib).flatMap(historiesOf);
   const failed = new Set(histories.filter((one) => one.children.some(hasFailed)).map((one) => baseId(idOf(one))));
   const templates = new Map(childrenNamed(resources, "template").map((template) => [idOf(template), template]));
   const withAgent = (key: string, wanted: string) => (top: Element) =>
@@ -79,7 +81,7 @@ function generalResources(cib: Element, resources: Element): Element[] {
     ...(contains(resources, ({ value }) => value === "unfencing") ? devices : devices.slice(0, 1)),
     ...tops.filter(withAgent("type", "remote")),
     ...tops.filter((top) => contains(top, ({ name }) => name === "remote-node")),
-    ...tops.filter((top) => idsBelow(top).some((id) => failed.has(id))),
+    ...tops.filter((top) => resourceIds(top).some((id) => failed.has(id))),
   ];
 }
 
@@ -98,7 +100,7 @@ interface Index {
 }
 
 function indexOf(cib: Element, resources: Element): Index {
-  const owners = new Map(resources.children.flatMap((top) => idsBelow(top).map((id) => [id, top])));
+  const owners = new Map(resources.children.flatMap((top) => resourceIds(top).map((id) => [id, top])));
   const named = new Map(constraintsOf(cib).map((constraint) => [constraint, [...referencedIds(cib, constraint)]]));
 
   const links = new Map<Element, Element[]>();
@@ -117,7 +119,7 @@ function indexOf(cib: Element, resources: Element): Index {
 }
 
 function slice(cib: Element, { owners, named, histories }: Index, kept: ReadonlySet<Element>): Element {
-  const ids = new Set([...kept].flatMap(idsBelow));
+  const ids = new Set([...kept].flatMap(resourceIds));
   const isKept = (id: string) => ids.has(id) || !owners.has(id);
   const stays = (part: Element) => {
     const meant = named.get(part);

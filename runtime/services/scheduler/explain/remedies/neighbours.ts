@@ -2,7 +2,8 @@
 // constraints.
 
 import { childNamed, childrenNamed, type Element } from "../../../../kernel/cib/element.ts";
-import { isResource, primitiveIds } from "../../../../model/cib/resources.ts";
+import { idOf } from "../../../../model/cib/elements.ts";
+import { primitiveIds, resourceIds } from "../../../../model/cib/resources.ts";
 import { configSection, constraintsOf, RESOURCE_ATTRIBUTES } from "../../../../model/cib/sections.ts";
 import { findResource, type ResourcePlace, resourcePlaces } from "../../../../model/edits/plan.ts";
 import { readResourcePattern } from "../../../../model/values/pattern.ts";
@@ -48,16 +49,9 @@ function matching(cib: Element, pattern: string): string[] {
   return "fault" in read ? [] : ids.filter((id) => (read.pattern.match(id) === undefined) === read.inverted);
 }
 
-export const idOf = ({ attributes }: Element): string => attributes["id"] ?? "";
-
-/** Ids of a resource and its descendants. */
-export function idsBelow(resource: Element): string[] {
-  return [idOf(resource), ...resource.children.filter(isResource).flatMap(idsBelow)];
-}
-
 function neighbourAt(place: ResourcePlace): Neighbour {
   const { element, parents } = place;
-  const ids = [...parents.map(idOf), ...idsBelow(element)];
+  const ids = [...parents.map(idOf), ...resourceIds(element)];
   return { id: idOf(element), place, movable: idOf(parents[0] ?? element), ids, primitives: primitiveIds(element) };
 }
 

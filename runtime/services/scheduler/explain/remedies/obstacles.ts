@@ -3,6 +3,7 @@
 
 import { childNamed, type Element } from "../../../../kernel/cib/element.ts";
 import { type Configuration, configurationAt } from "../../../../model/cib/configuration.ts";
+import { attributesReadBy } from "../../../../model/cib/elements.ts";
 import { lastWritten } from "../../../../model/cib/moment.ts";
 import { nodeAttributes } from "../../../../model/cib/node-attributes.ts";
 import { propertiesIn, propertiesOf } from "../../../../model/cib/properties.ts";
@@ -13,6 +14,7 @@ import {
   readParameters,
   readResource,
 } from "../../../../model/cib/resources.ts";
+import { nodeState } from "../../../../model/cib/status-section.ts";
 import { commandLine } from "../../../../model/command-line.ts";
 import { findAnyNode } from "../../../../model/edits/plan.ts";
 import { carrierAttribute } from "../../../../model/records/carrier.ts";
@@ -58,7 +60,7 @@ export function lostCarrier(
   const place = findAnyNode(cib, node);
   if ("refused" in place) return undefined;
 
-  const state = childNamed(childNamed(cib, "status"), "node_state", place.id);
+  const state = nodeState(cib, place.id);
   const values = nodeAttributes(configurationAt(cib, lastWritten(cib)), place.id, state);
   const isElsewhere = (id: string) =>
     byPrimitive(plan)
@@ -84,10 +86,10 @@ export function pingObstacle(
   if (deleted.length === 0 || "refused" in place) return undefined;
 
   const pings = pingResources(configuration);
-  const values = nodeAttributes(configuration, place.id, childNamed(childNamed(cib, "status"), "node_state", place.id));
+  const values = nodeAttributes(configuration, place.id, nodeState(cib, place.id));
   for (const constraint of deleted) {
     const location = childNamed(childNamed(configuration.element, "constraints"), "rsc_location", constraint);
-    const attribute = attributesIn(location).find((name) => pings.has(name));
+    const attribute = attributesReadBy(location).find((name) => pings.has(name));
     const ping = pings.get(attribute ?? "");
     if (attribute === undefined || ping === undefined) continue;
 
@@ -117,11 +119,4 @@ function pingResources(configuration: Configuration): Map<string, string> {
     .flatMap((top) => primitivesOf(readResource(configuration, top)))
     .filter(({ config }) => ["ping", "pingd"].includes(config.attributes["type"] ?? ""));
   return new Map(pings.map((ping) => [readParameters(ping, configuration.input).get("name") ?? "pingd", ping.id]));
-}
-
-/** The node attributes that the rules of a constraint read. */
-function attributesIn(part: Element | undefined): string[] {
-  if (part === undefined) return [];
-  const own = part.attributes["attribute"] ?? part.attributes["score-attribute"];
-  return [...(own === undefined ? [] : [own]), ...part.children.flatMap(attributesIn)];
 }

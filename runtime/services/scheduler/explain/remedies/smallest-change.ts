@@ -10,7 +10,7 @@ import { configuredNodes } from "../../../../model/cib/sections.ts";
 import type { Reason, Schedule, ScheduleOptions } from "../../result.ts";
 import { candidatesFor } from "./candidates.ts";
 import { type Combination, cheapest, smallestSubset, type Trial, unions } from "./combinations.ts";
-import { type Effect, effectsOf, type Objective } from "./effects.ts";
+import { type Effect, effectsOf, fencedBy, type Objective } from "./effects.ts";
 import { type Excerpt, excerptsOf } from "./excerpt.ts";
 import { type Goal, isReached } from "./goal.ts";
 import { neighboursOf } from "./neighbours.ts";
@@ -82,7 +82,7 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   const excerpt = search.excerpt ?? excerptsOf(cib)(resource);
   const neighbours = neighboursOf(excerpt.cib, resource);
   // A cleanup would hide the failure for which a node is being fenced, while the service may still run there.
-  const fenced = fencedNodes(plan);
+  const fenced: ReadonlySet<string | undefined> = fencedBy(plan);
   const candidates = candidatesFor(excerpt.cib, neighbours, node, goal).filter(({ cleansUp }) => !fenced.has(cleansUp));
   const primitives = neighbours[0]?.primitives ?? [];
   const obstacle =
@@ -122,11 +122,6 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   const everywhere = onWhole?.(needed);
   const change = { edits: editsOf(needed), parts, effects: everywhere ?? trial(needed) ?? [] };
   return { change: excerpt.share === 1 || everywhere !== undefined ? change : { ...change, moreMayMove: true } };
-}
-
-function fencedNodes({ graph }: Schedule): ReadonlySet<string | undefined> {
-  const fences = graph.synapses.filter(({ action }) => action.operation === "stonith" && action.downed !== undefined);
-  return new Set(fences.flatMap(({ action }) => action.node ?? []));
 }
 
 /**

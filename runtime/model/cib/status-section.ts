@@ -1,0 +1,48 @@
+// Accessors and paths for the status section of a CIB. model/history/entries.ts reads the histories.
+
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { stepOf } from "../../kernel/cib/version.ts";
+import type { CibPath } from "../../kernel/messages.ts";
+import { sameText } from "../values/text.ts";
+
+export const TICKETS: CibPath = [{ name: "status" }, { name: "tickets" }];
+
+export function nodeStatePath(id: string): CibPath {
+  return [{ name: "status" }, { name: "node_state", id }];
+}
+
+export function nodeStates(cib: Element): readonly Element[] {
+  return childrenNamed(childNamed(cib, "status"), "node_state");
+}
+
+/** The id of a remote node is its name. */
+export function nodeState(cib: Element, id: string): Element | undefined {
+  return childNamed(childNamed(cib, "status"), "node_state", id);
+}
+
+/** Finds a node's state by its name, ignoring case. */
+export function findNodeState(cib: Element, name: string): Element | undefined {
+  return nodeStates(cib).find(({ attributes }) => sameText(attributes["uname"], name));
+}
+
+/** The sets of transient attributes in a <node_state>. */
+export function transientSets(state: Element | undefined): readonly Element[] {
+  return childrenNamed(childNamed(state, "transient_attributes"), "instance_attributes");
+}
+
+/** The resource histories of all nodes, each with the path at which it can be edited. */
+export function historyPlaces(cib: Element): { nodeName: string; history: Element; path: CibPath }[] {
+  return nodeStates(cib).flatMap((state) => {
+    const lrm = childNamed(state, "lrm");
+    const list = childNamed(lrm, "lrm_resources");
+    if (lrm === undefined || list === undefined) return [];
+
+    const nodeName = state.attributes["uname"] ?? "";
+    const parent = [{ name: "status" }, ...[state, lrm, list].map(stepOf)];
+    return list.children.map((history) => ({ nodeName, history, path: [...parent, stepOf(history)] }));
+  });
+}
+
+export function ticketStates(cib: Element): readonly Element[] {
+  return childrenNamed(childNamed(childNamed(cib, "status"), "tickets"), "ticket_state");
+}
