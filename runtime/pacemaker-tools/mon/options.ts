@@ -45,7 +45,7 @@ export const OPTIONS = {
 
 export const UNSUPPORTED = {
   "--daemonize -d --pid-file -p": "Run crm_mon -1 --output-to=FILE from a timer.",
-  "--external-agent -E --external-recipient -e --watch-fencing -W": 'Use an alert: "systole alert create".',
+  "--external-agent -E --external-recipient -e --watch-fencing -W": 'Use an alert: "systole alert add".',
   "--as-html -h --web-cgi -w --html-cgi --html-stylesheet --html-title": "The formats are text and XML.",
   "--xml-file -x": "Set CIB_file instead.",
 };
