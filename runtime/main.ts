@@ -23,6 +23,7 @@ import { emptyCib } from "./kernel/cib/version.ts";
 import { longestLeaveMs } from "./kernel/membership/leave-time.ts";
 import type { Incarnation } from "./kernel/membership/view.ts";
 import { given } from "./kernel/objects.ts";
+import { runsServices } from "./kernel/quorum/unfenced.ts";
 import { FEATURE_LEVEL } from "./kernel/release.ts";
 import { operationParameterNames } from "./model/cib/operation-parameters.ts";
 import { sharedRecord } from "./model/records/shared-record.ts";
@@ -44,7 +45,6 @@ import { Redactor } from "./node/diagnostics/redactor.ts";
 import { EventHistory } from "./node/events/event-history.ts";
 import { refuseBeforeReset } from "./node/fencing/watchdog-device.ts";
 import { openNetwork } from "./node/network/address-wait.ts";
-import { refuseOlderPeers } from "./node/network/older-peers.ts";
 import { refuseOutdatedPeers, watchIncarnation } from "./node/network/outdated-incarnation.ts";
 import type { NetworkLink } from "./node/network/worker-link.ts";
 import { networkStart } from "./node/network/worker-settings.ts";
@@ -275,11 +275,29 @@ function endIfOutdated({ incarnation, startedMs }: NodeStart, host: NodeHost, ne
 
 /** Notes the loss of peers, and tells the network which to refuse. Returns a function that stops it. */
 function watchPeers(host: NodeHost, network: NetworkLink, losses: NodeLosses): () => void {
-  const refusals = [refuseOutdatedPeers(host, network), refuseOlderPeers(host, network)];
+  return host.events.listen({ event: (event) => losses.note(event), changed: refuseOutdatedPeers(host, network) });
+}
+
+/**
+ * A node that hears an older peer only after its first view may be about to fence it. Unless it has been a member, it
+ * starts over, and then waits (node/network/older-peers.ts). Returns a function that stops watching.
+ */
+function restartForOlderPeers(host: NodeHost): () => void {
+  const text = "This node has not joined a cluster yet, and hears a node of an older release. It restarts, and waits.";
+  let wasMember = false;
+
   const changed = (): void => {
-    for (const refuse of refusals) refuse();
+    wasMember ||= runsServices(host.standing) || (host.standing?.view.members.length ?? 0) > 1;
   };
-  return host.events.listen({ event: (event) => losses.note(event), changed });
+  const restart = (): void => {
+    if (!wasMember && !host.stopping) host.abandon({ code: EXIT.system, text, withServices: false, restarts: true });
+  };
+  return host.events.listen({
+    changed,
+    event: ({ code }) => {
+      if (code === "node-too-old" && host.standing !== undefined) realTimers.soon(restart);
+    },
+  });
 }
 
 /** Returns a function that stops it. */
@@ -489,8 +507,9 @@ async function assemble(
   const served = { host, recorder, plugins, redactor, network, config, identity, log, audit };
   const report = async () => statusOf(served, await network.report());
   const remotes = startRemoteService({ ...served, machine, secrets: clusterSecrets, cluster, redact, report });
+  await network.surveyed;
   closers.push(remotes.close, await openServers({ ...served, ...clusterSecrets }, hello));
-  closers.push(watchPeers(host, network, losses));
+  closers.push(watchPeers(host, network, losses), restartForOlderPeers(host));
 
   host.start();
   closers.push(

@@ -19,9 +19,6 @@ export type ReleaseName = (typeof RELEASES)[number]["name"];
 /** The release from which an upgrade to this build is supported. */
 export const LATEST_RELEASE = RELEASES.reduce((_, release) => release).name;
 
-/** The sample for tests that repeat the same steps with each release. */
-export const OLDEST_AND_LATEST = [...RELEASES.slice(0, 1), ...RELEASES.slice(-1)].map(({ name }) => name);
-
 const PROJECT = join(import.meta.dirname, "..");
 /** It may be private: a node opens the sandbox's executable before it changes the user. */
 const CACHE = resolve(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "systole/releases");

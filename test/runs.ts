@@ -15,14 +15,3 @@ export const LEFT_TO_FULL_RUN = "left to npm run test:all";
 
 /** The `skip` option of a slow test in a file that is otherwise quick. */
 export const skipIfQuick = IS_QUICK && LEFT_TO_FULL_RUN;
-
-/** Set by .ci/run for the system tests, unless it has `--full`. */
-export const IS_SAMPLED = process.env["SYSTOLE_TEST_SAMPLE"] === "1";
-
-/** The reason for a skip that test/run.ts lists, but always allows. */
-export const OUTSIDE_SAMPLE = "outside the sample, and left to .ci/run --full";
-
-/** The `skip` option of a row in a costly matrix, whose rows take the same steps. */
-export function skipUnlessIn(sample: readonly string[], row: string): string | false {
-  return IS_SAMPLED && !sample.includes(row) && OUTSIDE_SAMPLE;
-}

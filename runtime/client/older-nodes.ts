@@ -1,6 +1,8 @@
 // Refuses operations that an older node would accept and then never carry out. Unknown requests it refuses itself.
+// A command meets such nodes after its package is installed, until the local node restarts.
 
 import type { Element } from "../kernel/cib/element.ts";
+import { MIN_MEMBER_LEVEL } from "../kernel/release.ts";
 import type { Problem } from "../model/validate.ts";
 import { WATCHDOG } from "../model/watchdog.ts";
 import { SystoleError } from "../os/errors.ts";
@@ -15,7 +17,7 @@ export function levelOneMembers(connection: Connection): Promise<string[]> {
 }
 
 /** The names of the members with a lower feature level. */
-export async function membersBelow(connection: Connection, level: number): Promise<string[]> {
+export async function membersBelow(connection: Connection, level = MIN_MEMBER_LEVEL): Promise<string[]> {
   const { node, nodes, standing } = await connection.call("status", {}, { timeoutMs: QUERY_TIMEOUT_MS });
   const old = (standing?.view.members ?? [node]).filter(({ featureLevel }) => featureLevel < level);
   return old.map(({ id }) => nodes.find((one) => one.id === id)?.name ?? `node ${id}`);
@@ -27,6 +29,24 @@ export function refuseOlderNodes(names: readonly string[], what: string, remedy:
   const subject = `${names.join(", ")} ${names.length === 1 ? "runs" : "run"}`;
   const text = `${subject} an older release of Systole, which cannot ${what}. Nothing was changed. ${remedy}`;
   throw new SystoleError("node-too-old", text);
+}
+
+/**
+ * An older member gives a plugin a `ctx` without the newer functions. Returns a warning if the operator accepts that.
+ * @throws SystoleError `node-too-old` otherwise
+ */
+export async function checkOlderNodes(
+  connection: Connection,
+  plugin: { readonly name: string },
+  { allowOlderNodes }: { readonly allowOlderNodes?: boolean },
+): Promise<string | undefined> {
+  const older = await membersBelow(connection);
+  if (older.length === 0) return undefined;
+
+  const risk = "A stop that fails there gets the node fenced.";
+  if (!allowOlderNodes)
+    refuseOlderNodes(older, "run every plugin of this release", `${risk} Finish the upgrade first.`);
+  return `Warning: the older release on ${older.join(", ")} may lack what ${plugin.name} uses. ${risk}`;
 }
 
 /**

@@ -26,7 +26,6 @@ import type { Element } from "./cib/element.ts";
 import { Formation, type FormationResult, initialQuorumState } from "./cib/formation.ts";
 import { DurableLog, snapshotOf } from "./cib/log.ts";
 import { PendingChanges, sanitizeRequest } from "./cib/pending-changes.ts";
-import { requestForLevel } from "./cib/precondition.ts";
 import { type Outlet, Replication } from "./cib/replication.ts";
 import { composeCib, durableDocument, statusOf, versionOf } from "./cib/version.ts";
 import type { Kernel, KernelConfig, KernelInitial } from "./contract.ts";
@@ -420,9 +419,8 @@ class NodeKernel implements Kernel {
     this.#sendChange(standing.view, request);
   }
 
-  #sendChange({ id: view, members }: View, request: ChangeRequest): void {
-    const level = members.find(({ id }) => id === this.#coordinator)?.featureLevel ?? 0;
-    this.#send(this.#coordinator, { type: "change", view, request: requestForLevel(request, level) });
+  #sendChange({ id: view }: View, request: ChangeRequest): void {
+    this.#send(this.#coordinator, { type: "change", view, request });
   }
 
   #fenced(node: NodeId, incarnation: number): void {

@@ -4,10 +4,7 @@
 // table here admits everything that the one before it admits, together with what the cluster derives from it.
 // test/property/limits.test.ts checks that.
 
-/**
- * What a new or changed configuration may have. It also fits `LEVEL_5_LIMITS`, so a change is safe with members of any
- * release.
- */
+/** What a new or changed configuration may have. */
 export const CIB_LIMITS = {
   /** Elements below <configuration>. */
   elements: 400_000,
@@ -70,13 +67,4 @@ export const MESSAGE_LIMITS = {
   entriesOfCatchUp: 100_000,
   recentRequests: 100_000,
   pastChanges: 10_000,
-} as const;
-
-/** Further limits with which nodes up to feature level 5 read an operation. */
-export const LEVEL_5_LIMITS = {
-  nameCharacters: 256,
-  operationKeyCharacters: 512,
-  /** For the parameters, and again for the meta attributes. */
-  parameters: 1024,
-  valueCharacters: 1_048_576,
 } as const;

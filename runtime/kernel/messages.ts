@@ -65,13 +65,10 @@ export interface ChangeRequest {
   readonly base?: CibVersion;
   /**
    * Changes since `base` that do not make the request stale, unless they touch an element that it writes: those of
-   * agents, or those of all writers. Since feature level 6.
+   * agents, or those of all writers.
    */
   readonly tolerates?: "agents" | "all";
-  /**
-   * A lone node of the unfenced mode may make the change, although it may be discarded later (cib/tentative.ts). Since
-   * feature level 6.
-   */
+  /** A lone node of the unfenced mode may make the change, although it may be discarded later (cib/tentative.ts). */
   readonly acceptLoss?: true;
   readonly who: string;
   readonly why: string;
@@ -187,7 +184,7 @@ export type KernelMessage =
       readonly startOverride: boolean;
       /** The sender's own <node_state>; absent if nothing has run yet. */
       readonly nodeState?: Element;
-      /** `nodeState` omits its children, which add nothing to the status with that digest. Since feature level 4. */
+      /** `nodeState` omits its children, which add nothing to the status with that digest. */
       readonly brief?: true;
     }
   /** Requests the full state, because the coordinator selected another status. */
@@ -226,7 +223,7 @@ export type KernelMessage =
       readonly sequence: number;
       readonly entry: LogEntry;
       readonly committed: number;
-      /** Another entry of the same batch follows. Since feature level 4. */
+      /** Another entry of the same batch follows. */
       readonly more?: true;
       readonly digest?: string;
     }
@@ -256,7 +253,7 @@ export interface QuorumState {
    * resources.
    */
   readonly primary: boolean;
-  /** Not primary, but it starts resources, by the unfenced mode. It counts as quorate. Since feature level 6. */
+  /** Not primary, but it starts resources, by the unfenced mode. It counts as quorate. */
   readonly unfenced?: true;
   /** The state exchange is complete, and all members have the same CIB. */
   readonly established: boolean;

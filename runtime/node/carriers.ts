@@ -1,14 +1,12 @@
 // Publishes the trouble of the links that virtual IPs with `follow-carrier` need, whether or not they run here.
 //
 // An agent could not do this: it runs only where its resource does. Network cards that notice one outage further apart
-// than the delay below can cause one needless move. `follow-carrier` is a meta attribute, so that it restarts nothing,
-// and no older agent refuses it.
+// than the delay below can cause one needless move. `follow-carrier` is a meta attribute, so that it restarts nothing.
 
 import { backoff } from "../kernel/backoff.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { Timers } from "../kernel/driver.ts";
 import type { QuorumState } from "../kernel/messages.ts";
-import { FEATURES } from "../kernel/release.ts";
 import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
 import type { Moment } from "../model/cib/moment.ts";
 import { bindingOn, virtualIpsOf } from "../model/cib/virtual-ips.ts";
@@ -154,9 +152,9 @@ export class Carriers {
   #publish(): void {
     const { host, self, timers } = this.#deps;
     const nowMs = timers.nowMs();
-    const members = host.standing?.view.members ?? [];
-    const followed = members.every(({ featureLevel }) => featureLevel >= FEATURES.carriers) ? this.#followed : [];
-    const wanted = new Map(followed.map(({ attribute, link }) => [attribute, this.#links.get(link)?.stateAt(nowMs)]));
+    const wanted = new Map(
+      this.#followed.map(({ attribute, link }) => [attribute, this.#links.get(link)?.stateAt(nowMs)]),
+    );
 
     const pairs = transientPairs(host.cib, `${self.id}`).map(({ attributes: { name = "", value } }) => ({
       name,

@@ -9,7 +9,6 @@ import type { Timers } from "../kernel/driver.ts";
 import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { runsServices } from "../kernel/quorum/unfenced.ts";
-import { FEATURES } from "../kernel/release.ts";
 import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
 import { implyingBundle } from "../model/cib/implicit-resources.ts";
 import type { Moment } from "../model/cib/moment.ts";
@@ -227,9 +226,7 @@ export class Preflights {
 
   get #isActive(): boolean {
     const { standing, stopping } = this.#deps.host;
-    return (
-      !stopping && standing?.view.members.every(({ featureLevel }) => featureLevel >= FEATURES.preflights) === true
-    );
+    return !stopping && standing !== undefined;
   }
 
   /** Each operation changes the histories, so that must not cause the targets to be read again. */

@@ -4,12 +4,11 @@
 // byte string with the deflated bytes (RFC 1951). Every datagram costs CPU time at both ends, and compression cuts a
 // status to a tenth of them.
 //
-// A message is JSON, which Node.js handles several times as fast as CBOR. It is CBOR for older releases, and for RPC,
-// which carries binary data.
+// A message is JSON, which Node.js handles several times as fast as CBOR. It is CBOR for RPC, which carries binary
+// data, and if its JSON is too long. A receiver accepts both for any message.
 
 import { constants, deflateRawSync, inflateRawSync } from "node:zlib";
 import { DOCUMENT_LIMITS, MESSAGE_LIMITS } from "../kernel/limits.ts";
-import { FEATURES } from "../kernel/release.ts";
 import type { Message } from "../services/messages.ts";
 import { decodeCbor, encodeCbor } from "./cbor.ts";
 import { type Codec, createCodec, type Decoded, type Rejection } from "./codec.ts";
@@ -46,9 +45,7 @@ export function isRpcMessage(message: WireMessage): message is Pick<RpcMessage, 
   return RPC_TYPES.has(message.type);
 }
 
-export interface MessageCodec extends Pick<Codec<WireMessage>, "decode"> {
-  /** Encodes for a node of this feature level; by default, for any level. */
-  encode(message: WireMessage, featureLevel?: number): Uint8Array;
+export interface MessageCodec extends Pick<Codec<WireMessage>, "encode" | "decode"> {
   /** Decodes a message or a bundle, in order. An invalid message does not affect the others. Never throws. */
   decodeAll(bytes: Uint8Array): readonly Decoded<WireMessage>[];
 }
@@ -59,7 +56,7 @@ export function createMessageCodec(): MessageCodec {
     [...kernelMessageSchemas, ...serviceMessageSchemas, ...rpcMessageSchemas],
     BOUNDS,
   );
-  let last: { readonly message: WireMessage; readonly isJson: boolean; readonly bytes: Uint8Array } | undefined;
+  let last: { readonly message: WireMessage; readonly bytes: Uint8Array } | undefined;
   const decode = (bytes: Uint8Array): Decoded<WireMessage> => {
     if (bytes[0] !== JSON_BEGINS) return codec.decode(bytes);
     const parsed = parseJson(bytes);
@@ -78,16 +75,15 @@ export function createMessageCodec(): MessageCodec {
       const parts = Array.isArray(decoded.value) ? decoded.value : [];
       return parts.map((part: unknown) => (part instanceof Uint8Array ? decode(part) : unusable("not-plain")));
     },
-    encode(message, featureLevel = 1) {
-      const isJson = featureLevel >= FEATURES.jsonMessages && !isRpcMessage(message);
-      if (last?.message !== message || last.isJson !== isJson)
-        last = { message, isJson, bytes: serialize(message, isJson) };
+    encode(message) {
+      if (last?.message !== message) last = { message, bytes: serialize(message) };
       return last.bytes;
     },
   };
 }
 
-function serialize(message: WireMessage, isJson: boolean): Uint8Array {
+function serialize(message: WireMessage): Uint8Array {
+  const isJson = !isRpcMessage(message);
   const bytesOf = (value: unknown): Uint8Array => (isJson ? asJson(value) : undefined) ?? encodeCbor(value);
   const bytes = bytesOf(message);
 

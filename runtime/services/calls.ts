@@ -11,10 +11,7 @@ const IDS_PER_MS = 1024;
 /** Incarnations are epoch milliseconds. Until 2109 they stay below this, and the ids stay exact. */
 const INCARNATIONS = 2 ** 42;
 
-/**
- * Call ids start above those of all earlier incarnations: a remote call may be answered after a restart, and feature
- * level 1 does not check by whom.
- */
+/** Call ids start above those of all earlier incarnations: a remote call may be answered after a restart. */
 export function firstCallId(incarnation: Incarnation): number {
   return (incarnation % INCARNATIONS) * IDS_PER_MS;
 }
@@ -162,15 +159,15 @@ export interface OffTiming {
 
 export type DeviceOutcome =
   | { readonly outcome: "identity"; readonly uuid?: string; readonly hostName?: string }
-  /** `timing` accompanies "off". Only sent to members of level 5. */
+  /** `timing` accompanies "off". */
   | { readonly outcome: "power"; readonly power: "on" | "off" | "unknown"; readonly timing?: OffTiming }
   | { readonly outcome: "done" }
   | {
       readonly outcome: "error";
       readonly reason: string;
-      /** A retry is useless. Only sent to members of level 5. */
+      /** A retry is useless. */
       readonly isPermanent?: true;
-      /** A reading was skipped for other calls, so the device has not failed. Only sent to members of level 6. */
+      /** A reading was skipped for other calls, so the device has not failed. */
       readonly isBusy?: true;
     }
   /** Timed out or aborted; the effect is unknown. */

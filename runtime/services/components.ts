@@ -23,7 +23,6 @@ import { FenceRace } from "./fencer/fence-race.ts";
 import { Fencer } from "./fencer/fencer.ts";
 import { guardChange } from "./guard.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
-import { tooNewForMembers } from "./older-members.ts";
 import { Connections } from "./remote/connections.ts";
 import type { ConnectionsConfig } from "./remote/effects.ts";
 import { RosterService } from "./roster/roster.ts";
@@ -141,9 +140,7 @@ export class Components {
   /** Changes requested by a component of the coordinator itself bypass the guard. */
   #admit(change: ProposedChange): Element | ConfigurationProblem {
     const isOwn = change.from === this.config.self && this.requesters.has(change.request.id);
-    const next = isOwn
-      ? change.next
-      : (tooNewForMembers(change, this.kernel.standing) ?? guardChange(this.config, change));
+    const next = isOwn ? change.next : guardChange(this.config, change);
     if ("code" in next) return next;
     const guarded = { ...change, next };
     return refusedByUnfencedMode(guarded, this.kernel.standing) ?? this.tickets.admit(guarded, this.nowMs);

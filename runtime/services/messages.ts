@@ -31,7 +31,7 @@ export type ServiceMessage =
       readonly viewNumber: number;
       /** Those without a result. For a recurring one, only the first result counts. */
       readonly operations: readonly Operation[];
-      /** The list goes on in the next message. Only sent to members of level 6. */
+      /** The list goes on in the next message. */
       readonly isContinued?: true;
       /** The list is that of a remote node. It is also sent when the node attaches. */
       readonly session?: Session;
@@ -39,7 +39,7 @@ export type ServiceMessage =
   /** A device call delegated by the coordinator. */
   | { readonly type: "device-call"; readonly call: DeviceCall }
   | { readonly type: "device-outcome"; readonly id: number; readonly outcome: DeviceOutcome }
-  /** Tells an incarnation that was reported off to obey fence-reaction. Only sent to members of level 2. */
+  /** Tells an incarnation that was reported off to obey fence-reaction. */
   | { readonly type: "fence-survived"; readonly incarnation: Incarnation; readonly device: string }
   /** Tells an incarnation to let its watchdog reset the machine. */
   | { readonly type: "reset"; readonly incarnation: Incarnation }
@@ -51,7 +51,7 @@ export type ServiceMessage =
       readonly name: string;
       readonly value: string | null;
       readonly dampeningMs: number;
-      /** Asks for an `attribute-receipt` with this number. Since feature level 6. */
+      /** Asks for an `attribute-receipt` with this number. */
       readonly receipt?: number;
     }
   /** The update is committed, or refused. */
@@ -82,9 +82,9 @@ export type ServiceRequest =
       readonly request: "cleanup";
       readonly resource?: string;
       readonly node?: string;
-      /** `monitor_10000`: the fail counts of other operations remain. Since feature level 5. */
+      /** `monitor_10000`: the fail counts of other operations remain. */
       readonly operation?: string;
-      /** Also forgets the start records. Since feature level 6. */
+      /** Also forgets the start records. */
       readonly release?: true;
       readonly who: string;
     }
@@ -95,9 +95,7 @@ export type ServiceRequest =
       readonly name: string;
       readonly value: string | null;
       readonly dampeningMs: number;
-      /**
-       * Adds to the current value atomically. `value` is then for a node of an earlier release. Since feature level 6.
-       */
+      /** Adds to the current value atomically. `value` is then ignored. */
       readonly increment?: number;
       readonly who: string;
     };
@@ -109,7 +107,7 @@ export type RequestOutcome =
   | {
       readonly outcome: "done";
       readonly text: string;
-      /** The sentences of `text` about what a cleanup has left out. Only sent to members of level 6. */
+      /** The sentences of `text` about what a cleanup has left out. */
       readonly skipped?: readonly string[];
     }
   | { readonly outcome: "refused"; readonly code: RefusalCode; readonly reason: string };

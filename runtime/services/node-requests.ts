@@ -4,7 +4,6 @@ import type { ErrorCode } from "../kernel/error-codes.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
 import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
-import { FEATURES } from "../kernel/release.ts";
 import { SECRET_REQUEST } from "../model/records/cluster-secrets.ts";
 import { type AttributeRequest, AttributeRequests } from "./attributes/requests.ts";
 import { validateAttributeRequest } from "./attributes/validate.ts";
@@ -17,14 +16,6 @@ import type { Router } from "./router.ts";
 export const MAX_PENDING_REQUESTS = 1024;
 
 type RequestRouter = Pick<Router, "kernel" | "post">;
-
-const RELEASE_TOO_NEW =
-  "A member runs an older version of Systole, which cannot release a resource. Upgrade all nodes first.";
-
-function isReleaseTooNew(request: CoordinatorRequest, standing: QuorumState | undefined): boolean {
-  if (request.request !== "cleanup" || request.release !== true) return false;
-  return standing?.view.members.some(({ featureLevel }) => featureLevel < FEATURES.recordRelease) === true;
-}
 
 export class NodeRequests {
   readonly #config: Pick<NodeMachineConfig, "self" | "nodes">;
@@ -63,8 +54,6 @@ export class NodeRequests {
       refuse("no-coordinator", "The cluster has not formed a view yet. Try again in a moment.");
     } else if (this.#pending.size + this.#attributes.size >= MAX_PENDING_REQUESTS) {
       refuse("busy", `${MAX_PENDING_REQUESTS} requests are already pending. Try again later.`);
-    } else if (isReleaseTooNew(request, standing)) {
-      refuse("node-too-old", RELEASE_TOO_NEW);
     } else if (request.request === "attribute") {
       const owner = this.#config.nodes.find(({ name }) => name === request.node)?.id;
       this.#attributes.submit(request, owner, standing, nowMs);
@@ -82,11 +71,6 @@ export class NodeRequests {
     }
     if (request.request === "attribute") {
       this.#setAttribute(from, request);
-      return;
-    }
-    // An older node may have joined since the request was sent.
-    if (isReleaseTooNew(request, this.#router.kernel.standing)) {
-      this.respond(from, request.id, { outcome: "refused", code: "node-too-old", reason: RELEASE_TOO_NEW });
       return;
     }
     // The arrival of a secret does not vouch for a device that has lied.
@@ -107,24 +91,16 @@ export class NodeRequests {
     }
 
     this.#router.post({ part: "attributes", input: { type: "request", from, request } });
-    // With a node of an earlier release, the request has bypassed the owner, which may hold an update of its own.
+    // A request from before the owner joined has bypassed it, and it may hold an update of its own.
     const owner = standing?.view.members.find(({ id }) => id === target?.id)?.id;
     if (owner !== undefined && owner !== this.#config.self && standing?.coordinator === this.#config.self)
       this.#deps.send(owner, { type: "attribute", node, name, value, dampeningMs });
   }
 
   respond(to: NodeId, requestId: string, outcome: RequestOutcome): void {
-    if (to !== this.#config.self)
-      this.#deps.send(to, { type: "request-answer", requestId, outcome: this.#understoodBy(to, outcome) });
+    if (to !== this.#config.self) this.#deps.send(to, { type: "request-answer", requestId, outcome });
     else if (this.#pending.delete(requestId)) this.#deps.emit({ type: "request-answer", requestId, outcome });
     else this.#attributes.answer(requestId, outcome);
-  }
-
-  /** An earlier release would drop an answer with `skipped`. */
-  #understoodBy(to: NodeId, outcome: RequestOutcome): RequestOutcome {
-    const member = this.#router.kernel.standing?.view.members.find(({ id }) => id === to);
-    if (outcome.outcome !== "done" || (member?.featureLevel ?? 0) >= FEATURES.skippedInAnswers) return outcome;
-    return { outcome: "done", text: outcome.text };
   }
 
   deadlineMs(): number | undefined {

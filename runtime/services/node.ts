@@ -11,7 +11,6 @@ import { earliest } from "../kernel/machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { ChangeRequest, LogSnapshot, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
-import { FEATURES } from "../kernel/release.ts";
 import { momentAt } from "../model/cib/moment.ts";
 import { configuredRequest } from "./agent-requests.ts";
 import type { ArbiterStatus } from "./arbiter/monitor.ts";
@@ -27,7 +26,6 @@ import type { NodeMachineConfig } from "./node-config.ts";
 import { failingEvent, quorumEvent, viewEvents } from "./node-events.ts";
 import type { NodeMachine, OperationInFlight } from "./node-machine.ts";
 import { NodeRequests } from "./node-requests.ts";
-import { refusalForOlderCoordinator } from "./older-members.ts";
 import { RemoteCalls } from "./remote-calls.ts";
 import { Router } from "./router.ts";
 import { ServiceMessages } from "./service-messages.ts";
@@ -300,10 +298,8 @@ class ClusterNode implements NodeMachine {
   }
 
   #change(request: ChangeRequest): void {
-    const outcome = refusalForOlderCoordinator(request, this.#router.kernel, this.#config.kernel.validateConfiguration);
     const dated = this.#router.tickets.dated(request, this.#nowMs);
-    if (outcome === undefined) this.#router.post({ part: "kernel", input: { type: "change", request: dated } });
-    else this.#emit({ type: "change-answer", requestId: request.id, outcome });
+    this.#router.post({ part: "kernel", input: { type: "change", request: dated } });
   }
 
   #setClock(epochMs: number, stalledMs = 0): void {
@@ -406,12 +402,10 @@ class ClusterNode implements NodeMachine {
     this.#router.post({ part: "attributes", input: { type: "own", name: "shutdown", value, dampeningMs } });
   }
 
-  /** Sends the cause of this node's failure to the others. Returns false if no member would understand it. */
+  /** Sends the cause of this node's failure to the others. Returns false if there are none. */
   #announceFailure(code: string): boolean {
     const members = this.#previousView?.members ?? [];
-    const others = members.filter(
-      ({ id, featureLevel }) => id !== this.#config.self && featureLevel >= FEATURES.fenceDetails,
-    );
+    const others = members.filter(({ id }) => id !== this.#config.self);
     for (const { id } of others) this.#send(id, { type: "node-failing", cause: stepOutCause(code) });
     return others.length > 0;
   }

@@ -53,10 +53,7 @@ export type ExecutorOrder =
     }
   /** Acknowledges a committed result, which need not be resent. */
   | { readonly type: "operation-noted"; readonly callId: number }
-  /**
-   * Clears a resource's history (cleanup), so that it is probed again. `release` also forgets its start record; only
-   * sent to members of level 6.
-   */
+  /** Clears a resource's history (cleanup), so that it is probed again. `release` also forgets its start record. */
   | { readonly type: "history-clear"; readonly resource: string; readonly release?: true };
 
 /** An agent on this node requests its next recurring monitor within this time. */

@@ -4,8 +4,6 @@
 // for a new fence. The calls of an earlier incarnation are aborted when the next one joins.
 
 import type { Incarnation, NodeId, View, ViewMember } from "../kernel/membership/view.ts";
-import { given } from "../kernel/objects.ts";
-import { FEATURES } from "../kernel/release.ts";
 import type { DeviceCall, DeviceOutcome } from "./calls.ts";
 import type { NodeEffect } from "./messages.ts";
 
@@ -75,17 +73,6 @@ export class RemoteCalls {
   #respond({ from, incarnation, id }: Requester, outcome: DeviceOutcome): void {
     const member = this.#members.get(from);
     if (member?.incarnation !== incarnation) return;
-    const understood = understoodAt(member?.featureLevel ?? 0, outcome);
-    this.#config.emit({ type: "send", to: from, message: { type: "device-outcome", id, outcome: understood } });
+    this.#config.emit({ type: "send", to: from, message: { type: "device-outcome", id, outcome } });
   }
-}
-
-/** Strips the members that would make an earlier release drop the message. */
-function understoodAt(featureLevel: number, outcome: DeviceOutcome): DeviceOutcome {
-  if (outcome.outcome === "power" && featureLevel < FEATURES.fenceDetails)
-    return { outcome: "power", power: outcome.power };
-  if (outcome.outcome !== "error" || featureLevel >= FEATURES.busyDevices) return outcome;
-
-  const isPermanent = featureLevel < FEATURES.fenceDetails ? undefined : outcome.isPermanent;
-  return { outcome: "error", reason: outcome.reason, ...given({ isPermanent }) };
 }

@@ -8,7 +8,6 @@ import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, KernelEffect, KernelInput, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { runsServices } from "../kernel/quorum/unfenced.ts";
-import { FEATURES } from "../kernel/release.ts";
 import { hasServices } from "../model/watchdog.ts";
 import type { AlertsEffect } from "./alerts/alerts.ts";
 import { toPluginCall } from "./arbiter/call.ts";
@@ -209,9 +208,7 @@ export class Router extends Components {
     for (const part of ["watchdogs", "controller", "alerts", "arbiter", "roster"] as const) {
       this.post({ part, input: { type: "standing", standing: quorumState } });
     }
-    const { established, view } = quorumState;
-    const member = established ? view.members.find(({ id }) => id === quorumState.coordinator) : undefined;
-    const coordinator = member && { id: member.id, givesReceipts: member.featureLevel >= FEATURES.attributeRequests };
+    const coordinator = quorumState.established ? quorumState.coordinator : undefined;
     this.#openGate(quorumState);
     this.post({ part: "attributes", input: { type: "coordinator", coordinator } });
     // The executor's list comes last, because it ends the coordinator's wait for this node.
@@ -310,9 +307,8 @@ export class Router extends Components {
   }
 
   #reportOperations(operations: readonly Operation[], { view, coordinator }: QuorumState): void {
-    const level = view.members.find(({ id }) => id === coordinator)?.featureLevel ?? 0;
     const list = { type: "operations-under-way", viewNumber: view.id.number, operations } as const;
-    for (const message of splitOperationList(list, level)) this.#deps.send(coordinator, message);
+    for (const message of splitOperationList(list)) this.#deps.send(coordinator, message);
   }
 
   #fromFencer(effect: FencerEffect): void {
@@ -368,10 +364,7 @@ export class Router extends Components {
       const member = quorumState.view.members.find((candidate) => candidate.id === id);
       if (member === undefined) continue;
       this.#survivors.delete(id);
-      if (member.incarnation !== incarnation) continue;
-      if (member.featureLevel >= FEATURES.fenceSurvived)
-        this.#deps.send(id, { type: "fence-survived", incarnation, device });
-      else this.post({ part: "controller", input: { type: "still-alive", node: id, incarnation } });
+      if (member.incarnation === incarnation) this.#deps.send(id, { type: "fence-survived", incarnation, device });
     }
   }
 

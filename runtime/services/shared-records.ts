@@ -1,8 +1,7 @@
 // Compare-and-swap on a resource's shared record, by optimistic concurrency.
 //
 // The comparison uses the local CIB, whose version is the change's base; if the record has changed since, it is
-// repeated with the newer CIB. A coordinator of an earlier release refuses it after any change. A mismatch is confirmed
-// in the same way, by a no-op change.
+// repeated with the newer CIB. A mismatch is confirmed in the same way, by a no-op change.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";

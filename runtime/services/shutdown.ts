@@ -138,6 +138,11 @@ export class Shutdown {
       return { code: 0, text: formatLeaving(this.#name, active), leavesCleanly: true };
     }
     if (!isRequested) return undefined;
+    if (kernel.standing === undefined) {
+      const text = `${this.#name} has not joined the cluster, so it stops at once, and stops no service`;
+      return { code: 0, text, leavesCleanly: false };
+    }
+
     const others = quorumState?.view.members.filter(({ id }) => id !== this.#config.self);
     const isCountedOn =
       isAdmitted && others?.every(({ id, incarnation }) => mustExit(kernel.cib, id, incarnation)) !== true;

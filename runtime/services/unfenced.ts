@@ -2,7 +2,6 @@
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { ConfigurationProblem, QuorumState } from "../kernel/messages.ts";
-import { FEATURES } from "../kernel/release.ts";
 import { literalValue } from "../model/cib/attribute-sets.ts";
 import { configSection, configuredNodes } from "../model/cib/sections.ts";
 import { isUnfenced, unfencedObstacle } from "../model/unfenced.ts";
@@ -18,11 +17,6 @@ export function refusedByUnfencedMode(
 
   const was = isUnfenced(previous);
   const is = isUnfenced(next);
-  if (is && !was && standing.view.members.some(({ featureLevel }) => featureLevel < FEATURES.unfencedMode)) {
-    const text = "A member runs an older release, which has no unfenced mode. Upgrade all nodes first.";
-    return { code: "node-too-old", text };
-  }
-
   const text =
     (was && !is ? refusedExit(previous, standing) : undefined) ??
     (standing.unfenced === true ? refusedVotes(previous, next) : undefined) ??

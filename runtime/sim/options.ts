@@ -32,6 +32,4 @@ export interface ProcessOptions {
   readonly threadDelayMs: number;
   /** Mean duration of a background plan. Absent: plans are synchronous and take no time. */
   readonly planAsideMs?: number;
-  /** The feature levels of the first nodes. The others have the current one. */
-  readonly featureLevels?: readonly number[];
 }

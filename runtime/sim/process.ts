@@ -69,7 +69,7 @@ export class Process implements ProcessFacts {
       machine: createMembershipWorker({
         self: computer.id,
         incarnation,
-        featureLevel: dials.featureLevels?.[computer.id - 1] ?? FEATURE_LEVEL,
+        featureLevel: FEATURE_LEVEL,
         peers:
           computer.settings?.peers ??
           environment.nodes.filter((node) => node.id !== computer.id).map((node) => node.id),

@@ -7,7 +7,6 @@ import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/formats/xml.ts";
 import type { KernelMessage } from "../../runtime/kernel/messages.ts";
-import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import { ENCRYPTION_OVERHEAD_BYTES } from "../../runtime/node/network/encryption.ts";
 import { createDatagramCodec } from "../../runtime/protocol/codec-datagram.ts";
 import { bundle, compress, createMessageCodec } from "../../runtime/protocol/codec-message.ts";
@@ -88,7 +87,7 @@ function simulate(nodes: number): string {
  * batched.
  */
 function simulateChanges(nodes: number): string {
-  const cluster = new SimulatedCluster({ nodes, featureLevel: FEATURE_LEVEL, wire: (message) => message });
+  const cluster = new SimulatedCluster({ nodes, wire: (message) => message });
   cluster.view([...cluster.nodes.keys()]);
   cluster.run(20);
   const batches = new Map<string, KernelMessage[]>();
@@ -111,7 +110,7 @@ function simulateChanges(nodes: number): string {
   const codec = createMessageCodec();
   let bytes = 0;
   for (const messages of batches.values())
-    bytes += compress(bundle(messages.map((message) => codec.encode(message, FEATURE_LEVEL)))).length;
+    bytes += compress(bundle(messages.map((message) => codec.encode(message)))).length;
   return `${rate.toFixed(0)} changes/s of ${(bytes / done / 1e3).toFixed(1)} kB each, without headers`;
 }
 

@@ -24,7 +24,7 @@ These options apply to the whole cluster, for resources or for operations. They 
 - \`systole property list\` and \`systole defaults list\` show the same with the current values.
 - An invalid value is refused, and the message says what is allowed.
 - An option without effect is reported when it is set, and by \`systole cib verify\` and \`systole doctor\`.
-- A setting that an earlier release stored and ignored, such as \`shutdown-lock=true\`, stays dormant after an upgrade. \`systole status\` names it. Once all nodes are upgraded,
+- A setting that an earlier release stored and ignored, such as \`shutdown-lock=true\`, stays dormant after an upgrade. \`systole status\` names it.
   \`systole property set\` or another value activates it. Applying the same configuration again does not.
 - A duration is a number with a unit, such as \`20s\`, \`500ms\` or \`5min\`, or ISO 8601 (\`PT1H\`). A number without a unit means seconds.
 - A score is a whole number. \`INFINITY\` (1,000,000) outweighs everything, and \`-INFINITY\` forbids.`;

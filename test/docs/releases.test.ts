@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
+import { FEATURE_LEVEL, MIN_MEMBER_LEVEL, PREVIOUS_RELEASE } from "../../runtime/kernel/release.ts";
 import { releaseVersion } from "../../runtime/os/version.ts";
 import { RELEASES } from "../releases.ts";
 import { ROOT } from "./pages.ts";
@@ -16,6 +16,11 @@ test("the table of releases lists the earlier ones and this one", () => {
     ...RELEASES.map(({ version, commit, featureLevel }) => `| ${version} | ${commit.slice(0, 7)} | ${featureLevel} |`),
     `| ${releaseVersion()} | See \`systole --version\` | ${FEATURE_LEVEL} |`,
   ]);
+});
+
+test("the previous release is the oldest that can be a member", () => {
+  const { version, featureLevel } = RELEASES.at(-1) ?? assert.fail();
+  assert.deepEqual([PREVIOUS_RELEASE, MIN_MEMBER_LEVEL], [version, featureLevel]);
 });
 
 test("this release has a new version, which the changelog and the lock file name", () => {

@@ -13,12 +13,9 @@ import { Cluster } from "../lab/cluster.ts";
 import { inNamespaces } from "../lab/namespaces.ts";
 import { requires } from "../lab/requires.ts";
 import { listen, scratchDirectory, selfSigned } from "../process/standard/sandboxed.ts";
-import { skipUnlessIn } from "../runs.ts";
 import { agentName, LIBRARY_AGENTS, writeLibraryAgent } from "./library-agents.ts";
 
 const POSTGRESQL = "/usr/lib/postgresql";
-/** Programs, HTTP, TLS and a Unix socket. */
-const SAMPLE = ["zx", "undici", "pg", "ioredis"];
 const skip = requires({
   [POSTGRESQL]: "postgresql",
   "redis-server": "redis-server",
@@ -153,7 +150,7 @@ inNamespaces("npm libraries in a cluster", { skip, hosts: {} }, () => {
     await cluster.together(...cluster.nodes);
     await systole("property", "set", "stonith-enabled", "false", "--yes");
     for (const [library, agent] of Object.entries(LIBRARY_AGENTS)) {
-      await t.test(library, { skip: skipUnlessIn(SAMPLE, library) }, async () => {
+      await t.test(library, async () => {
         const [name, service] = [agentName(library), all[library]];
         await systole("plugin", "add", writeLibraryAgent(library, agent, cluster.directory), "--yes");
         const parameters = (service?.parameters ?? ["target=none"]).flatMap((pair) => ["--param", pair]);

@@ -10,11 +10,8 @@ import { after, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { PROGRAM } from "../lab/cluster.ts";
 import { requires } from "../lab/requires.ts";
-import { skipUnlessIn } from "../runs.ts";
 
 const OWN = fileURLToPath(new URL("../../plugins/agents", import.meta.url));
-/** With roles, with a daemon, and with commands. export-failover.test.ts runs the exported agents under Pacemaker. */
-const SAMPLE = ["stateful", "process", "ip-address"];
 const TIME_MS = 240_000;
 const NETWORK = `ip link set lo up && ip link add v0 type veth peer name v1 && ip link set v0 up && ip link set v1 up && mount -t sysfs sysfs /sys`;
 
@@ -92,8 +89,7 @@ describe("each bundled agent, exported, passes ocf-tester", () => {
   });
 
   for (const [name, { program, debian, parameters, before }] of Object.entries(tried)) {
-    const skip =
-      skipUnlessIn(SAMPLE, name) || requires({ "ocf-tester": "resource-agents", [program]: debian }, "namespaces");
+    const skip = requires({ "ocf-tester": "resource-agents", [program]: debian }, "namespaces");
     test(name, { skip }, () => {
       const exported = spawnSync(process.execPath, [PROGRAM, "export", "ocf", name, directory], { encoding: "utf8" });
       assert.equal(exported.status, 0, exported.stderr);

@@ -8,11 +8,10 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, PROGRAM } from "../lab/cluster.ts";
 import { untilDisksRest } from "../lab/idle-disks.ts";
 import { requires } from "../lab/requires.ts";
-import { releaseMissing, releaseProgram } from "../releases.ts";
+import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../releases.ts";
 import { clientOn, pollUntil, promotable, promotedOn } from "./replicated.ts";
 
 const BINARIES = "/usr/lib/postgresql/15/bin";
@@ -102,10 +101,10 @@ test("PostgreSQL fails over with its data, and the old primary is rewound", { sk
   assert.equal(sql(third, count), "1001");
 });
 
-test("PostgreSQL is upgraded from 5ee2072 without a restart, and fails over between the releases", {
-  skip: skip || releaseMissing("5ee2072"),
+test("PostgreSQL is upgraded from the previous release without a restart, and fails over between the releases", {
+  skip: skip || releaseMissing(LATEST_RELEASE),
 }, async (t) => {
-  const { cluster, one, two, three, own, sql, first } = await replicating(t, () => releaseProgram("5ee2072"));
+  const { cluster, one, two, three, own, sql, first } = await replicating(t, () => releaseProgram(LATEST_RELEASE));
   const postmaster = ({ name }: ClusterNode) =>
     readFileSync(join(own[name]?.["dataDirectory"] ?? "", "postmaster.pid"), "utf8").split("\n")[0];
   const upgrade = async (node: ClusterNode) => {
@@ -144,21 +143,7 @@ test("PostgreSQL is upgraded from 5ee2072 without a restart, and fails over betw
   cluster.start(one, {}, first);
   await cluster.together(one, two, three);
   await promotedOn(cluster, two, 3);
-  for (const node of [two, three, two]) await prefer(node);
-
-  // A coordinator of 5ee2072 does not guard the record. The primary writes it again, and the term does not fall.
-  assert.equal(cluster.status(two)?.coordinator, "n3");
-  const query = async () => (await cluster.systole(two, "cib", "query")).out;
-  const termIn = (cib: string) => /term&quot;:(\d+)/.exec(cib)?.[1];
-  const term = termIn(await query());
-  await eventually(async () => {
-    const input = (await query()).replace(/<nvpair [^>]*systole-record-db[^>]*>/, "");
-    const env = { ...process.env, SYSTOLE_SOCKET: three.socketPath };
-    return spawnSync(process.execPath, [first, "cib", "apply", "-", "--yes"], { input, env }).status === 0;
-  }, "a configuration without the record");
-  assert.equal(await eventually(async () => termIn(await query()), "the record"), term);
-  await promotedOn(cluster, two, 3);
-  await prefer(three);
+  for (const node of [two, three, two, three]) await prefer(node);
 
   await upgrade(three);
   await upgrade(one);

@@ -1,4 +1,4 @@
-// Tests Redis during a rolling upgrade from 5ee2072.
+// Tests Redis during a rolling upgrade from the previous release.
 
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -6,15 +6,16 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
 import { requires } from "../lab/requires.ts";
-import { releaseMissing, releaseProgram } from "../releases.ts";
+import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../releases.ts";
 import { clientOn, pollUntil, promotable, promotedOn } from "./replicated.ts";
 
 const skip =
-  releaseMissing("5ee2072") || requires("namespaces", { "redis-server": "redis-server", "redis-cli": "redis-tools" });
+  releaseMissing(LATEST_RELEASE) ||
+  requires("namespaces", { "redis-server": "redis-server", "redis-cli": "redis-tools" });
 
 test("running servers are adopted, and fail over between the releases in both directions", { skip }, async (t) => {
   const cluster = await Cluster.create(t, { networks: true, losesNodes: true });
-  const earlier = releaseProgram("5ee2072");
+  const earlier = releaseProgram(LATEST_RELEASE);
   const directory = join(cluster.directory, "redis");
   mkdirSync(directory);
   // The servers of all nodes share this machine's disk, so they persist nothing.

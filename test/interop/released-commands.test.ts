@@ -12,8 +12,7 @@ import { connectReadOnly } from "../../runtime/web/feed/node-connection.ts";
 import { answerQuery } from "../../runtime/web/queries/table.ts";
 import { readSnapshot } from "../../runtime/web/snapshot.ts";
 import { Cluster, type ClusterNode, type CommandResult, configuration, PROGRAM, WAIT_MS } from "../lab/cluster.ts";
-import { OLDEST_AND_LATEST, RELEASES, releaseMissing, releaseProgram } from "../releases.ts";
-import { skipUnlessIn } from "../runs.ts";
+import { RELEASES, releaseMissing, releaseProgram } from "../releases.ts";
 
 /** Nodes of ebed24a mistake a busy machine for a slow disk, and exit. */
 const LONG_TIMEOUTS = { detectionTimeoutMs: 6_000, mainSilenceMs: 30_000, persistTimeoutMs: 60_000 };
@@ -107,7 +106,7 @@ async function requestWithoutLevel(
 }
 
 for (const { name: release, featureLevel } of RELEASES) {
-  const skip = skipUnlessIn(OLDEST_AND_LATEST, release) || releaseMissing(release);
+  const skip = releaseMissing(release);
   const lines = release === "ebed24a" ? COMMON : [...COMMON, ...SINCE_5EE2072];
 
   test(`the commands of ${release} work against a node of this release`, { skip }, async (t) => {

@@ -11,7 +11,6 @@ import { formatXml } from "../../runtime/formats/xml.ts";
 import { systemCode } from "../../runtime/os/errors.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, pairs } from "../lab/cluster.ts";
-import { releaseMissing, releaseProgram } from "../releases.ts";
 import { type RunOptions, systole } from "../unit/cli/fake-node.ts";
 import { callTool } from "../unit/pacemaker-tools/call-tool.ts";
 import { memberAddArgs, mustRun, stop } from "./three-of-four.ts";
@@ -326,20 +325,4 @@ test("what lacks its secret after a restore starts when it is set, and can be st
   await eventually(() => !existsSync(at("running-n1")), "db is stopped");
   await eventually(() => storedOn(node).length === 0, "the value is erased");
   await assertNoLeak(cluster, node, printed);
-});
-
-test("secrets and references to them are refused beside an older node", {
-  skip: releaseMissing("7e4af94"),
-}, async (t) => {
-  const { cluster, run } = await createCluster(t, 2);
-  const [one, two] = cluster.nodes;
-  assert.ok(one && two);
-  cluster.start(one, {}, releaseProgram("7e4af94"));
-  cluster.start(two);
-  await cluster.together(one, two);
-
-  const create = `resource create db dummy --param word=${REFERENCE} --force --yes`;
-  assert.equal((await run(two, "secret set word", { stdin: "kiwi-1" })).error?.code, "node-too-old");
-  assert.equal((await run(two, create)).error?.code, "node-too-old");
-  assert.deepEqual((await run(two, "secret list")).secrets, []);
 });

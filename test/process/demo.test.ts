@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import { describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { findProcesses } from "../../runtime/os/processes/find.ts";
-import { IS_SAMPLED, OUTSIDE_SAMPLE, skipIfQuick } from "../runs.ts";
+import { skipIfQuick } from "../runs.ts";
 
 const PROGRAM = join(dirname(fileURLToPath(import.meta.url)), "../../dist/systole.mjs");
 /** Above the default, for a busy machine. A longer one costs CPU time: the demo polls its web server throughout. */
@@ -47,9 +47,8 @@ async function once(...options: readonly string[]): Promise<Run> {
 
 describe("the demo, without interaction", () => {
   for (const options of ["--kill kill", "--kill stop", "--kill coordinator --json"]) {
-    // CI has run the first with `npm test`.
     test(`fails over with ${options} and leaves nothing behind`, {
-      skip: options === "--kill kill" ? IS_SAMPLED && OUTSIDE_SAMPLE : skipIfQuick,
+      skip: options !== "--kill kill" && skipIfQuick,
     }, async () => {
       const run = await once(...options.split(" "));
       assert.equal(run.status, 0, run.stdout);

@@ -4,21 +4,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
-import { releaseMissing, releaseProgram } from "../releases.ts";
+import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../releases.ts";
 
 const ACTIVATE = ["property", "set", "shutdown-lock", "true"];
 
 test("shutdown-lock of an earlier release holds no service until it is set again", {
-  skip: releaseMissing("7e4af94"),
+  skip: releaseMissing("7e4af94", LATEST_RELEASE),
 }, async (t) => {
   const cluster = await Cluster.create(t, { nodes: 2, config: { quorum: { twoNode: true } } });
   const [first, second] = cluster.nodes;
   assert.ok(first && second);
-  const restart = async (node: ClusterNode, other: ClusterNode): Promise<void> => {
+  const restart = async (node: ClusterNode, other: ClusterNode, program?: string): Promise<void> => {
     cluster.signal(node, "SIGTERM");
     await cluster.ended(node);
     await cluster.runs(other, "app", (on) => on === other.name);
-    cluster.start(node);
+    cluster.start(node, {}, program);
     await cluster.together(first, second);
   };
   const isReported = (words: string) => cluster.status(second)?.problems.some((text) => text.includes(words));
@@ -29,8 +29,9 @@ test("shutdown-lock of an earlier release holds no service until it is set again
   await cluster.give(first, stored);
   await cluster.runs(first, "app");
 
+  await restart(second, first, releaseProgram(LATEST_RELEASE));
+  await restart(first, second, releaseProgram(LATEST_RELEASE));
   await restart(second, first);
-  assert.equal(JSON.parse((await cluster.systole(second, ...ACTIVATE, "--json")).out).error?.code, "node-too-old");
   await restart(first, second);
   await cluster.give(first, stored);
   await cluster.runs(second, "app", (on) => on === first.name);

@@ -8,10 +8,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { readStatus } from "../../runtime/client/read-status.ts";
 import { eventually } from "../eventually.ts";
-import { Cluster, type ClusterNode, PROGRAM } from "../lab/cluster.ts";
+import { Cluster, type ClusterNode } from "../lab/cluster.ts";
 import { LINKS } from "../lab/network.ts";
 import { requires } from "../lab/requires.ts";
-import { RELEASES, releaseMissing, releaseProgram } from "../releases.ts";
 import { runCommand } from "./in-process.ts";
 
 const skip = requires("namespaces", { nft: "nftables" });
@@ -92,24 +91,6 @@ test("heartbeat works with a path MTU of 1,280, with the longest names", { skip 
     dropLargePackets(cluster, node);
     cluster.configure(node, { transport: { name: "heartbeat", parameters: files } });
     cluster.start(node);
-  }
-  await largeChangesArrive(cluster);
-});
-
-/** Later ones send the smaller datagrams themselves. */
-const releases = RELEASES.filter(({ featureLevel }) => featureLevel < 5).map(({ name }) => name);
-
-test("nodes of earlier releases accept the smaller datagrams", {
-  skip: skip || releaseMissing(...releases),
-}, async (t) => {
-  const programs = [...releases.map(releaseProgram), PROGRAM];
-  const config = { mainSilenceMs: 30_000, persistTimeoutMs: 60_000 };
-  const cluster = await Cluster.create(t, { networks: true, nodes: programs.length, config });
-  for (const [index, node] of cluster.nodes.entries()) {
-    // Their own datagrams of 1,400 bytes need IP fragments.
-    for (const link of LINKS.keys()) runOn(cluster, node, `ip link set dev link${link} mtu 1280`);
-    dropLargePackets(cluster, node);
-    cluster.start(node, {}, programs[index]);
   }
   await largeChangesArrive(cluster);
 });

@@ -1,110 +1,124 @@
-// Tests real nodes of earlier releases: a plugin that needs this one, and a ticket that only such a node has.
+// Tests real nodes of 0.1.0: a node of this release waits beside them, and takes over what they have stored.
 
 import assert from "node:assert/strict";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { statusOfReport } from "../../runtime/client/status-of-report.ts";
 import { ticketsOf } from "../../runtime/model/edits/ticket.ts";
 import { eventually } from "../eventually.ts";
-import { Cluster, configuration } from "../lab/cluster.ts";
-import { releaseMissing, releaseProgram } from "../releases.ts";
+import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
+import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../releases.ts";
 
-const agent = (name: string, stop: string): string => `import { defineResourceAgent, Type } from "systole/sdk";
+const LEGACY_AGENT = `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
-  name: "${name}",
+  name: "newer",
   summary: "Does nothing",
   parameters: Type.Object({}),
-  permissions: { run: ["true"], read: ["/none"], write: ["/none"], net: ["127.0.0.1:1/tcp"] },
-  exclusive: { reason: "It is one." },
+  permissions: { legacyTls: true, net: ["127.0.0.1:1/tcp"] },
   monitor: async () => "stopped",
   start: async () => {},
-  stop: ${stop},
+  stop: async () => {},
 });
 `;
 
-const skip = releaseMissing("5ee2072");
+const skip = releaseMissing("7e4af94", LATEST_RELEASE);
 
-test("a plugin that uses newer members of ctx is refused until the older nodes are gone", { skip }, async (t) => {
-  const cluster = await Cluster.create(t, { nodes: 2 });
-  const [fresh, old] = cluster.nodes;
-  assert.ok(fresh && old);
-  cluster.start(fresh);
-  cluster.start(old, {}, releaseProgram("5ee2072"));
-  await cluster.together(fresh, old);
-  const install = async (verb: string, name: string, stop: string, ...flags: string[]) => {
-    writeFileSync(join(cluster.directory, `${name}.ts`), agent(name, stop));
-    return JSON.parse((await cluster.systole(fresh, "plugin", verb, `./${name}.ts`, "--yes", "--json", ...flags)).out);
+async function stop(cluster: Cluster, node: ClusterNode, ...flags: string[]): Promise<void> {
+  const { code, err } = await cluster.systole(node, "stop", ...flags);
+  assert.equal(code, 0, err);
+  assert.equal(await cluster.ended(node), 0);
+}
+
+/** Resolves when the node has had no view for at least this many datagrams of its only peer. */
+async function waits(cluster: Cluster, node: ClusterNode, datagrams: number): Promise<void> {
+  const report = await eventually(async () => {
+    const status = await cluster.watch
+      .client(node.name)
+      ?.call("status", {})
+      .catch(() => undefined);
+    const dropped = status?.transport.peers[0]?.dropped["node-too-old"] ?? 0;
+    return dropped >= datagrams && status?.standing === undefined ? status : undefined;
+  }, `${node.name} waits`);
+  assert.match(statusOfReport(report).problems.join(), /Node n1 .* through 0\.2\.0/);
+}
+
+test("a node that skips a release waits, keeps its services, and can go back", { skip }, async (t) => {
+  const config = {
+    quorum: { twoNode: true, waitForAll: false, acceptLoss: true },
+    detectionTimeoutMs: 2_500,
+    heartbeatIntervalMs: 160,
   };
+  const cluster = await Cluster.create(t, { nodes: 2, config });
+  const [old, fresh] = [cluster.node("n1"), cluster.node("n2")];
+  await cluster.startAll(releaseProgram("7e4af94"));
+  const constraints = '<rsc_location id="home" rsc="app" node="n2" score="100"/>';
+  await cluster.give(old, configuration(cluster, { constraints, options: { "dc-deadtime": "1s" } }));
+  await cluster.runs(old, "app", (on) => on === "n2");
+  await stop(cluster, fresh, "--keep-services");
+  await cluster.together(old);
+  const oldView = async () => (await cluster.client(old).call("status", {})).standing?.view.id;
+  const [since, before] = [cluster.watch.events.length, await oldView()];
 
-  for (const stop of [
-    'async (ctx) => void (await ctx.fs.stat("/none"))',
-    'async ({ spawn }) => void (await spawn("true"))',
-    'async ({ fs }) => fs.writeText("/none", "", { append: true })',
-  ]) {
-    assert.equal((await install("add", "newer", stop)).error?.code, "node-too-old", stop);
-  }
-  const plain = 'async ({ run }) => void (await run("true"))';
-  const newer = 'async ({ fs }) => void (await fs.list("/none"))';
-  assert.equal((await install("add", "plain", plain)).ok, true);
-  assert.equal((await install("update", "plain", newer)).error?.code, "node-too-old");
-  assert.match((await cluster.systole(fresh, "dev", "./plain.ts", "--yes", "--json")).out, /node-too-old/);
-  assert.equal((await install("add", "allowed", newer, "--allow-older-nodes")).ok, true);
+  cluster.start(fresh);
+  // On two links, these take longer than the detection timeout.
+  await waits(cluster, fresh, 40);
+  assert.match((await cluster.systole(fresh, "status")).out, /through\s+0\.2\.0/);
+  assert.match(cluster.log(fresh, 100), /"node-too-old"/);
+  await stop(cluster, fresh);
+  assert.deepEqual(await oldView(), before);
 
-  mkdirSync(join(fresh.directory, "plugins.d"));
-  writeFileSync(join(fresh.directory, "plugins.d/dropped.ts"), agent("dropped", plain));
-  assert.equal((await cluster.systole(fresh, "plugin", "approve", "dropped", "--yes")).code, 0);
-  await eventually(async () => (await cluster.systole(old, "plugin", "verify", "dropped")).code === 0, "n2 can run it");
-  assert.equal((await cluster.systole(old, "plugin", "list")).code, 0);
-
-  cluster.signal(old, "SIGTERM");
-  await cluster.ended(old);
-  cluster.start(old);
-  await cluster.together(fresh, old);
-  assert.equal((await install("add", "newer", newer)).ok, true);
+  cluster.start(fresh, {}, releaseProgram(LATEST_RELEASE));
+  await cluster.together(old, fresh);
+  await cluster.runs(old, "app", (on) => on === "n2");
+  const harm = cluster.watch.events
+    .slice(since)
+    .filter(({ kind, code, resource }) => kind === "fence" || (resource === "app" && /^(start|stop)/.test(code)));
+  assert.deepEqual(harm, []);
 });
 
-test("DNS and newer TLS options are refused beside a node of level 5", {
-  skip: releaseMissing("7e4af94"),
-}, async (t) => {
-  const cluster = await Cluster.create(t, { nodes: 2 });
-  const [fresh, old] = cluster.nodes;
-  assert.ok(fresh && old);
+test("a node that has started first waits too, until the older one has gone or is upgraded", { skip }, async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 2, losesNodes: true });
+  const [old, fresh] = [cluster.node("n1"), cluster.node("n2")];
+  const hasView = () => cluster.status(fresh)?.quorum.established || undefined;
   cluster.start(fresh);
+  await cluster.until("n2 is alone", hasView);
+
   cluster.start(old, {}, releaseProgram("7e4af94"));
-  await cluster.together(fresh, old);
-  const add = async (name: string, source: string, ...flags: string[]) => {
-    writeFileSync(join(cluster.directory, `${name}.ts`), source);
-    return JSON.parse((await cluster.systole(fresh, "plugin", "add", `./${name}.ts`, "--yes", "--json", ...flags)).out);
-  };
-  const using = (name: string, module: string, use: string): string =>
-    `import api from "node:${module}";\n${agent(name, `async () => void api.${use}`)}`;
+  await waits(cluster, fresh, 10);
 
-  const legacy = agent("newer", "async () => {}").replace("permissions: {", "permissions: { legacyTls: true,");
-  for (const source of [
-    using("newer", "dns/promises", 'lookup("localhost")'),
-    using("newer", "tls", 'connect({ port: 1, minVersion: "TLSv1.3" })'),
-    legacy,
-  ])
-    assert.equal((await add("newer", source)).error?.code, "node-too-old", source);
-  // The older node does not know the permission, so it runs no plugin that asks for it.
-  assert.equal((await add("newer", legacy, "--allow-older-nodes")).ok, true);
-  const verified = async () => Object.values(await cluster.systole(old, "plugin", "verify", "newer")).join(" ");
-  await eventually(async () => /legacyTls is unknown/.test(await verified()), "n2 refuses it");
-
-  assert.equal((await add("plain", using("plain", "tls", "connect({ port: 1 })"))).ok, true);
-  assert.equal((await add("udp", using("udp", "dgram", 'createSocket("udp4").send(WebSocket.name, 1)'))).ok, true);
-
-  cluster.signal(old, "SIGTERM");
-  await cluster.ended(old);
+  await cluster.powerOff(old);
+  await cluster.until("n2 proceeds", hasView);
   cluster.start(old);
-  await cluster.together(fresh, old);
-  const isShown = async () =>
-    /Permissions.*legacyTls/s.test((await cluster.systole(old, "plugin", "describe", "newer")).out);
-  await eventually(isShown, "n2 grants the permission");
+  await cluster.together(old, fresh);
+  assert.doesNotMatch(cluster.status(fresh)?.problems.join() ?? assert.fail(), /0\.2\.0/);
+});
 
-  const { out } = await cluster.systole(fresh, "plugin", "approve", "newer", "--yes", "--without", "legacyTls");
+test("a plugin is refused until the node is upgraded, and then gets a permission that is new", { skip }, async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 1 });
+  const node = cluster.node("n1");
+  writeFileSync(
+    join(cluster.directory, "plain.ts"),
+    LEGACY_AGENT.replace("legacyTls: true, ", "").replace("newer", "plain"),
+  );
+  writeFileSync(join(cluster.directory, "newer.ts"), LEGACY_AGENT);
+  const add = async (file: string, ...flags: string[]) =>
+    JSON.parse((await cluster.systole(node, "plugin", "add", file, "--yes", "--json", ...flags)).out);
+
+  await cluster.startAll(releaseProgram("7e4af94"));
+  assert.equal((await add("./plain.ts")).error?.code, "node-too-old");
+  assert.equal((await add("./plain.ts", "--allow-older-nodes")).ok, true);
+
+  await stop(cluster, node);
+  await cluster.startAll();
+  assert.equal((await add("./newer.ts")).ok, true);
+  const isShown = async () =>
+    /Permissions.*legacyTls/s.test((await cluster.systole(node, "plugin", "describe", "newer")).out);
+  await eventually(isShown, "the permission is granted");
+
+  const { out } = await cluster.systole(node, "plugin", "approve", "newer", "--yes", "--without", "legacyTls");
   assert.match(out, /denied its other requests:\s+- +legacyTls +use obsolete TLS/);
-  await eventually(async () => !(await isShown()), "n2 has withdrawn the permission");
+  await eventually(async () => !(await isShown()), "the permission is withdrawn");
 });
 
 test("a site of one node keeps its ticket through an upgrade", { skip: releaseMissing("7e4af94") }, async (t) => {

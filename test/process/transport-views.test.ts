@@ -10,6 +10,7 @@ import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import type { View } from "../../runtime/kernel/membership/view.ts";
+import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import type { FromNetwork, NetworkNode, NetworkStart, ToNetwork } from "../../runtime/node/network/worker-protocol.ts";
 import { freePort } from "../free-port.ts";
 
@@ -34,7 +35,7 @@ function startNetworkThread(self: NetworkNode, nodes: readonly NetworkNode[]): W
     // Silence does not count as failure here, so a slow machine causes none.
     timing: { heartbeatIntervalMs: 100, detectionTimeoutMs: 60_000, mainSilenceMs: 600_000 },
     incarnation: 1,
-    featureLevel: 1,
+    featureLevel: FEATURE_LEVEL,
     chain: { primaryNumber: 0, seniority: 0 },
     watchdog: { device: "/dev/watchdog" },
     transport: { name: "ring-transport", parameters: {} },

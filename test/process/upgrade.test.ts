@@ -1,24 +1,16 @@
-// Tests a rolling upgrade: nodes of an earlier release and of this one form one cluster and recover each other's
+// Tests a rolling upgrade: nodes of the previous release and of this one form one cluster and recover each other's
 // services, while the configuration is changed through each of them.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkHealth } from "../../runtime/client/diagnostics/doctor.ts";
 import { readStatus } from "../../runtime/client/read-status.ts";
+import { MIN_MEMBER_LEVEL } from "../../runtime/kernel/release.ts";
 import { Cluster, type ClusterNode, configuration, dummy, PROGRAM } from "../lab/cluster.ts";
-import { OLDEST_AND_LATEST, RELEASES, releaseMissing, releaseProgram } from "../releases.ts";
-import { skipUnlessIn } from "../runs.ts";
+import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../releases.ts";
 import { SteadyChanges } from "./steady-changes.ts";
 
-/** Nodes of ebed24a mistake a busy machine for a slow disk, and exit. */
 const LONG_TIMEOUTS = { detectionTimeoutMs: 2_500, mainSilenceMs: 30_000, persistTimeoutMs: 60_000 };
-
-/**
- * A defect of ebed24a, in words that this release does not log: after a pause of its main thread, it may apply changes
- * out of order, and then exits. A pause of one second is enough, and no setting raises that limit.
- */
-const DIVERGED_AFTER_PAUSE = /before the pulse has confirmed the view.*\n(.*\n){0,3}.*"code":"diverged"/;
-const ATTEMPTS = 3;
 
 async function restart(cluster: Cluster, node: ClusterNode, program: string): Promise<void> {
   cluster.signal(node, "SIGTERM");
@@ -62,7 +54,7 @@ async function otherReleases(cluster: Cluster, node: ClusterNode): Promise<strin
     .map((finding) => finding.node);
 }
 
-async function upgradeOneByOne(cluster: Cluster, earlier: string, featureLevel: number): Promise<void> {
+async function upgradeOneByOne(cluster: Cluster, earlier: string): Promise<void> {
   const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
 
@@ -76,15 +68,9 @@ async function upgradeOneByOne(cluster: Cluster, earlier: string, featureLevel: 
   await changes.goesOn(...cluster.nodes);
   assert.notEqual(coordinatorOf(cluster, one), "n3", "who joined last does not coordinate");
   assert.deepEqual(await otherReleases(cluster, three), ["n1", "n2"]);
-  assert.equal((await cluster.client(one).call("status", {})).node.featureLevel, featureLevel);
-  if (featureLevel > 1) {
-    const { nodes } = await cluster.client(one).call("checkup", {});
-    assert.equal(
-      nodes.at(-1)?.answer?.version,
-      cluster.client(three).hello.version,
-      "an older node accepts the commit",
-    );
-  }
+  assert.equal((await cluster.client(one).call("status", {})).node.featureLevel, MIN_MEMBER_LEVEL);
+  const { nodes } = await cluster.client(one).call("checkup", {});
+  assert.equal(nodes.at(-1)?.answer?.version, cluster.client(three).hello.version, "an older node accepts the commit");
   await failOver(cluster, three, one, PROGRAM);
 
   await restart(cluster, one, PROGRAM);
@@ -138,25 +124,10 @@ async function restartWithServices(cluster: Cluster): Promise<void> {
   await cluster.runs(one, "stays", (on) => on !== "n2");
 }
 
-for (const { name, featureLevel } of RELEASES) {
-  const skip = skipUnlessIn(OLDEST_AND_LATEST, name) || releaseMissing(name);
-
-  test(`nodes of ${name} and of this release form one cluster, and each fences the other`, { skip }, async (t) => {
-    const earlier = releaseProgram(name);
-    for (let attempt = 1; ; attempt += 1) {
-      const cluster = await Cluster.create(t, { config: LONG_TIMEOUTS });
-      try {
-        await upgradeOneByOne(cluster, earlier, featureLevel);
-
-        // All nodes run this release now, so once is enough.
-        if (name === RELEASES.at(-1)?.name) await restartWithServices(cluster);
-        return;
-      } catch (error) {
-        const isReleasedDefect = cluster.nodes.some((node) => DIVERGED_AFTER_PAUSE.test(cluster.log(node, 100)));
-        if (name !== "ebed24a" || !isReleasedDefect || attempt === ATTEMPTS) throw error;
-        t.diagnostic(`repeated: a node of ebed24a exited by its known defect in attempt ${attempt} of ${ATTEMPTS}`);
-        for (const node of cluster.nodes) await cluster.powerOff(node);
-      }
-    }
-  });
-}
+test("nodes of the previous release and of this one form one cluster, and each fences the other", {
+  skip: releaseMissing(LATEST_RELEASE),
+}, async (t) => {
+  const cluster = await Cluster.create(t, { config: LONG_TIMEOUTS });
+  await upgradeOneByOne(cluster, releaseProgram(LATEST_RELEASE));
+  await restartWithServices(cluster);
+});

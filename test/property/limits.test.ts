@@ -8,21 +8,16 @@ import { parseXml } from "../../runtime/formats/xml.ts";
 import { applyEdits } from "../../runtime/kernel/cib/edits.ts";
 import { element } from "../../runtime/kernel/cib/element.ts";
 import { emptyCib } from "../../runtime/kernel/cib/version.ts";
-import { CIB_LIMITS, DOCUMENT_LIMITS, LEVEL_5_LIMITS, MESSAGE_LIMITS } from "../../runtime/kernel/limits.ts";
+import { CIB_LIMITS, DOCUMENT_LIMITS, MESSAGE_LIMITS } from "../../runtime/kernel/limits.ts";
 import type { CibEdit } from "../../runtime/kernel/messages.ts";
-import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import { createMessageCodec } from "../../runtime/protocol/codec-message.ts";
 import { OperationLists } from "../../runtime/services/controller/transition/operation-lists.ts";
-import { canReceive, refusalForOlderCoordinator } from "../../runtime/services/older-members.ts";
 import { createValidator } from "../../runtime/services/validation.ts";
 import { runs } from "../runs.ts";
 import { Cluster } from "../unit/services/cluster.ts";
 import type { Action } from "../unit/services/scripted-plugins.ts";
 
 const SETTLE_MS = 3_000;
-/** Long enough for an unanswered operation to time out. */
-const OVERDUE_MS = 120_000;
-const OLDER = 5;
 const codec = createMessageCodec();
 const nodes = [1, 2].map((id) => ({ id, name: `n${id}`, votes: 1 }));
 const SETTINGS = { nodes, twoNode: true, waitForAll: true, autoTieBreaker: false, acceptLoss: true };
@@ -71,15 +66,13 @@ function refusalsOf(shape: Shape, stored = PLAIN): string[] {
   return createValidator(SETTINGS)(documentOf(shape), documentOf(stored)).map(({ code }) => code);
 }
 
-/** Two running nodes with this stored configuration. Every message must be readable at their level. */
-function running(shape: Shape, featureLevel: number): Cluster {
+/** Two running nodes with this stored configuration. Every message must be readable. */
+function running(shape: Shape): Cluster {
   const cluster = new Cluster(2, sectionsOf(shape));
-  cluster.featureLevel = featureLevel;
   cluster.beforeEffect = (_, effect) => {
     if (effect.type !== "send") return false;
     const { message } = effect;
-    assert.ok("value" in codec.decode(codec.encode(message, featureLevel)), `${message.type} is dropped`);
-    if (message.type === "operation") assert.ok(canReceive(featureLevel, message.operation));
+    assert.ok("value" in codec.decode(codec.encode(message)), `${message.type} is dropped`);
     return false;
   };
 
@@ -105,19 +98,19 @@ const shapes: fc.Arbitrary<Shape> = fc.record({
     "port",
     fc.constantFrom("CRM_meta_timeout", "CRM_meta_interval", "CRM_meta_op_target_rc", "p".repeat(idCharacters)),
   ),
-  own: mostly(0, around(parameters / 2, parameters, LEVEL_5_LIMITS.parameters)),
+  own: mostly(0, around(parameters / 2, parameters, 1_024)),
   inherited: mostly(0, around(parameters / 2, parameters)),
   isCloned: fc.boolean(),
 });
 
-test("an accepted resource starts, fails and recovers with members of any release; a stored one with this release", () => {
+test("an accepted or stored resource starts, fails and recovers", () => {
   const reason = "x".repeat(MESSAGE_LIMITS.textCharacters + 1);
   const largest = { id: "r".repeat(resourceIdBytes), type: "t".repeat(nameCharacters), own: parameters - 3 };
   assert.deepEqual(refusalsOf({ ...PLAIN, ...largest, isCloned: true }), []);
 
   fc.assert(
     fc.property(shapes, (shape) => {
-      const cluster = running(shape, refusalsOf(shape).length === 0 ? OLDER : FEATURE_LEVEL);
+      const cluster = running(shape);
       const isStart = ({ action, node, resource }: Action) =>
         action === "start" && node === "n2" && resource?.startsWith(shape.id);
       assert.ok(cluster.actions.some(isStart), "it is started on n2");
@@ -128,7 +121,6 @@ test("an accepted resource starts, fails and recovers with members of any releas
         return { outcome: "error", code: "generic", reason };
       };
       cluster.run(SETTLE_MS);
-      assert.equal(cluster.whenEvent({ code: "node-too-old" }), undefined);
       assert.equal(cluster.whenDone({ action: "power-off" }), undefined);
     }),
     { numRuns: runs(20), seed: 1, endOnFailure: true, examples: [[{ ...PLAIN, ...largest, isCloned: true }]] },
@@ -136,7 +128,7 @@ test("an accepted resource starts, fails and recovers with members of any releas
 });
 
 test("a request for an attribute is refused or answered, whatever its size", () => {
-  const cluster = running(PLAIN, FEATURE_LEVEL);
+  const cluster = running(PLAIN);
   for (const nameLength of [0, nameCharacters, nameCharacters + 1]) {
     for (const length of [MESSAGE_LIMITS.textCharacters, DOCUMENT_LIMITS.valueCharacters + 1]) {
       const id = `${nameLength} ${length}`;
@@ -150,7 +142,7 @@ test("a request for an attribute is refused or answered, whatever its size", () 
 });
 
 test("a change that one message cannot carry is refused", () => {
-  const cluster = running(PLAIN, FEATURE_LEVEL);
+  const cluster = running(PLAIN);
   const outcomeOf = (id: string, edits: CibEdit[]) => {
     cluster.input(1, { type: "change", request: { id, edits, who: "test", why: "test" } });
     cluster.run(100);
@@ -183,37 +175,34 @@ test("pending operations that are too large for one message reach the coordinato
   const location = `<rsc_location id="home" rsc-pattern="^r" node="n3" score="INFINITY"/>`;
   const sections = `<crm_config/><nodes/><resources>${template}${device}${resources}</resources><constraints>${location}</constraints>`;
 
-  for (const featureLevel of [FEATURE_LEVEL, OLDER]) {
-    const cluster = new Cluster(3, sections);
-    cluster.featureLevel = featureLevel;
-    for (const id of ids) cluster.agentMs.set(`start ${id}`, 3 * SETTLE_MS);
-    const lists = new OperationLists();
-    let [starts, parts, joined] = [0, 0, 0];
-    cluster.beforeEffect = (from, effect) => {
-      const message = effect.type === "send" && (from === 3 || effect.to === 3) ? effect.message : undefined;
-      if (message?.type === "operation" && message.operation.action === "start") starts += 1;
-      if (message?.type !== "operations-under-way" || message.operations.length === 0) return false;
+  const cluster = new Cluster(3, sections);
+  for (const id of ids) cluster.agentMs.set(`start ${id}`, 3 * SETTLE_MS);
+  const lists = new OperationLists();
+  let [starts, parts, joined] = [0, 0, 0];
+  cluster.beforeEffect = (from, effect) => {
+    const message = effect.type === "send" && (from === 3 || effect.to === 3) ? effect.message : undefined;
+    if (message?.type === "operation" && message.operation.action === "start") starts += 1;
+    if (message?.type !== "operations-under-way" || message.operations.length === 0) return false;
 
-      const bytes = codec.encode(message, featureLevel);
-      assert.ok("value" in codec.decode(bytes));
-      assert.ok(featureLevel === OLDER || bytes.length < 2 * MESSAGE_LIMITS.operationListCharacters);
-      parts += 1;
-      joined = lists.add(from, message)?.operations.filter(({ resource }) => ids.includes(resource.id)).length ?? 0;
-      return false;
-    };
-    cluster.start(1, 2, 3);
-    cluster.view([1, 2, 3]);
-    cluster.run(SETTLE_MS);
-    const before = starts;
+    const bytes = codec.encode(message);
+    assert.ok("value" in codec.decode(bytes));
+    assert.ok(bytes.length < 2 * MESSAGE_LIMITS.operationListCharacters);
+    parts += 1;
+    joined = lists.add(from, message)?.operations.filter(({ resource }) => ids.includes(resource.id)).length ?? 0;
+    return false;
+  };
+  cluster.start(1, 2, 3);
+  cluster.view([1, 2, 3]);
+  cluster.run(SETTLE_MS);
+  const before = starts;
 
-    cluster.kill(2);
-    cluster.view([1, 3]);
-    cluster.run(SETTLE_MS);
+  cluster.kill(2);
+  cluster.view([1, 3]);
+  cluster.run(SETTLE_MS);
 
-    assert.ok(before >= ids.length);
-    assert.deepEqual([starts, joined], [before, ids.length]);
-    assert.equal(parts > 1, featureLevel === FEATURE_LEVEL);
-  }
+  assert.ok(before >= ids.length);
+  assert.deepEqual([starts, joined], [before, ids.length]);
+  assert.ok(parts > 1);
 });
 
 const OVERSIZED = { ...PLAIN, id: "r".repeat(300), own: 2_000 };
@@ -222,28 +211,4 @@ test("a stored resource above the limits does not block changes, but may not gro
   assert.deepEqual(refusalsOf(OVERSIZED), ["too-long", "too-large"]);
   assert.deepEqual(refusalsOf({ ...OVERSIZED, timeout: "30s" }, OVERSIZED), []);
   assert.deepEqual(refusalsOf({ ...OVERSIZED, inherited: 1 }, OVERSIZED), ["too-large"]);
-});
-
-test("an older member is not sent what it would drop, is not fenced, and can leave for its upgrade", () => {
-  const cluster = running(OVERSIZED, OLDER);
-  cluster.run(OVERDUE_MS);
-  assert.equal(cluster.events.filter(({ code }) => code === "node-too-old").length, 1);
-  assert.equal(cluster.whenEvent({ code: "restless" }), undefined);
-  assert.deepEqual(cluster.where(OVERSIZED.id), []);
-
-  cluster.input(2, { type: "shutdown" });
-  cluster.run(SETTLE_MS);
-  assert.equal(cluster.node(2).exit?.code, 0);
-  assert.equal(cluster.whenDone({ action: "power-off" }), undefined);
-});
-
-test("a node applies the limits in place of an older coordinator", () => {
-  const refusal = (shape: Shape, featureLevel: number) => {
-    const request = { id: "change", edits: [replacement(shape)], who: "test", why: "test" };
-    const { machine } = running(PLAIN, featureLevel).node(2);
-    return refusalForOlderCoordinator(request, machine, createValidator(SETTINGS))?.outcome;
-  };
-  assert.equal(refusal(OVERSIZED, OLDER), "refused");
-  assert.equal(refusal({ ...PLAIN, own: 1 }, OLDER), undefined);
-  assert.equal(refusal(OVERSIZED, FEATURE_LEVEL), undefined);
 });

@@ -2,7 +2,7 @@
 
 import { relative } from "node:path";
 import { oneLine } from "../../runtime/model/one-line.ts";
-import { LEFT_TO_FULL_RUN, OUTSIDE_SAMPLE } from "../runs.ts";
+import { LEFT_TO_FULL_RUN } from "../runs.ts";
 import type { TestRecord } from "./records.ts";
 import type { JobResult } from "./run-job.ts";
 
@@ -39,7 +39,7 @@ export function timesTable(results: readonly JobResult[]): string {
 }
 
 function isAllowedSkip({ text = "" }: TestRecord, { requireAll, hasShared }: SkipPolicy): boolean {
-  if (!requireAll || text === OUTSIDE_SAMPLE) return true;
+  if (!requireAll) return true;
   return text.startsWith("not on this kernel: ") || (!hasShared && text.includes("../shared"));
 }
 

@@ -1,7 +1,6 @@
 // The parameters of a simulation: cluster size, speeds and fault rates. Each is drawn from the seed, many from zero to
 // far worse than reality, because bugs show where two faults coincide.
 
-import { FEATURES } from "../../runtime/kernel/release.ts";
 import type { DiskOptions, NetworkOptions, ProcessOptions } from "../../runtime/sim/options.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import { type ArbiterDials, drawArbiter } from "./arbiter.ts";
@@ -156,6 +155,8 @@ export interface Dials extends ProcessOptions {
   readonly noQuorumPolicy: "stop" | "freeze" | "demote";
   /** The property enable-startup-probes. */
   readonly startupProbes: boolean;
+  /** No seed sets this: a starting node finds no start records, as for services that the first release started. */
+  readonly lacksStartRecords?: boolean;
   readonly faultIntervalMs: number;
   /** Factor on how long faults last. */
   readonly faultLength: number;
@@ -225,24 +226,11 @@ function drawFaultWeights(random: Random, setup: Setup): Record<FaultKind, numbe
   return weights;
 }
 
-/** An older release loses track of a service that is no longer configured as it was started. */
-const NEED_START_RECORDS: readonly OperationKind[] = [
-  "rename",
-  "change-agent",
-  "change-parameters",
-  "delete",
-  "secret-missing",
-];
-
 /** With a lost store these may need an operator's recovery, so only members.test.ts draws them. */
 const NEED_STORES: readonly OperationKind[] = ["member-address", "member-replace"];
 
-function drawOperationWeights(random: Random, hasOlderNodes: boolean): Record<OperationKind, number> {
-  return tableOf(OPERATION_KINDS, (kind) =>
-    NEED_STORES.includes(kind) || (hasOlderNodes && NEED_START_RECORDS.includes(kind))
-      ? 0
-      : drawWeight(random.fork(kind)),
-  );
+function drawOperationWeights(random: Random): Record<OperationKind, number> {
+  return tableOf(OPERATION_KINDS, (kind) => (NEED_STORES.includes(kind) ? 0 : drawWeight(random.fork(kind))));
 }
 
 function drawDevices(random: Random, { fencing }: Setup, size: number): DeviceDials {
@@ -263,12 +251,8 @@ function drawDevices(random: Random, { fencing }: Setup, size: number): DeviceDi
   };
 }
 
-/** The unfenced mode is refused while a member runs an older release. */
-function drawProcesses(random: Random, { fencing }: Setup): Pick<Dials, "planAsideMs" | "featureLevels"> {
-  return {
-    ...(random.chance(0.4) ? { planAsideMs: random.between(1, 300) } : {}),
-    ...(random.chance(0.2) && fencing !== "none" ? { featureLevels: [random.pick([2, 3]), random.pick([2, 3])] } : {}),
-  };
+function drawProcesses(random: Random): Pick<Dials, "planAsideMs"> {
+  return random.chance(0.4) ? { planAsideMs: random.between(1, 300) } : {};
 }
 
 /** Draws the parameters of a run with faults. `nodes` fixes the cluster size. */
@@ -279,7 +263,7 @@ export function drawDials(random: Random, nodes: number | undefined, setup = PLA
   const operations = random.fork("operations");
   const hasVotes = size >= LEAST_FOR_VOTES && setup.quorum !== "autoTieBreaker";
   const devices = drawDevices(random.fork("devices"), setup, size);
-  const processes = drawProcesses(random.fork("processes"), setup);
+  const processes = drawProcesses(random.fork("processes"));
   return {
     setup,
     calm: false,
@@ -307,8 +291,7 @@ export function drawDials(random: Random, nodes: number | undefined, setup = PLA
       lieRate: random.seldom(0.02),
       deniesRunning: false,
     },
-    // A coordinator of an earlier release knows no settle time.
-    devices: processes.featureLevels === undefined ? devices : { ...devices, rideThroughMs: 0 },
+    devices,
     ...(setup.quorum === "arbiter" ? { arbiter: drawArbiter(random.fork("arbiter")) } : {}),
     ...(setup.backend === "engine" ? { rings: drawRings(random.fork("views"), setup) } : {}),
     ...(services.chance(0.3) ? { alerts: drawAlerts(services) } : {}),
@@ -330,7 +313,7 @@ export function drawDials(random: Random, nodes: number | undefined, setup = PLA
     /** At least a hundred per run. */
     changeIntervalMs: random.between(800, 2_200),
     operationIntervalMs: operations.between(5_000, 25_000),
-    operationWeights: drawOperationWeights(operations, processes.featureLevels !== undefined),
+    operationWeights: drawOperationWeights(operations),
     ...(hasVotes && votes.chance(0.2) ? { votesIntervalMs: votes.between(15_000, 60_000) } : {}),
     /** In some runs a supervisor restarts it at once. */
     restartMs: random.between(500, 8_000) * (random.chance(0.25) ? 0.01 : 1),
@@ -362,8 +345,8 @@ export function withoutFaults(dials: Dials): Dials {
   };
 }
 
-/** The same parameters with remote nodes, which members of an earlier release cannot have. */
-export function withRemotes({ featureLevels: _older, ...dials }: Dials, random: Random): Dials {
+/** The same parameters with remote nodes. */
+export function withRemotes(dials: Dials, random: Random): Dials {
   const remotes = drawRemotes(random);
   return { ...dials, remotes: dials.calm ? { ...remotes, faultWeights: {} } : remotes };
 }
@@ -383,42 +366,10 @@ export function withFailingOwners(dials: Dials): Dials {
   };
 }
 
-/** Such a node neither updates its file from the roster nor, as the coordinator, the roster from the files. */
-export function lacksRoster({ featureLevels }: Dials, id: number): boolean {
-  return (featureLevels?.[id - 1] ?? FEATURES.roster) < FEATURES.roster;
-}
-
-/** Such a node reports no start records. */
-export function isOlderRelease({ featureLevels }: Dials, id: number): boolean {
-  return featureLevels?.[id - 1] !== undefined;
-}
-
-/**
- * The same parameters with enable-startup-probes=false. An older release then takes for stopped whatever the status
- * does not know. So with such nodes, faults that this makes unsafe are left out: crashes of all processes while their
- * services keep running, and failures that need `resource cleanup`.
- */
+/** The same parameters with enable-startup-probes=false. */
 export function withoutProbes(dials: Dials): Dials {
   const operationWeights = { ...dials.operationWeights, "keep-services": 1 };
-  if (dials.featureLevels === undefined) return { ...dials, startupProbes: false, operationWeights };
-
-  const endProcesses = [
-    "crash",
-    "crash-at-effect",
-    "crash-all",
-    "disk-full",
-    "disk-fails",
-    "disk-slow",
-    "bit-rot",
-  ] as const;
-  return {
-    ...dials,
-    startupProbes: false,
-    noQuorumPolicy: "stop",
-    agents: { ...dials.agents, failRate: 0, hangRate: 0, lieRate: 0 },
-    faultWeights: { ...dials.faultWeights, ...tableOf(endProcesses, () => 0), "agents-fail": 0, "agent-missing": 0 },
-    operationWeights,
-  };
+  return { ...dials, startupProbes: false, operationWeights };
 }
 
 /** The same parameters, scaled down to run many seeds quickly. */

@@ -3,15 +3,14 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { IS_SAMPLED } from "../runs.ts";
 import { INJECTED_BUGS, isInjectableBug } from "./injected-bugs.ts";
 import { runPatchedTask } from "./pool.ts";
 import { type Task, taskFor } from "./worker.ts";
 import type { Violation } from "./world.ts";
 
-/** A sampled run follows the control only to the end of the minute in which the bug showed. */
+/** Follows the control only to the end of the minute in which the bug showed. */
 async function controlViolations(task: Task, foundAtMs: number): Promise<readonly Violation[]> {
-  const minutes = IS_SAMPLED ? Math.min(task.minutes, Math.floor(foundAtMs / 60_000) + 1) : task.minutes;
+  const minutes = Math.min(task.minutes, Math.floor(foundAtMs / 60_000) + 1);
   const { violations } = (await runPatchedTask({ ...task, minutes, isControl: true })).result;
   return minutes === task.minutes ? violations : violations.filter(({ atMs }) => atMs < minutes * 60_000);
 }

@@ -202,15 +202,18 @@ const unseenNodes = (dials: Dials): Dials => ({
   restartMs: 8_000,
   operationWeights: { ...NO_OPERATIONS, "member-add-again": 1 },
 });
-/** Older releases report no start records. */
+/** Without start records, only the list of kept services causes their probes. */
 const upgradesWithoutProbes = (dials: Dials): Dials => ({
-  ...withoutProbes({ ...quiet(dials), featureLevels: [3, 3, 3] }),
+  ...withoutProbes(quiet(dials)),
+  lacksStartRecords: true,
+  noQuorumPolicy: "stop",
+  agents: { ...quiet(dials).agents, failRate: 0, hangRate: 0, lieRate: 0 },
   operationWeights: { ...NO_OPERATIONS, "keep-services": 1 },
 });
 
-/** These operations come every few seconds, with these faults. All nodes are of this release. */
+/** These operations come every few seconds, with these faults. */
 function frequent(operations: Partial<Dials["operationWeights"]>, faults: Partial<Dials["faultWeights"]> = {}) {
-  return ({ featureLevels: _current, ...dials }: Dials): Dials => ({
+  return (dials: Dials): Dials => ({
     ...quiet(dials),
     operationIntervalMs: 1_500,
     operationWeights: { ...NO_OPERATIONS, ...operations },

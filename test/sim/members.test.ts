@@ -11,7 +11,7 @@ const SEEDS = Number(process.env["SYSTOLE_MEMBER_SEEDS"] ?? 1);
 const FAULTS = { ...NO_FAULTS, partition: 2, crash: 1, "crash-at-effect": 2, "power-loss": 1, "crash-all": 1 };
 
 async function simulate(quorum: Setup["quorum"], kinds: readonly OperationKind[]): Promise<void> {
-  const turn = ({ featureLevels: _, votesIntervalMs: __, ...dials }: Dials): Dials => ({
+  const turn = ({ votesIntervalMs: _, ...dials }: Dials): Dials => ({
     ...dials,
     faultIntervalMs: 40_000,
     faultWeights: FAULTS,

@@ -33,8 +33,6 @@ export interface MembershipNetOptions {
   readonly duplicates?: number;
   /** The peers that a node knows at its start. Default: all others. */
   readonly peers?: (id: number) => readonly number[];
-  /** Default: the feature level of this release. */
-  readonly featureLevel?: (id: number) => number;
   /** The transport has its own views, which a test supplies through `input`. */
   readonly backendViews?: boolean;
 }
@@ -106,7 +104,7 @@ export class MembershipNet {
     return {
       self: id,
       incarnation,
-      featureLevel: this.#options.featureLevel?.(id) ?? FEATURE_LEVEL,
+      featureLevel: FEATURE_LEVEL,
       peers: this.#options.peers?.(id) ?? this.ids.filter((peer) => peer !== id),
       links: this.#options.links ?? 1,
       heartbeatIntervalMs: this.#options.heartbeatIntervalMs ?? 100,

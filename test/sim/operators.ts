@@ -378,8 +378,7 @@ export class Operators {
   }
 
   #cleanup(): void {
-    const { startupProbes, featureLevels } = this.#world.dials;
-    if (!startupProbes && featureLevels !== undefined) return;
+    if (this.#world.dials.lacksStartRecords) return;
     this.#requestAnywhere((id) => ({ id, request: "cleanup", who: "operator" }));
   }
 

@@ -101,7 +101,7 @@ export class Scenario {
 }
 
 function quietDials(random: Random, nodes: number, setup: Setup): Dials {
-  const { featureLevels: _older, ...dials } = withoutFaults(reduced(drawDials(random, nodes, setup)));
+  const dials = withoutFaults(reduced(drawDials(random, nodes, setup)));
   return {
     ...dials,
     calm: false,

@@ -19,7 +19,6 @@ import type { VoteSettings } from "../../runtime/services/validation.ts";
 import { Addresses } from "./addresses.ts";
 import type { Computer } from "./computer.ts";
 import type { NodeName } from "./configuration.ts";
-import { lacksRoster } from "./dials.ts";
 import type { World } from "./world.ts";
 
 /** Keys are known by their fingerprints alone. */
@@ -149,7 +148,7 @@ export class Settings {
   }
 
   #report(report: RosterReport): void {
-    if (!lacksRoster(this.#world.dials, this.#computer.id)) this.#computer.life?.input({ type: "roster", ...report });
+    this.#computer.life?.input({ type: "roster", ...report });
   }
 
   perform(order: RosterOrder): void {

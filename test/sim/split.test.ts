@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Dials } from "./dials.ts";
 import { Scenario, type ScenarioOptions } from "./scenario.ts";
 
 /** Long enough for the fenced node to restart and fence the other, if it were to do so. */
@@ -12,19 +11,9 @@ const SETTLED_MS = 20_000;
 
 const TWO_NODES = { quorum: "twoNode", fencing: "power" } as const;
 
-function withOlderNode(id: number): (dials: Dials) => Dials {
-  // An earlier release knows no settle time.
-  return (dials) => ({
-    ...dials,
-    featureLevels: id === 1 ? [5] : [6, 5],
-    devices: { ...dials.devices, rideThroughMs: 0 },
-  });
-}
-
 const SIDES: readonly (Omit<ScenarioOptions, "seed"> & { readonly what: string; readonly seeds: number })[] = [
   { what: "in a fence race", setup: TWO_NODES, seeds: 8 },
   { what: "with Corosync's two_node", setup: { quorum: "engineTwoNode", fencing: "power" }, seeds: 4 },
-  { what: "beside a higher id of an earlier release", setup: TWO_NODES, turn: withOlderNode(2), seeds: 4 },
   { what: "with an arbiter", setup: { quorum: "arbiter" }, seeds: 8 },
   { what: "of four nodes with an arbiter", setup: { quorum: "arbiter" }, nodes: 4, seeds: 2 },
 ];
@@ -51,10 +40,9 @@ for (const { what, seeds, ...options } of SIDES) {
   });
 }
 
-test("exactly one of two nodes is powered off, and only once, also while services move or releases differ", async () => {
+test("exactly one of two nodes is powered off, and only once, also while services move", async () => {
   for (let seed = 0; seed < 40; seed += 1) {
-    const older = seed % 5 === 0 ? { turn: withOlderNode(1 + (seed % 2)) } : {};
-    const scenario = await new Scenario({ seed, setup: TWO_NODES, ...older }).found();
+    const scenario = await new Scenario({ seed, setup: TWO_NODES }).found();
     const [active, idle] = scenario.halves();
     await scenario.standby(idle);
     await scenario.pass(scenario.random.between(0, 12_000));

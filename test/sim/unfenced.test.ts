@@ -19,7 +19,7 @@ const SETTLE_MS = 15_000;
 /** A cluster whose services run. Only timings and constraints are random. */
 async function running(seed: number, nodes: number) {
   const random = new Random(`unfenced-${seed}`);
-  const { featureLevels: _older, ...drawn } = drawDials(random.fork("dials"), nodes, {
+  const drawn = drawDials(random.fork("dials"), nodes, {
     backend: "datagrams",
     quorum: "majority",
     fencing: "none",

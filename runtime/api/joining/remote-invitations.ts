@@ -73,7 +73,6 @@ export class RemoteInvitations {
     const untilEpochMs = Math.round(epochMs() + forMs);
     await remoteKeys.commit(who, `The remote node ${node} is invited.`, (cib) => {
       const isNew = awaitsConnection(cib, invitableNode(cib, node));
-      this.#refuseUnknownReleases(cib);
       const record = invitationEdits(cib, node, { id: invitation.id, untilEpochMs });
       return [...record, ...(isNew ? orThrow(stopEdits(cib, node)).edits : [])];
     });
@@ -114,17 +113,6 @@ export class RemoteInvitations {
   close(): void {
     this.#closing.abort();
     for (const close of [...this.#closers.values()]) close();
-  }
-
-  /** The first key commits the cluster to this release, and that of an absent member is not known. */
-  #refuseUnknownReleases(cib: Element): void {
-    const { host, config } = this.#deps;
-    const absent = config.nodes.filter(({ id }) => !host.standing?.view.members.some((member) => member.id === id));
-    if (absent.length === 0 || remoteKeyRecords(cib).size > 0) return;
-
-    const names = absent.map(({ name }) => name).join(", ");
-    const text = `The first remote node needs all members online, to make sure that they are upgraded. Start ${names}, or remove it.`;
-    throw refused("node-too-old", text);
   }
 
   async #respond(request: unknown, invitation: Invitation): Promise<RemoteJoinResponse> {

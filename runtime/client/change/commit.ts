@@ -3,9 +3,9 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
-import { requestForLevel } from "../../kernel/cib/precondition.ts";
 import { rebase } from "../../kernel/cib/rebase.ts";
 import type { ChangeRequest, CibEdit, CibVersion } from "../../kernel/messages.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { differsOnlyInRecords, keepSafetyState, PLUGIN_LOCK } from "../../model/records/safety-state.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { changeParams } from "../../protocol/control/change-check.ts";
@@ -56,7 +56,7 @@ export async function commit(
       why,
       ...(acceptLoss === true && { acceptLoss }),
     };
-    const change = requestForLevel(request, session.hello.featureLevel ?? 0);
+    const change = requestForNode(session, request);
     const outcome = await send(session, changeParams(session.hello, change, force));
     if (outcome.outcome !== "refused" || outcome.code !== "stale" || attempt >= REBASE_ATTEMPTS) return outcome;
 
@@ -83,6 +83,12 @@ async function rebasedEdits(
   return edits.map((edit) =>
     edit.edit === "replace-configuration" ? { ...edit, element: rebased.configuration } : edit,
   );
+}
+
+/** An older node would reject `tolerates` and `acceptLoss`. Without them it is only stricter. */
+function requestForNode({ hello }: Session, request: ChangeRequest): ChangeRequest {
+  const { tolerates: _tolerates, acceptLoss: _acceptLoss, ...strict } = request;
+  return (hello.featureLevel ?? 0) >= FEATURES.tolerantChanges ? request : strict;
 }
 
 /** A coordinator of an older release would accept the outdated records in a whole configuration. */

@@ -13,9 +13,9 @@ import {
 } from "../../model/edits/plugin.ts";
 import type { LockedPlugin, PermissionPatterns, PluginVersion } from "../../model/records/plugin-lock.ts";
 import { orThrow } from "../../os/errors.ts";
+import { checkOlderNodes } from "../older-nodes.ts";
 import type { Session } from "../session.ts";
 import type { SignedBundle } from "./bundle.ts";
-import { checkOlderNodes } from "./compatibility.ts";
 import { grantsWithout, keepWithheld, respelled, withdrawalWarnings } from "./grants.ts";
 import { type Offer, refuseTakenName, versionOf } from "./offer.ts";
 import { changesInUse, describeVersion } from "./parameter-changes.ts";
@@ -63,7 +63,7 @@ export async function proposeAddition(
     return { review: facts, edit, admit: async () => facts };
 
   orThrow(edit(cib));
-  const review = { ...facts, olderNodes: await checkOlderNodes(session, plugin, signed.bundle.bytes, options) };
+  const review = { ...facts, olderNodes: await checkOlderNodes(session, plugin, options) };
   const admit = async (approve: Approver | undefined): Promise<Review> => {
     await checkAddition(session, plugin, version);
     if (!pending) await requireApproval(approve, review);
@@ -108,7 +108,7 @@ export async function proposeUpdate(
   };
   if (isSame) return { review: facts, edit, admit: async () => facts };
 
-  const olderNodes = await checkOlderNodes(session, plugin, signed.bundle.bytes, options);
+  const olderNodes = await checkOlderNodes(session, plugin, options);
   const warnings = withdrawalWarnings(before, entry, usersOf(cib, kind, name));
   const review = { ...facts, installed, olderNodes, warnings };
   return { review, edit, admit: (approve) => admitUpdate(session, review, version, approve, options) };

@@ -2,7 +2,6 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { implicitResource } from "../../model/cib/implicit-resources.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { activeHosts, findStatus } from "../../model/edits/move.ts";
@@ -130,11 +129,7 @@ export async function cleanupResources(
  * again. `nodeName` limits that to one node. Returns a summary.
  */
 export async function releaseResource(session: Session, id: string, nodeName?: string): Promise<string> {
-  refuseOlderNodes(
-    await membersBelow(session, FEATURES.recordRelease),
-    "release a resource",
-    "Upgrade all nodes first.",
-  );
+  refuseOlderNodes(await membersBelow(session), "release a resource", "Upgrade all nodes first.");
 
   const { cib } = await queryCib(session);
   const node = nodeName === undefined ? undefined : orThrow(findAnyNode(cib, nodeName)).name;

@@ -5,7 +5,6 @@ import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome } from "../messages.ts";
 import { ArbiterClaim } from "../quorum/claim.ts";
 import type { ArbiterVote } from "../quorum/types.ts";
-import { FEATURES } from "../release.ts";
 import type { Outlet } from "./replication.ts";
 
 export interface ArbitrationDeps {
@@ -66,8 +65,7 @@ export class Arbitration {
     if (state === undefined) return undefined;
 
     const vote = { register: this.#register, number: state.state === "granted" ? state.number : 0, text: state.text };
-    const isUnderstood = this.#deps.view.members.every(({ featureLevel }) => featureLevel >= FEATURES.overrideAdvice);
-    return isUnderstood && "advisesOverride" in state ? { ...vote, advisesOverride: true } : vote;
+    return "advisesOverride" in state ? { ...vote, advisesOverride: true } : vote;
   }
 
   get worthWaiting(): boolean {

@@ -1,9 +1,7 @@
 // Batches log entries: while one batch is being replicated, the next accumulates. Concurrent writers share datagrams
 // and fsyncs; a single writer never waits.
 
-import type { View } from "../membership/view.ts";
 import type { KernelMessage } from "../messages.ts";
-import { FEATURES } from "../release.ts";
 
 export type Append = Extract<KernelMessage, { type: "append" }>;
 
@@ -11,14 +9,9 @@ export type Append = Extract<KernelMessage, { type: "append" }>;
 export const BATCH_WAIT_MS = 100;
 
 export class AppendBatcher {
-  readonly #supportsMore: boolean;
   readonly #queued: Omit<Append, "committed">[] = [];
   /** Uncommitted batches, each with the sequence of its last entry. */
   #open: { readonly last: number; readonly beganMs: number }[] = [];
-
-  constructor(members: View["members"]) {
-    this.#supportsMore = members.every(({ featureLevel }) => featureLevel >= FEATURES.batchedAppends);
-  }
 
   /** When the oldest uncommitted batch was sent. */
   get oldestSinceMs(): number | undefined {
@@ -42,6 +35,6 @@ export class AppendBatcher {
     if (last.sequence > committed) this.#open.push({ last: last.sequence, beganMs: nowMs });
     return this.#queued
       .splice(0)
-      .map((one) => (one !== last && this.#supportsMore ? { ...one, committed, more: true } : { ...one, committed }));
+      .map((entry) => (entry === last ? { ...entry, committed } : { ...entry, committed, more: true }));
   }
 }

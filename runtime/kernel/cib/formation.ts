@@ -14,7 +14,6 @@ import { given } from "../objects.ts";
 import { findConflicts, formatOwnConflict, formatPeerConflict } from "../quorum/node-list-conflicts.ts";
 import type { QuorumReason } from "../quorum/recovery.ts";
 import type { QuorumNode, QuorumVerdict } from "../quorum/types.ts";
-import { FEATURES } from "../release.ts";
 import { recordFenced } from "./carried.ts";
 import { sanitizeElement } from "./content.ts";
 import { discardedBy, formatDiscarded } from "./discarded.ts";
@@ -100,10 +99,9 @@ export class Formation {
   }
 
   #mayBeBrief(): boolean {
-    const { carried, view, self, mergeNodeState } = this.#deps;
+    const { carried, self, mergeNodeState } = this.#deps;
     const recorded = childNamed(statusOf(carried.shown), "node_state", `${self}`);
     if (recorded === undefined || carried.nodeState === undefined) return false;
-    if (view.members.some(({ featureLevel }) => featureLevel < FEATURES.briefStates)) return false;
     return mergeNodeState(recorded, carried.nodeState) === recorded;
   }
 

@@ -1,5 +1,4 @@
-// Carries a member's node list as an attribute of its <node_state>. Feature level 1 rejects unknown message members,
-// but passes attributes along.
+// Carries a member's node list as an attribute of its <node_state>.
 
 import { formatNodeList, parseNodeList } from "../quorum/node-list-conflicts.ts";
 import type { QuorumNode } from "../quorum/types.ts";

@@ -23,7 +23,6 @@ import {
   mergedStatus,
   nextNumUpdates,
   shareConfiguration,
-  statusForAll,
 } from "./selection.ts";
 import { statusOf, versionOf } from "./version.ts";
 
@@ -133,7 +132,6 @@ export class Offering {
     const nodeStates = [...this.#states].sort(([a], [b]) => a - b).flatMap(([, { nodeState }]) => nodeState ?? []);
     candidate.status =
       this.#deps.mergeStatus?.(candidate.status, nodeStates, this.#deps.nowMs(), recorded) ?? candidate.status;
-    candidate.status = statusForAll(candidate.status, this.#deps.view);
     if (this.#evaluateQuorum(candidate).arbiter === "wanted") this.#requestVote(candidate);
     this.#waiting = this.#arbitration.worthWaiting;
     if (!this.#waiting) this.#offerToAll(candidate);

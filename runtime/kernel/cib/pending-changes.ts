@@ -20,10 +20,7 @@ interface OpenRequest {
   sentInPrimary: boolean;
 }
 
-/**
- * Sanitizes or refuses a request. The coordinator validates too, but an older release may not, or may fail to decode
- * it.
- */
+/** Sanitizes or refuses a request. The coordinator validates too, but could fail to decode it. */
 export function sanitizeRequest(request: ChangeRequest): ChangeRequest | KernelEffect {
   const { id, who, why } = request;
   if (id.length === 0 || id.length > MESSAGE_LIMITS.idCharacters || validateValue("The id", id) !== undefined) {

@@ -1,7 +1,6 @@
 // The coordinator's check of a request against the changes since its base (`ChangeRequest`).
 
 import type { ChangeRequest, CibVersion, LogEntry } from "../messages.ts";
-import { FEATURES } from "../release.ts";
 import { isByAgent } from "./authors.ts";
 import { applyEdits, type EditResult } from "./edits.ts";
 import type { Element } from "./element.ts";
@@ -42,13 +41,6 @@ export function applyRequest(head: Element, request: ChangeRequest, log: HeadLog
   const rebased = rebase({ base: origin, wanted: edited.cib, head }, edits);
   if ("conflict" in rebased) return stale(rebased.conflict);
   return { ok: true, cib: withConfiguration(edited.cib, rebased.configuration) };
-}
-
-/** An older coordinator could not decode `tolerates` or `acceptLoss`. Without them it is only stricter. */
-export function requestForLevel(request: ChangeRequest, featureLevel: number): ChangeRequest {
-  if (featureLevel >= FEATURES.tolerantChanges) return request;
-  const { tolerates: _tolerates, acceptLoss: _acceptLoss, ...strict } = request;
-  return strict;
 }
 
 export function isSameConfiguration(one: Omit<CibVersion, "numUpdates">, other: CibVersion): boolean {

@@ -117,7 +117,7 @@ export class Replication {
   /** Writes of an incomplete batch. */
   readonly #unwritten: LogWrite[] = [];
   // Coordinator state, from here on.
-  readonly #batcher: AppendBatcher;
+  readonly #batcher = new AppendBatcher();
   readonly #storedBy = new Map<NodeId, number>();
   readonly #openIds = new Map<string, PendingEntry>();
   #waiting: PendingResponse[] = [];
@@ -131,7 +131,6 @@ export class Replication {
     start: { readonly tree: Element; readonly index: number; readonly shown: Element },
   ) {
     this.#deps = deps;
-    this.#batcher = new AppendBatcher(deps.view.members);
     this.#head = start.tree;
     this.#index = start.index;
     this.committed = start.shown;

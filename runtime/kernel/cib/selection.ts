@@ -5,7 +5,6 @@ import { compareViewIds, type NodeId, type View } from "../membership/view.ts";
 import type { KernelMessage, LogPosition, NodeIncarnation } from "../messages.ts";
 import type { ArbiterVote, QuorumConfig, QuorumVerdict } from "../quorum/types.ts";
 import { evaluateView } from "../quorum/unfenced.ts";
-import { sanitizeElement } from "./content.ts";
 import { childNamed, type Element, withChildren } from "./element.ts";
 import { compareLogs, type LogState } from "./log.ts";
 import { endsTentatively } from "./tentative.ts";
@@ -109,14 +108,6 @@ function withoutStaleDowns(status: Element, coordinator: NodeId, states: MemberS
   const isStale = [...states.values()].some(({ position }) => position.adoptedPrimary > known);
   const isDown = ({ attributes: { id, expected } }: Element) => expected === "down" && !states.has(Number(id));
   return status.children.filter((child) => !(isStale && isDown(child)));
-}
-
-/**
- * Sanitizes the status for feature level 1 members. They commit characters that they cannot decode in a snapshot, which
- * would block the view forever.
- */
-export function statusForAll(status: Element, view: View): Element {
-  return view.members.some(({ featureLevel }) => featureLevel < 2) ? sanitizeElement(status) : status;
 }
 
 /** Exceeds every num_updates that a member has published for this configuration, so that versions never decrease. */

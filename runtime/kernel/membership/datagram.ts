@@ -25,7 +25,7 @@ export interface Heartbeat {
   readonly word?: RingReport;
 }
 
-/** Probe: asks the receiver to resend its last heartbeat. Feature level 3 and later. */
+/** Probe: asks the receiver to resend its last heartbeat. */
 export interface Probe {
   readonly type: "hail";
   readonly incarnation: Incarnation;

@@ -3,7 +3,6 @@
 // Only five heartbeats fit into the timeout, and at 20 % loss five in a row are lost every few minutes. So a peer that
 // has been silent for half the timeout is probed repeatedly. A healthy network carries no probes.
 
-import { FEATURES } from "../release.ts";
 import type { FailureDetector, LostPeer } from "./failure-detector.ts";
 import type { Peer } from "./peers.ts";
 
@@ -54,7 +53,7 @@ export class HeartbeatDetector implements FailureDetector {
   #probeOverdue(peers: readonly Peer[], nowMs: number): void {
     const isProbeDue = nowMs >= this.#nextProbeMs;
     for (const peer of peers) {
-      if (!peer.isAlive || peer.featureLevel < FEATURES.heartbeatProbes) continue;
+      if (!peer.isAlive) continue;
       const overdueMs = peer.silentFromMs + this.#timeoutMs / 2;
       if (isProbeDue && nowMs >= overdueMs) {
         this.#probe(peer);

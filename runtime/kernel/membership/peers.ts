@@ -31,7 +31,6 @@ export interface Peer {
   /** Its backend's report, if the transport has its own membership. */
   ringReport: RingReport | undefined;
   promised: number;
-  featureLevel: number;
   /** Excluded until then, for preferring another view. */
   excludedUntilMs: number;
   /** A view without it must be installed first, whatever it shows. */
@@ -58,7 +57,6 @@ export function newPeer(id: NodeId, links: number): Peer {
     shown: undefined,
     ringReport: undefined,
     promised: 0,
-    featureLevel: 0,
     excludedUntilMs: Number.NEGATIVE_INFINITY,
     mustEvict: false,
     installSentMs: Number.NEGATIVE_INFINITY,
@@ -103,7 +101,6 @@ const NO_CHANGE: HeartbeatChange = { reachableChanged: false, viewChanged: false
 export function applyHeartbeat(peer: Peer, beat: Heartbeat, nowMs: number): HeartbeatChange | undefined {
   if (beat.sequence <= peer.sequence) return undefined;
   peer.sequence = beat.sequence;
-  peer.featureLevel = beat.featureLevel;
   peer.ringReport = beat.word;
   peer.promised = Math.max(peer.promised, beat.promised);
   const first = !peer.isAlive;

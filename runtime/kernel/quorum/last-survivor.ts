@@ -8,9 +8,6 @@ import type { NodeId, View } from "../membership/view.ts";
 import { type EffectiveQuorum, hasRunningMember } from "./effective.ts";
 import type { QuorumNode, VoterState } from "./types.ts";
 
-/** All members must reach the same verdict, or the view is never established. */
-const LEVEL = 6;
-
 export type Resumption =
   /** The view has quorum, and is primary once the peer is fenced. */
   | { readonly resumes: true; readonly peer: NodeId }
@@ -18,9 +15,8 @@ export type Resumption =
   | { readonly resumes: false; readonly cause: string };
 
 /** Whether a member of a two-node cluster was alone in the last primary view that it promised. */
-export function hasLastSurvivor(config: EffectiveQuorum, view: View, states: readonly VoterState[]): boolean {
+export function hasLastSurvivor(config: EffectiveQuorum, states: readonly VoterState[]): boolean {
   if (!config.twoNode) return false;
-  if (view.members.length > 1 && view.members.some(({ featureLevel }) => featureLevel < LEVEL)) return false;
 
   const isAlone = ({ id, promisedMembers }: VoterState) =>
     promisedMembers.length === 1 && promisedMembers[0]?.id === id;
@@ -39,7 +35,7 @@ export function resumptionOf(
   );
   if (self === undefined || peer === undefined || view.members.length > 1) return undefined;
 
-  if (!hasLastSurvivor(config, view, states)) {
+  if (!hasLastSurvivor(config, states)) {
     const cause = `${self.name} does not start alone, because ${peer.name} may have run later and have newer data.`;
     return { resumes: false, cause };
   }

@@ -11,9 +11,6 @@ import type { QuorumNode, QuorumVerdict, VoterState } from "./types.ts";
 /** The command that lets a cluster go on without a majority of intact stores. */
 export const START_OVERRIDE_COMMAND = "systole cib recover --accept-loss";
 
-/** All members must reach the same verdict, or the view is never established. */
-const LEVEL = 2;
-
 /** The operator's progress. */
 export interface Recovery {
   /** Absent voters not confirmed off since they were last seen. */
@@ -22,13 +19,12 @@ export interface Recovery {
   readonly lossAccepted: boolean;
 }
 
-/** Undefined if a majority is present, or a member's feature level is too low. */
+/** Undefined if a majority is present. */
 export function recoveryOf(config: EffectiveQuorum, view: View, states: readonly VoterState[]): Recovery | undefined {
   const isHere = (id: NodeId) => view.members.some((member) => member.id === id);
   const absent = config.nodes.filter(({ id, votes }) => votes > 0 && !isHere(id));
   const votesOf = (nodes: readonly QuorumNode[]) => nodes.reduce((sum, { votes }) => sum + votes, 0);
-  if (votesOf(absent) * 2 < votesOf(config.nodes) || view.members.some(({ featureLevel }) => featureLevel < LEVEL))
-    return undefined;
+  if (votesOf(absent) * 2 < votesOf(config.nodes)) return undefined;
   const isOff = ({ id }: QuorumNode) => {
     const seen = lastSeen(id, view, states);
     return states.some(({ fenced }) => fenced.some((node) => node.id === id && node.incarnation >= seen));
@@ -56,7 +52,7 @@ export function isRecovered(recovery: Recovery | undefined): boolean {
  */
 export function continuesRecoveredView(config: EffectiveQuorum, view: View, states: readonly VoterState[]): boolean {
   // With an arbiter, its vote decides for a half.
-  if (config.arbiter !== undefined || view.members.some(({ featureLevel }) => featureLevel < LEVEL)) return false;
+  if (config.arbiter !== undefined) return false;
   const newest = Math.max(0, ...states.map(({ promisedPrimary }) => promisedPrimary));
   const before = states.filter(({ promisedPrimary }) => promisedPrimary === newest);
   const isHere = (node: { readonly id: NodeId; readonly incarnation: Incarnation }) =>

@@ -59,7 +59,7 @@ export interface ArbiterVote {
   /** The primary number that has the vote; 0 if it was not granted. */
   readonly number: number;
   readonly text: string;
-  /** The text advises the operator's override. Only if all members have feature level 6. */
+  /** The text advises the operator's override. */
   readonly advisesOverride?: true;
 }
 

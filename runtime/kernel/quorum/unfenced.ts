@@ -3,7 +3,6 @@
 
 import type { View } from "../membership/view.ts";
 import type { QuorumState } from "../messages.ts";
-import { FEATURES } from "../release.ts";
 import { effectiveQuorum } from "./effective.ts";
 import { recoveryOf, START_OVERRIDE_COMMAND } from "./recovery.ts";
 import type { ArbiterVote, QuorumConfig, QuorumVerdict, VoterState } from "./types.ts";
@@ -21,8 +20,7 @@ export function evaluateView(
   states: readonly VoterState[],
   vote?: ArbiterVote,
 ): QuorumVerdict {
-  const hasOlder = view.members.some(({ featureLevel }) => featureLevel < FEATURES.unfencedMode);
-  if (config.unfenced !== true || hasOlder) return evaluateQuorum(config, view, states, vote);
+  if (config.unfenced !== true) return evaluateQuorum(config, view, states, vote);
 
   // As with two_node, one of two nodes is primary after the other has left cleanly, and not after a start alone.
   const asPair = { ...config, twoNode: true, waitForAll: true };

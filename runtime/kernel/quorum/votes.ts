@@ -187,7 +187,7 @@ function startObstacle(
   if (
     count.damaged.some((id) => !isExcused(config, id)) &&
     count.votes * 2 <= all &&
-    !hasLastSurvivor(config, view, states)
+    !hasLastSurvivor(config, states)
   ) {
     const hint =
       recovery === undefined ? `, or run "${START_OVERRIDE_COMMAND}" to continue with the available data` : "";

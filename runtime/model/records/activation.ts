@@ -133,13 +133,6 @@ export function dormantSetting(cib: Element, name: string, value: string): LateS
   return readCib(cib).dormant.find((setting) => setting.name === name && setting.value === value);
 }
 
-/** The settings that get their record by a change. */
-export function activatedSettings(previous: Element, next: Element): LateSetting[] {
-  const before = readCib(previous);
-  const after = readCib(next);
-  return after.settings.filter(({ name }) => hasRecord(after.records, name) && !hasRecord(before.records, name));
-}
-
 export function activationEdit(name: string): CibEdit {
   const pair = { name: "nvpair", id: `${RECORD_SET}-activated-${name}` };
   const path = [...CRM_CONFIG, { name: "cluster_property_set", id: RECORD_SET }, pair];

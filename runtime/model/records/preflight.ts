@@ -3,8 +3,8 @@
 // A result is filed under a fingerprint of the resource's id, agent and parameters. So it ends with the definition that
 // was checked, without any write.
 //
-// The attribute causes no transition or alert. An earlier release would cause both, so it is absent while one is a
-// member. After a change of a secret alone, the old result stands until the next check ends.
+// The attribute causes no transition or alert. After a change of a secret alone, the old result stands until the next
+// check ends.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { groupBy, isRecord } from "../../kernel/objects.ts";
@@ -52,7 +52,7 @@ interface NodeResults {
 
 const NO_RESULTS: Preflight = {
   state: "unknown",
-  reason: "The node reports no preflight checks: it is offline, has just started, or a node runs an earlier release.",
+  reason: "The node reports no preflight checks: it is offline, or has just started.",
 };
 const NOT_CHECKED: Preflight = { state: "unknown", reason: "The node has not checked its current definition." };
 

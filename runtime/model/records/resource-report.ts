@@ -1,5 +1,4 @@
-// The latest report of a monitor (`ResourceReport` of the SDK), as a transient node attribute: every node can read it,
-// also one of an earlier release.
+// The latest report of a monitor (`ResourceReport` of the SDK), as a transient node attribute: every node can read it.
 
 import type { FailoverReport } from "../../../sdk/failover-report.ts";
 import { given, isRecord } from "../../kernel/objects.ts";

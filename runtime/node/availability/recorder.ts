@@ -1,7 +1,6 @@
 // Keeps the availability record of a running node: connects the witness, the replica and the file to the node's host.
 
 import { uptime } from "node:os";
-import { FEATURES } from "../../kernel/release.ts";
 import { MAX_MARK_TEXT, type Mark } from "../../model/availability/marks.ts";
 import type { AvailabilityRecord } from "../../model/availability/record.ts";
 import { containerBootId } from "../../os/boot-id.ts";
@@ -107,9 +106,7 @@ function now(): number {
 
 function peersOf({ standing }: NodeHost, { self }: NodeConfig): number[] {
   const members = standing?.view.members ?? [];
-  return members
-    .filter(({ id, featureLevel }) => id !== self.id && featureLevel >= FEATURES.availabilityRecord)
-    .map(({ id }) => id);
+  return members.map(({ id }) => id).filter((id) => id !== self.id);
 }
 
 function identityOf(config: NodeConfig, started: Mark) {

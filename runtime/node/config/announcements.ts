@@ -1,20 +1,12 @@
 // Splits a node list into datagrams of one node each, for a peer that is outside the sender's view and so has no
 // channel to it.
 
-import { FEATURES } from "../../kernel/release.ts";
 import type { NodeList } from "../../model/node-list.ts";
 import type { Configured } from "../../protocol/peer/roster-announcement.ts";
 import type { Announcement } from "../../services/roster/contract.ts";
 
-/** The datagrams for a receiver of this feature level. */
-export function splitAnnouncement({ nodes, version }: Announcement, incarnation: number, level: number): Configured[] {
-  const common = { type: "configured", incarnation, of: nodes.length } as const;
-  return nodes.map((node, index) => ({
-    ...common,
-    index,
-    node,
-    ...(level >= FEATURES.roster ? { version } : {}),
-  }));
+export function splitAnnouncement({ nodes, version }: Announcement, incarnation: number): Configured[] {
+  return nodes.map((node, index) => ({ type: "configured", incarnation, of: nodes.length, index, node, version }));
 }
 
 /** Reassembles the announcements of one sender. */
@@ -23,9 +15,9 @@ export class AnnouncementAssembler {
   #source = "";
 
   /** The announcement, when it is complete. */
-  add({ incarnation, version = 0, index, of, node }: Configured): Announcement | undefined {
+  add({ incarnation, version, index, of, node }: Configured): Announcement | undefined {
     const source = `${incarnation} ${version} ${of}`;
-    // Lists without a version cannot be told apart, so their pieces count for one round only.
+    // Lists from before the first roster cannot be told apart, so their pieces count for one round only.
     if (source !== this.#source || (version === 0 && index === 0)) this.#nodes = Array.from({ length: of });
     this.#source = source;
     if (index < of) this.#nodes[index] = node;

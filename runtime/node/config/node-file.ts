@@ -1,7 +1,6 @@
 // Formats and edits the text of a node's configuration file. Edits preserve the rest of the text, because operators
 // maintain this file too.
 
-import { createHash } from "node:crypto";
 import { parse } from "@humanwhocodes/momoa";
 import { assert } from "../../kernel/assert.ts";
 import type { NodeList } from "../../model/node-list.ts";
@@ -89,11 +88,6 @@ export function listOf(nodes: readonly ConfiguredNode[]): NodeList {
 function formatList(nodes: NodeList, indent: string): string {
   const lines = nodes.map((node) => `${indent}  ${formatNode(node)}`);
   return `[\n${lines.join(",\n")}\n${indent}]`;
-}
-
-/** Nodes of feature levels 3 and 4 identify an outdated list by this. */
-export function listFingerprint(nodes: NodeList): string {
-  return createHash("sha256").update(formatList(nodes, "")).digest("hex");
 }
 
 function formatNode({ id, name, votes, links }: NodeList[number]): string {

@@ -12,11 +12,10 @@ import { hasAddress } from "../network/address-search.ts";
 import type { ClusterKeys } from "../network/encryption.ts";
 import type { NetworkLink } from "../network/worker-link.ts";
 import { networkNode, networkPeers } from "../network/worker-settings.ts";
-import { ChangeLock } from "./change-lock.ts";
 import { type NodeConfig, parseConfig, readConfigText } from "./config.ts";
 import { keyFingerprint } from "./key.ts";
 import type { KeyFiles } from "./key-files.ts";
-import { listFingerprint, listOf, withNodes, withNodesAndMetrics } from "./node-file.ts";
+import { listOf, withNodes, withNodesAndMetrics } from "./node-file.ts";
 
 export interface NodeSettingsDeps {
   readonly config: NodeConfig;
@@ -29,7 +28,6 @@ type Problem = string | undefined;
 
 export class NodeSettings {
   readonly #deps: NodeSettingsDeps;
-  readonly #lock = new ChangeLock();
   #report: (input: RosterHostInput) => void = () => undefined;
   /** The network thread accepts one change at a time. */
   #queue: Promise<unknown> = Promise.resolve();
@@ -75,18 +73,12 @@ export class NodeSettings {
     }
   }
 
-  /**
-   * Never rejects. Nodes of this release request only checks and `learn`; older ones lead a whole change by such steps.
-   */
+  /** Never rejects. */
   async runStep(step: SettingsStep): Promise<Problem> {
-    if (step.what === "turn") return this.#lock.take(step);
-    if (step.what === "addresses")
-      return this.#checkAddresses(step.nodes.map((node) => ({ ...node, links: [...node.links] })));
-    const problem = await this.#enqueue(() =>
-      step.what === "key" ? this.#runKeyStep(step) : this.#runNodesStep(step),
-    );
-    if (step.step !== "check") this.#reportFiles(undefined);
-    return problem;
+    if (step.what === "key") return this.#learnKey(step);
+
+    const nodes = step.nodes.map((node) => ({ ...node, links: [...node.links] }));
+    return step.what === "addresses" ? this.#checkAddresses(nodes) : this.#enqueue(() => this.#checkNodes(nodes));
   }
 
   async #checkAddresses(nodes: NodeList): Promise<Problem> {
@@ -148,47 +140,34 @@ export class NodeSettings {
     const { metrics } = parseConfig(written, file);
     const known = parseConfig(withNodes(text, rewrite(this.#file)), file).nodes;
     writeFileAtomic(file, written, { preserve: true, durable: true });
-    this.#setFile(known);
+    this.#file = known;
+    this.#useNodes(listOf(config.nodes));
     if (metrics !== undefined && entries.includes(config.self.id)) config.metrics = metrics;
     return undefined;
   }
 
-  #setFile(nodes: NodeConfig["nodes"]): void {
-    this.#file = nodes;
-    this.#useNodes(listOf(this.#deps.config.nodes));
-  }
-
-  #runNodesStep(step: Extract<SettingsStep, { what: "nodes" }>): Problem {
+  #checkNodes(nodes: NodeList): Problem {
     const { config, network } = this.#deps;
-    if (step.step === "renew" && !step.insteadOf.includes(listFingerprint(listOf(this.#file)))) return undefined;
     if (!network.takesPeers) {
       return `it uses the transport ${config.transport.name}, which has its own list of nodes. Add or remove the node there, then change "nodes" in the configuration files and restart the nodes one after the other`;
     }
     const present = readConfigText(config.file);
     // The file may have been edited since the start. This throws if it is invalid now.
     parseConfig(present, config.file);
-    const text = withNodes(
-      present,
-      step.nodes.map((node) => ({ ...node, links: [...node.links] })),
-    );
+    const text = withNodes(present, nodes);
     const next = parseConfig(text, config.file);
     if (next.self.id !== config.self.id || `${endpointsOf(next.self)}` !== `${endpointsOf(config.self)}`)
       return `its own id or address would change. Change them in ${config.file}, and start it again`;
-    if (step.step === "check") checkWritable(config.file, text, { preserve: true, durable: true });
-    else {
-      writeFileAtomic(config.file, text, { preserve: true, durable: true });
-      this.#setFile(next.nodes);
-    }
+    checkWritable(config.file, text, { preserve: true, durable: true });
     return undefined;
   }
 
-  async #runKeyStep({ step, fingerprint, key }: Extract<SettingsStep, { what: "key" }>): Promise<Problem> {
+  async #learnKey({ fingerprint, key }: Extract<SettingsStep, { what: "key" }>): Promise<Problem> {
     const { keys } = this.#deps;
-    const problem =
-      step === "learn"
-        ? keys.learn(fingerprint, key === undefined ? undefined : Buffer.from(key, "hex"))
-        : keys[step](fingerprint);
-    return problem ?? (await this.#configureNetwork(keys.read()));
+    const bytes = key === undefined ? undefined : Buffer.from(key, "hex");
+    const problem = await this.#enqueue(() => keys.learn(fingerprint, bytes) ?? this.#configureNetwork(keys.read()));
+    this.#reportFiles(undefined);
+    return problem;
   }
 
   async #configureNetwork(keys: ClusterKeys): Promise<Problem> {

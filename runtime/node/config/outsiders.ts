@@ -2,7 +2,6 @@
 
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import type { RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
 import type { AnnounceOrder, FromNetwork } from "../network/worker-protocol.ts";
 import { AnnouncementAssembler, splitAnnouncement } from "./announcements.ts";
@@ -12,8 +11,7 @@ const REPORT_INTERVAL_MS = 250;
 
 export interface OutsidersDeps {
   readonly incarnation: Incarnation;
-  /** The feature level of a reachable peer; undefined for all others. */
-  readonly levelOf: (node: NodeId) => number | undefined;
+  readonly isReachable: (node: NodeId) => boolean;
   /** On all links. */
   readonly send: (to: NodeId, datagram: RosterDatagram) => void;
   readonly report: (report: Extract<FromNetwork, { type: "roster" }>) => void;
@@ -28,13 +26,10 @@ export class Outsiders {
     this.#deps = deps;
   }
 
-  announce({ announcement, to, toOlder }: Omit<AnnounceOrder, "order">): void {
-    const { incarnation, levelOf, send } = this.#deps;
-    for (const node of to) {
-      const level = levelOf(node) ?? 0;
-      if (level < (toOlder ? FEATURES.announcedNodeList : FEATURES.roster)) continue;
-      for (const piece of splitAnnouncement(announcement, incarnation, level)) send(node, piece);
-    }
+  announce({ announcement, to }: Omit<AnnounceOrder, "order">): void {
+    const { incarnation, isReachable, send } = this.#deps;
+    for (const node of to.filter(isReachable))
+      for (const piece of splitAnnouncement(announcement, incarnation)) send(node, piece);
   }
 
   /**

@@ -7,7 +7,6 @@
 import * as Type from "typebox";
 import type { Datagram } from "../../kernel/membership/datagram.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { closed } from "../../model/values/schema.ts";
 import { createCodec, type Decoded } from "../../protocol/codec.ts";
 import { createDatagramCodec } from "../../protocol/codec-datagram.ts";
@@ -53,10 +52,10 @@ export class DatagramParts {
     this.#plainBytes = maxBytes - ENCRYPTION_OVERHEAD_BYTES;
   }
 
-  /** The plaintexts to send to a peer of this feature level (undefined: not known yet). */
-  encode(datagram: Datagram | RosterDatagram, featureLevel = 0): readonly Uint8Array[] {
+  /** The plaintexts to send. */
+  encode(datagram: Datagram | RosterDatagram): readonly Uint8Array[] {
     const whole = this.#datagrams.encode(datagram);
-    if (whole.length <= this.#plainBytes || featureLevel < FEATURES.fragmentation) return [whole];
+    if (whole.length <= this.#plainBytes) return [whole];
     const size = this.#plainBytes - PART_HEAD_BYTES;
     const of = Math.ceil(whole.length / size);
     this.#lastId += 1;

@@ -1,19 +1,86 @@
-// Tells the network which feature level the configuration demands of its peers.
+// Peers below `MIN_MEMBER_LEVEL`, whose datagrams are dropped, so that they count as absent.
+//
+// A starting node must not take them for absent: they may be the running cluster, which it would fence. So the network
+// thread withholds the first view while the node is alone and hears one. Without a view, the node machine does nothing
+// under any quorum rule or backend: it does not fence, arm its watchdog, or touch the services that it has kept.
 
-import type { Element } from "../../kernel/cib/element.ts";
-import { requiredLevel } from "../../model/records/required-level.ts";
-import type { NetworkLink } from "./worker-link.ts";
+import type { Timers } from "../../kernel/driver.ts";
+import { PREVIOUS_RELEASE } from "../../kernel/release.ts";
+import type { FromNetwork, NetworkStart } from "./worker-protocol.ts";
 
-/** Call the result whenever the CIB may have changed. */
-export function refuseOlderPeers(
-  node: { readonly cib: Element },
-  network: Pick<NetworkLink, "requireLevel">,
-): () => void {
-  let told: number | undefined;
+/** Every release answers a new peer's first heartbeat at once. Listening past the second allows for a lost one. */
+const LISTEN_INTERVALS = 1.5;
+/** What the default interval gives. A longer interval does not delay the answer. */
+const MAX_LISTEN_MS = 300;
 
-  return () => {
-    const level = requiredLevel(node.cib);
-    if (level !== told) network.requireLevel(level);
-    told = level;
-  };
+type ViewMessage = Extract<FromNetwork, { type: "view" }>;
+
+export interface OlderPeersDeps {
+  readonly timing: Pick<NetworkStart["timing"], "heartbeatIntervalMs" | "detectionTimeoutMs">;
+  readonly hasPeers: boolean;
+  readonly timers: Pick<Timers, "nowMs" | "after">;
+  readonly post: (message: FromNetwork) => void;
+}
+
+export class OlderPeers {
+  readonly #deps: OlderPeersDeps;
+  /** When each counts as gone, by node name. */
+  readonly #goneMs = new Map<string, number>();
+  #isWaiting: boolean;
+  #withheld: ViewMessage | undefined;
+  #cancelTimer: () => void;
+
+  constructor(deps: OlderPeersDeps) {
+    this.#deps = deps;
+    this.#isWaiting = deps.hasPeers;
+    const listenMs = Math.min(LISTEN_INTERVALS * deps.timing.heartbeatIntervalMs, MAX_LISTEN_MS);
+    this.#cancelTimer = deps.timers.after(listenMs, () => this.#proceedWhenGone());
+  }
+
+  /** Logs the peer once, and again only after it was gone. */
+  heard(name: string): void {
+    const { timers, timing, post } = this.#deps;
+    if (!this.#isPresent(name)) post({ type: "note", code: "node-too-old", text: this.#formatProblem(name) });
+    this.#goneMs.set(name, timers.nowMs() + timing.detectionTimeoutMs);
+  }
+
+  /** For the status; undefined unless the peer runs an older release now. */
+  problem(name: string): string | undefined {
+    return this.#isPresent(name) ? this.#formatProblem(name) : undefined;
+  }
+
+  /** A view with another member ends the wait, because that member depends on this node. */
+  forwardView(message: ViewMessage): void {
+    if (message.view.members.length > 1) this.#proceed();
+
+    if (this.#isWaiting) this.#withheld = message;
+    else this.#deps.post(message);
+  }
+
+  close(): void {
+    this.#cancelTimer();
+  }
+
+  #isPresent(name: string): boolean {
+    return this.#deps.timers.nowMs() < (this.#goneMs.get(name) ?? Number.NEGATIVE_INFINITY);
+  }
+
+  #proceedWhenGone(): void {
+    const remainingMs = Math.max(...this.#goneMs.values()) - this.#deps.timers.nowMs();
+    if (remainingMs > 0) this.#cancelTimer = this.#deps.timers.after(remainingMs, () => this.#proceedWhenGone());
+    else this.#proceed();
+  }
+
+  #proceed(): void {
+    this.#cancelTimer();
+    if (this.#withheld !== undefined) this.#deps.post(this.#withheld);
+    this.#withheld = undefined;
+    this.#isWaiting = false;
+  }
+
+  #formatProblem(name: string): string {
+    const cause = `Node ${name} runs a release before ${PREVIOUS_RELEASE}`;
+    if (!this.#isWaiting) return `${cause}, so it cannot join, and counts as absent. Upgrade ${name}.`;
+    return `${cause}, so this node waits, and starts and fences nothing. Upgrade through ${PREVIOUS_RELEASE}: run it on every node, this one included, before this release.`;
+  }
 }

@@ -3,7 +3,6 @@
 
 import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { bundle, compress, type MessageCodec, type WireMessage } from "../../protocol/codec-message.ts";
 import type { NodeMachine } from "../../services/node.ts";
 
@@ -22,7 +21,7 @@ export interface OutboxOptions {
   /** Preserves the order of the array for each node. */
   readonly submit: (messages: readonly { readonly to: NodeId; readonly bytes: Uint8Array }[]) => void;
   readonly timers: Pick<Timers, "after" | "soon">;
-  readonly machine: Pick<NodeMachine, "standing" | "isCrowded">;
+  readonly machine: Pick<NodeMachine, "isCrowded">;
 }
 
 export class Outbox {
@@ -46,7 +45,7 @@ export class Outbox {
       this.#isDue = true;
       timers.soon(() => (this.#hasHuge ? timers.soon(() => this.flush()) : this.flush()));
     }
-    const bytes = this.#options.codec.encode(message, this.#levelOf(to));
+    const bytes = this.#options.codec.encode(message);
     this.#hasHuge ||= bytes.length > HUGE_BYTES;
     const others = this.#waiting.get(to);
     if (others === undefined) this.#waiting.set(to, [bytes]);
@@ -69,27 +68,22 @@ export class Outbox {
       let length = 0;
       for (const part of parts) {
         if (together.length > 0 && length + part.length > BUNDLED_BYTES) {
-          messages.push({ to, bytes: this.#wrap(to, together) });
+          messages.push({ to, bytes: this.#wrap(together) });
           together = [];
           length = 0;
         }
         together.push(part);
         length += part.length;
       }
-      messages.push({ to, bytes: this.#wrap(to, together) });
+      messages.push({ to, bytes: this.#wrap(together) });
     }
 
     this.#packed.clear();
     this.#options.submit(messages);
   }
 
-  #levelOf(node: NodeId): number {
-    return this.#options.machine.standing?.view.members.find(({ id }) => id === node)?.featureLevel ?? 1;
-  }
-
-  #wrap(to: NodeId, parts: readonly Uint8Array[]): Uint8Array {
+  #wrap(parts: readonly Uint8Array[]): Uint8Array {
     const bytes = bundle(parts);
-    if (this.#levelOf(to) < FEATURES.compression) return bytes;
     const short = this.#packed.get(bytes) ?? compress(bytes);
     this.#packed.set(bytes, short);
     return short;

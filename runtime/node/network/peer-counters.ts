@@ -11,7 +11,7 @@ const REPORT_INTERVAL_MS = 60_000;
 const DROP_EXPIRY_MS = 120_000;
 
 /** Why a datagram was dropped before the kernel saw it. */
-export type DropCause = DecryptionFailure | Rejection["code"] | "wrong-life" | "node-too-old";
+export type DropCause = DecryptionFailure | Rejection["code"] | "wrong-life";
 
 export interface DropNote {
   readonly code: DropCause;
@@ -24,7 +24,7 @@ interface Counters {
   readonly silences: SilenceHistory;
   sent: number;
   received: number;
-  readonly dropped: Map<DropCause, number>;
+  readonly dropped: Map<DropCause | "node-too-old", number>;
   readonly reportedMs: Map<DropCause, number>;
   lastDrop: string | undefined;
   lastDropMs: number;
@@ -91,6 +91,12 @@ export class PeerCounters {
     return { code: cause, text };
   }
 
+  /** Only counts: older-peers.ts explains these drops. */
+  droppedAsTooOld(from: string): void {
+    const dropped = this.#peers.get(from)?.dropped;
+    dropped?.set("node-too-old", (dropped.get("node-too-old") ?? 0) + 1);
+  }
+
   report(nowMs: number): TransportReport {
     return {
       peers: [...this.#peers.values()].map((peer) => ({
@@ -119,8 +125,6 @@ export class PeerCounters {
         return `The node at ${where} uses wire version ${head[1]}, and this release supports ${WIRE_VERSION} at most, so it cannot join. Upgrade this node, or run this node's release there.`;
       case "too-old":
         return `The node at ${where} uses wire version ${head[1]}, which this release (${WIRE_VERSION}) no longer supports, so it cannot join. Upgrade it.`;
-      case "node-too-old":
-        return `The node at ${where} runs an older release, and this cluster uses remote nodes or ACLs, so it cannot join. Upgrade it.`;
       case "not-systole":
         return `The sender at ${where} is ${foreignProtocol(head)}, not Systole. Stop it there, or give this cluster another port.`;
       case "unknown-node":

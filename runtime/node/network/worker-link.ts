@@ -40,6 +40,8 @@ export interface NetworkLink {
   readonly links: number;
   /** Whether the node list may change while the transport is open. */
   readonly takesPeers: boolean;
+  /** Resolves when there is a first view, or a reason why there is none (older-peers.ts). */
+  readonly surveyed: Promise<void>;
   /** Sets the listener, and delivers earlier messages at once. */
   listen(events: NetworkListener): void;
   alive(): void;
@@ -52,8 +54,6 @@ export interface NetworkLink {
   watch(node: NodeId, incarnation: Incarnation): void;
   /** Drops the datagrams of earlier incarnations, as if this one had been heard. */
   refuseBefore(node: NodeId, incarnation: Incarnation): void;
-  /** Drops the datagrams of peers below this feature level. */
-  requireLevel(level: number): void;
   watchdog(order: WatchdogOrder): void;
   /** The reply is the message `gone`. */
   leave(): void;
@@ -116,6 +116,10 @@ class Link implements NetworkLink {
   #opening: { readonly resolve: () => void; readonly reject: (error: SystoleError) => void } | undefined;
   #closed = false;
   #death: string | undefined;
+  #onSurveyed = (): void => {};
+  readonly surveyed = new Promise<void>((resolve) => {
+    this.#onSurveyed = resolve;
+  });
 
   constructor(worker: Worker) {
     this.#worker = worker;
@@ -184,10 +188,6 @@ class Link implements NetworkLink {
     this.#post({ type: "refuse-before", node, incarnation });
   }
 
-  requireLevel(level: number): void {
-    this.#post({ type: "require-level", level });
-  }
-
   watchdog(order: WatchdogOrder): void {
     this.#post(order);
   }
@@ -215,8 +215,8 @@ class Link implements NetworkLink {
     });
   }
 
-  announce({ announcement, to, toOlder }: AnnounceOrder): void {
-    this.#post({ type: "announce", announcement, to, toOlder });
+  announce({ announcement, to }: AnnounceOrder): void {
+    this.#post({ type: "announce", announcement, to });
   }
 
   notifyRemoved(node: NodeId, version?: number): void {
@@ -270,6 +270,7 @@ class Link implements NetworkLink {
         this.#died(message.text);
         break;
       default:
+        if (message.type === "view" || (message.type === "note" && message.code === "node-too-old")) this.#onSurveyed();
         if (this.#events === undefined) this.#early.push(message);
         else this.#events.message(message);
     }
@@ -283,6 +284,7 @@ class Link implements NetworkLink {
     }
     this.#closed = true;
     this.#death = text;
+    this.#onSurveyed();
     this.#events?.died(text);
   }
 }

@@ -36,8 +36,6 @@ export interface NetworkStart extends NetworkSettings {
   readonly timing: Pick<WorkerConfig, "heartbeatIntervalMs" | "detectionTimeoutMs" | "mainSilenceMs">;
   readonly incarnation: Incarnation;
   readonly featureLevel: number;
-  /** The datagrams of peers below this feature level are dropped. */
-  readonly requiredLevel?: number;
   readonly chain: ChainPosition;
   readonly transport: { readonly name: string; readonly parameters: Readonly<Record<string, unknown>> };
   readonly plugins: readonly string[];
@@ -56,7 +54,6 @@ export type ToNetwork =
   | { readonly type: "exclude"; readonly node: NodeId }
   | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation }
   | { readonly type: "refuse-before"; readonly node: NodeId; readonly incarnation: Incarnation }
-  | { readonly type: "require-level"; readonly level: number }
   | { readonly type: "leave" }
   | WatchdogOrder
   /** Checks that the last reported view still holds. Any change is sent before the reply `confirmed`. */

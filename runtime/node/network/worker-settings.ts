@@ -4,7 +4,6 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { ChainPosition, Incarnation } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
 import { transportAddress } from "../../model/node-list.ts";
-import { requiredLevel } from "../../model/records/required-level.ts";
 import { rosterOf } from "../../model/records/roster.ts";
 import type { Contact } from "../../services/roster/contract.ts";
 import { contactsOf } from "../../services/roster/own-list.ts";
@@ -34,7 +33,6 @@ export function networkStart(
     timing: { heartbeatIntervalMs, detectionTimeoutMs, mainSilenceMs },
     incarnation,
     featureLevel,
-    requiredLevel: stored === undefined ? 0 : requiredLevel(stored),
     chain,
     transport,
     plugins,

@@ -7,6 +7,7 @@ import { assert } from "../../kernel/assert.ts";
 import { Driver } from "../../kernel/driver.ts";
 import type { Datagram } from "../../kernel/membership/datagram.ts";
 import { createMembershipWorker, type WorkerEffect, type WorkerInput } from "../../kernel/membership-worker.ts";
+import { MIN_MEMBER_LEVEL } from "../../kernel/release.ts";
 import type { WatchdogOrder } from "../../kernel/watchdog/types.ts";
 import { nowMs } from "../../os/clock.ts";
 import { errorText } from "../../os/errors.ts";
@@ -20,10 +21,18 @@ import { SbdMonitor } from "../fencing/sbd-monitor.ts";
 import { type ArmedWatchdog, armWatchdog } from "../fencing/watchdog-device.ts";
 import { DatagramCipher, ENCRYPTION_OVERHEAD_BYTES } from "./encryption.ts";
 import { DATAGRAM_BYTES, DatagramParts } from "./fragmentation.ts";
+import { OlderPeers } from "./older-peers.ts";
 import { PeerCounters } from "./peer-counters.ts";
 import { HeardRoutes, Routes, type RoutesDeps } from "./routes.ts";
 import { transportFailure } from "./transport-failure.ts";
-import type { FromNetwork, NetworkNode, NetworkSettings, NetworkStart, ToNetwork } from "./worker-protocol.ts";
+import type {
+  FromNetwork,
+  NetworkNode,
+  NetworkSettings,
+  NetworkStart,
+  ToNetwork,
+  TransportReport,
+} from "./worker-protocol.ts";
 
 /** Encoding overhead of a fragment. */
 const FRAGMENT_HEAD_BYTES = 128;
@@ -64,18 +73,11 @@ class NetworkThread {
   readonly #heard = new HeardRoutes(start.timing.detectionTimeoutMs, (routes) =>
     post({ type: "roster", report: "routes", routes }),
   );
-  #requiredLevel = start.requiredLevel ?? 0;
-  readonly #levels = new Map<number, number>();
+  readonly #olderPeers: OlderPeers;
   readonly #outsiders = new Outsiders({
     incarnation: start.incarnation,
-    levelOf: (number) => {
-      const isReachable = this.#counters.isReachable(
-        this.#names.get(number) ?? "",
-        start.timing.detectionTimeoutMs,
-        nowMs(),
-      );
-      return isReachable ? this.#levels.get(number) : undefined;
-    },
+    isReachable: (number) =>
+      this.#counters.isReachable(this.#names.get(number) ?? "", start.timing.detectionTimeoutMs, nowMs()),
     send: (number, datagram) => {
       for (let link = 0; link < this.#routes.links; link += 1) this.#send(number, link, datagram);
     },
@@ -116,6 +118,7 @@ class NetworkThread {
       timers: realTimers,
       longestExcuseMs: timing.heartbeatIntervalMs,
     });
+    this.#olderPeers = new OlderPeers({ timing, hasPeers: peers.length > 0, timers: realTimers, post });
   }
 
   start(): void {
@@ -167,8 +170,13 @@ class NetworkThread {
       else if (decrypted === "wrong-key") this.#outsiders.receivedFromRemoved(sender, 0, atMs);
       return;
     }
-    if (typeof decrypted === "string" || decrypted.featureLevel < this.#requiredLevel) {
-      this.#drop(from, link, typeof decrypted === "string" ? decrypted : "node-too-old", encrypted, atMs);
+    if (typeof decrypted === "string") {
+      this.#drop(from, link, decrypted, encrypted, atMs);
+      return;
+    }
+    if (decrypted.featureLevel < MIN_MEMBER_LEVEL) {
+      this.#counters.droppedAsTooOld(from);
+      this.#olderPeers.heard(from);
       return;
     }
 
@@ -179,7 +187,6 @@ class NetworkThread {
     else {
       this.#counters.received(this.#names.get(decrypted.from) ?? from, link, decrypted.incarnation, atMs);
       if (this.#tracksRoutes) this.#heard.add(route, atMs);
-      this.#levels.set(decrypted.from, decrypted.featureLevel);
       const datagram = decoded.value;
       if (datagram.type === "configured" || datagram.type === "removed")
         this.#outsiders.receive(decrypted.from, datagram);
@@ -188,7 +195,7 @@ class NetworkThread {
   }
 
   #send(number: number, link: number, datagram: Datagram | RosterDatagram): void {
-    for (const plain of this.#codec.encode(datagram, this.#levels.get(number)))
+    for (const plain of this.#codec.encode(datagram))
       this.#routes.send(number, link, () => this.#cipher.encrypt(number, plain), datagram.type === "removed");
   }
 
@@ -217,17 +224,12 @@ class NetworkThread {
       case "refuse-before":
         this.#cipher.refuseBefore(message.node, message.incarnation);
         break;
-      case "require-level":
-        this.#requiredLevel = message.level;
-        break;
       case "watchdog":
         this.#configureWatchdog(message);
         break;
-      case "report": {
-        const downLinks = this.#routes.downLinks();
-        post({ type: "report", id: message.id, report: { ...this.#counters.report(nowMs()), downLinks } });
+      case "report":
+        post({ type: "report", id: message.id, report: this.#report() });
         break;
-      }
       case "announce":
         this.#outsiders.announce(message);
         break;
@@ -244,6 +246,14 @@ class NetworkThread {
         void this.#close();
         break;
     }
+  }
+
+  #report(): TransportReport {
+    const { peers } = this.#counters.report(nowMs());
+    return {
+      peers: peers.map((peer) => ({ ...peer, lastDrop: this.#olderPeers.problem(peer.name) ?? peer.lastDrop })),
+      downLinks: this.#routes.downLinks(),
+    };
   }
 
   #configureWatchdog({ terms, timeoutMs }: WatchdogOrder): void {
@@ -311,7 +321,7 @@ class NetworkThread {
         const detectedAfterMs: Record<string, number> = {};
         for (const [id, receivedMs] of Object.entries(effect.lastHeardMs))
           detectedAfterMs[id] = Math.max(0, atMs - receivedMs);
-        post({ type: "view", view: effect.view, detectedAfterMs });
+        this.#olderPeers.forwardView({ type: "view", view: effect.view, detectedAfterMs });
         break;
       }
       default:
@@ -332,6 +342,7 @@ class NetworkThread {
 
   async #close(): Promise<void> {
     this.#driver.stop();
+    this.#olderPeers.close();
     if (this.#isIdle) this.#disarm();
     this.#routes.abort();
     await this.#routes.close();

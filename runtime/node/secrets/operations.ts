@@ -5,7 +5,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit, CibVersion, QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import {
   MAX_SECRET_BYTES,
@@ -122,7 +121,7 @@ export class SecretOperations {
 
   /**
    * The edits apply to exactly the configuration that `prepare` has seen.
-   * @throws SystoleError `no-coordinator`, `no-quorum`, `node-too-old`, `stale`, `unknown`
+   * @throws SystoleError `no-coordinator`, `no-quorum`, `stale`, `unknown`
    */
   commit(who: string, why: string, prepare: (cib: Element) => Promise<readonly CibEdit[]>): Promise<CibVersion> {
     const { host } = this.#deps;
@@ -160,14 +159,7 @@ export class SecretOperations {
         `Secrets and keys cannot be changed without quorum. ${standing.reason}`.trim(),
       );
 
-    const { members } = standing.view;
-    const older = members.filter(({ featureLevel }) => featureLevel < FEATURES.clusterSecrets);
-    if (older.length > 0) {
-      const names = older.map(({ id }) => this.#nameOf(id)).join(", ");
-      const text = `Nothing was changed: the older release on ${names} cannot store secrets or the keys of remote nodes. Upgrade all nodes first.`;
-      throw new SystoleError("node-too-old", text);
-    }
-    return members.map(({ id }) => id);
+    return standing.view.members.map(({ id }) => id);
   }
 
   async #stage(secret: Secret): Promise<void> {
@@ -189,9 +181,7 @@ export class SecretOperations {
   #collectHoldings(version: CibVersion): Promise<NodeHoldings> {
     const { host, config } = this.#deps;
     const members = host.standing?.view.members ?? [];
-    const responds = (node: number) =>
-      node === host.rpc.self ||
-      members.some(({ id, featureLevel }) => id === node && featureLevel >= FEATURES.clusterSecrets);
+    const responds = (node: number) => node === host.rpc.self || members.some(({ id }) => id === node);
 
     const params = { version: { ...version, numUpdates: 0 } };
     return Promise.all(

@@ -7,7 +7,6 @@ import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibVersion, QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { lastWritten } from "../../model/cib/moment.ts";
 import { baseId, fenceDevicesOf } from "../../model/cib/resources.ts";
@@ -206,9 +205,7 @@ export class SecretReplica {
   #fetch(revisions: readonly string[]): Promise<void> {
     const { host, files } = this.#deps;
     const missing = () => revisions.filter((revision) => files.get(revision) === undefined);
-    const peers = (host.standing?.view.members ?? []).filter(
-      ({ id, featureLevel }) => id !== host.rpc.self && featureLevel >= FEATURES.clusterSecrets,
-    );
+    const peers = (host.standing?.view.members ?? []).filter(({ id }) => id !== host.rpc.self);
 
     return new Promise((resolve, reject) => {
       const asked = peers.map(async ({ id }) => {

@@ -7,7 +7,10 @@ import * as Type from "typebox";
 import { Compile } from "typebox/schema";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { LogSnapshot, StoreRecord } from "../../kernel/messages.ts";
-import { requiredLevel } from "../../model/records/required-level.ts";
+import { literalValue } from "../../model/cib/attribute-sets.ts";
+import { configSection } from "../../model/cib/sections.ts";
+import { ACTIVATION_PREFIX } from "../../model/records/activation.ts";
+import { remoteKeyRecords } from "../../model/records/cluster-secrets.ts";
 import { closed } from "../../model/values/schema.ts";
 import { logEntrySchema, logSnapshotSchema } from "../../protocol/peer/kernel.ts";
 
@@ -64,11 +67,13 @@ export function encode(value: FileHeader | LogSnapshot | readonly StoreRecord[])
 }
 
 /**
- * The versions have one format. The second only keeps a release that must not run this configuration from starting with
- * it.
+ * The versions have one format. The second only keeps 0.1.0 from starting with ACLs, which it would not enforce, or
+ * with remote nodes, whose services it would misplace.
  */
 export function storeVersionOf(document: Element): number {
-  return requiredLevel(document) > 0 ? STORE_VERSION : 1;
+  const properties = configSection(document, "crm_config");
+  const hasAcls = literalValue(properties, "cluster_property_set", `${ACTIVATION_PREFIX}enable-acl`) !== undefined;
+  return hasAcls || remoteKeyRecords(document).size > 0 ? STORE_VERSION : 1;
 }
 
 export function makeHeader(generation: number, base: LogBase, document: Element): Uint8Array {

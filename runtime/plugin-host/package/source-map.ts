@@ -15,7 +15,6 @@ import {
   type Mapping,
   parseMap,
   SYSTOLE_SOURCE,
-  splitMap,
 } from "./mappings.ts";
 
 /** A longer file was generated or bundled before: its text would double the bundle, and nobody would read it. */
@@ -66,21 +65,4 @@ export function withSourceMap(code: string, map: string, directory: string): str
     if (Buffer.byteLength(bundle) <= MAX_BUNDLE_BYTES) return bundle;
   }
   return code;
-}
-
-/**
- * Returns a function that tells whether an offset of the bundle is in code that Systole has added. Without a map, none
- * is.
- */
-export function systoleCodeTest(bundle: string): (offset: number) => boolean {
-  const { code, map: json } = splitMap(bundle);
-  const map = json === undefined ? undefined : parseMap(json.toString());
-  const lineStarts = [0, ...[...code.matchAll(/\n/g)].map(({ index }) => index + 1)];
-
-  const changes: { readonly offset: number; readonly isSystole: boolean }[] = [];
-  for (const { line, column, source } of decodeMappings(map?.mappings ?? "")) {
-    const isSystole = map?.sources[source] === SYSTOLE_SOURCE;
-    if (isSystole !== changes.at(-1)?.isSystole) changes.push({ offset: (lineStarts[line] ?? 0) + column, isSystole });
-  }
-  return (offset) => changes.findLast((change) => change.offset <= offset)?.isSystole === true;
 }

@@ -292,10 +292,7 @@ export const API = {
   },
   /** Asks every member when it last heard each other node on each link. */
   links: { params: empty, result: linksSchema, access: { role: "readOnly", acl: "reads-all" } },
-  /**
-   * Asks the coordinator for its transition and its pending operations. `activity` is absent if it is silent or of an
-   * earlier release.
-   */
+  /** Asks the coordinator for its transition and its pending operations. `activity` is absent if it is silent. */
   activity: {
     params: empty,
     result: closed({ activity: Type.Optional(activitySchema) }),

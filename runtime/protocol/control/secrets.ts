@@ -21,7 +21,7 @@ const listedSecretSchema = closed({
 export const SECRET_METHODS = {
   /**
    * Creates a secret or replaces its value. `confirmed` lists the nodes that have it on disk and use it. The
-   * `unconfirmed` ones fetch it when they return. Needs quorum, and feature level 6 on all members.
+   * `unconfirmed` ones fetch it when they return. Needs quorum.
    */
   "secret-set": {
     params: closed({ who: text, name: secretNameSchema, value: secretValueSchema }),

@@ -8,19 +8,18 @@ import { count, incarnation } from "./kernel.ts";
 
 const place = Type.Integer({ minimum: 0, maximum: 64 });
 
-/** Entry `index` of a node list with `of` entries. `version` is the roster's, since feature level 5. */
+/** Entry `index` of a node list with `of` entries. `version` is the roster's, or 0 without one. */
 export const configuredSchema = closed({
   type: Type.Literal("configured"),
   incarnation,
   index: place,
   of: place,
   node: nodeEntrySchema,
-  version: Type.Optional(count),
+  version: count,
 });
 
 /**
  * Tells incarnation `of` of the receiver that its node was removed. A sender without quorum adds its roster `version`.
- * Since feature level 5.
  */
 export const removedSchema = closed({
   type: Type.Literal("removed"),

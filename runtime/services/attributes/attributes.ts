@@ -18,7 +18,7 @@ import type { NodeKey } from "../operation.ts";
 import { attributeEdit, incremented, nodeState, transientAttribute } from "./edits.ts";
 import { HeldReports } from "./held-reports.ts";
 import type { AttributeRequest } from "./requests.ts";
-import { type Coordinator, HeldUpdates, type Receipt, type Update } from "./updates.ts";
+import { HeldUpdates, type Receipt, type Update } from "./updates.ts";
 
 export const MAX_WAITING_ATTRIBUTES = 4096;
 /** Retry delay while a node has no <node_state> yet. */
@@ -49,7 +49,7 @@ export type AttributesInput =
   | Receipt
   | { readonly type: "cib"; readonly cib: Element }
   /** Undefined while no view is established. */
-  | { readonly type: "coordinator"; readonly coordinator: Coordinator | undefined }
+  | { readonly type: "coordinator"; readonly coordinator: NodeId | undefined }
   | { readonly type: "answer"; readonly requestId: string; readonly outcome: ChangeOutcome };
 
 export type AttributesEffect =
@@ -167,10 +167,9 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
   #request(from: NodeId, request: AttributeRequest): void {
     const { id: requestId, node, name, dampeningMs } = request;
     const respond = (outcome: RequestOutcome) => this.#send(from, { type: "request-answer", requestId, outcome });
-    const cib = this.#cib;
     const nodeId = this.#idOf(node);
     const reason = this.refusal(node);
-    if (cib === undefined || nodeId === undefined || reason !== undefined) {
+    if (nodeId === undefined || reason !== undefined) {
       respond({ outcome: "refused", code: "no-such-node", reason: reason ?? "" });
       return;
     }
@@ -184,8 +183,6 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
     if (!this.#held.add(nodeId, update, waits ? { from, requestId, text } : undefined))
       respond({ outcome: "refused", ...BUSY });
     else if (!waits) respond({ outcome: "done", text });
-    // Without receipts, no commit follows for a value that is there already.
-    else this.#held.committed(cib);
   }
 
   #updateOf(nodeId: NodeKey, { node, name, value, dampeningMs, increment }: Write): Update {
@@ -196,8 +193,8 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
     return { node, name, value: incremented(current ?? undefined, increment), dampeningMs };
   }
 
-  #follow(coordinator: Coordinator | undefined): void {
-    this.#isCoordinator = coordinator?.id === this.#config.self;
+  #follow(coordinator: NodeId | undefined): void {
+    this.#isCoordinator = coordinator === this.#config.self;
     // The nodes send their updates and reports again.
     if (!this.#isCoordinator) {
       this.#waiting.clear();

@@ -1,13 +1,11 @@
 // Routes this node's requests for transient attributes, and follows them across view changes.
 //
 // A request goes to the node whose attribute it sets. That node orders all writes of its attributes, and its copy of
-// them is the one that counts after a partition. The coordinator stands in for a node that is absent or runs an older
-// release.
+// them is the one that counts after a partition. The coordinator stands in for a node that is absent.
 
 import type { RefusalCode } from "../../kernel/error-codes.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import type { RequestOutcome, ServiceMessage, ServiceRequest } from "../messages.ts";
 
 /** Covers the detection of a lost member, and the next view. */
@@ -71,9 +69,7 @@ export class AttributeRequests {
 
   #route(pending: Pending, { view, coordinator }: QuorumState): void {
     const { request, owner, handler: earlier } = pending;
-    const handler =
-      view.members.find(({ id, featureLevel }) => id === owner && featureLevel >= FEATURES.attributeRequests) ??
-      view.members.find(({ id }) => id === coordinator);
+    const handler = view.members.find(({ id }) => id === owner) ?? view.members.find(({ id }) => id === coordinator);
     if (handler === undefined || (handler.id === earlier?.id && handler.incarnation === earlier.incarnation)) return;
 
     // An increment must not be applied twice.
@@ -83,9 +79,7 @@ export class AttributeRequests {
     }
 
     pending.handler = handler;
-    const { increment: _, ...plain } = request;
-    const understood = handler.featureLevel >= FEATURES.attributeRequests ? request : plain;
-    this.#deps.send(handler.id, { type: "request", request: understood });
+    this.#deps.send(handler.id, { type: "request", request });
   }
 
   #giveUp({ id, node, name }: AttributeRequest, code: RefusalCode, cause: string): void {

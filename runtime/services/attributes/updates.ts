@@ -33,12 +33,6 @@ export interface Waiter {
   readonly text: string;
 }
 
-export interface Coordinator {
-  readonly id: NodeId;
-  /** Since feature level 6. */
-  readonly givesReceipts: boolean;
-}
-
 interface HeldUpdate {
   readonly update: Update;
   readonly nodeId: NodeKey;
@@ -54,7 +48,7 @@ export class HeldUpdates {
   readonly #self: NodeId;
   readonly #send: (to: NodeId, message: ServiceMessage) => void;
   readonly #held = new Map<string, HeldUpdate>();
-  #coordinator: Coordinator | undefined;
+  #coordinator: NodeId | undefined;
   #lastReceipt = 0;
 
   constructor(self: NodeId, send: (to: NodeId, message: ServiceMessage) => void) {
@@ -100,7 +94,7 @@ export class HeldUpdates {
   }
 
   /** Undefined while no view is established. */
-  follow(coordinator: Coordinator | undefined): void {
+  follow(coordinator: NodeId | undefined): void {
     this.#coordinator = coordinator;
     for (const [key, held] of [...this.#held].sort(([a], [b]) => compareText(a, b))) {
       // A receipt of an earlier view may be for a commit that this node has missed.
@@ -109,7 +103,7 @@ export class HeldUpdates {
 
       // The requester turns to the new coordinator itself. The agents of a remote node have only this one.
       const isOwn = held.nodeId === this.#self || (typeof held.nodeId === "string" && held.waiters.length === 0);
-      const isHandedOver = !isOwn && coordinator !== undefined && coordinator.id !== this.#self;
+      const isHandedOver = !isOwn && coordinator !== undefined && coordinator !== this.#self;
       if (isHandedOver) this.#held.delete(key);
       else this.#transmit(held);
     }
@@ -139,12 +133,12 @@ export class HeldUpdates {
 
   #transmit(held: HeldUpdate): void {
     if (this.#coordinator === undefined) return;
-    if (this.#coordinator.givesReceipts && (held.followsAnother || held.waiters.length > 0)) {
+    if (held.followsAnother || held.waiters.length > 0) {
       this.#lastReceipt += 1;
       held.receipt = this.#lastReceipt;
       for (const one of held.waiters) one.receipt ??= held.receipt;
     }
-    this.#send(this.#coordinator.id, { type: "attribute", ...held.update, ...given({ receipt: held.receipt }) });
+    this.#send(this.#coordinator, { type: "attribute", ...held.update, ...given({ receipt: held.receipt }) });
   }
 
   #respond({ from, requestId, text }: Waiter, refusal: Receipt["refusal"]): void {

@@ -4,7 +4,7 @@ import { validateValue } from "../../kernel/cib/content.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import type { ServiceRequest } from "../messages.ts";
 
-/** Checked locally, because a coordinator of an older release does not check. */
+/** Checked by the node that receives the request. */
 export function validateAttributeRequest(request: ServiceRequest): string | undefined {
   if (request.request !== "attribute") return undefined;
   const { node, name, value } = request;
@@ -16,7 +16,6 @@ export function validateAttributeRequest(request: ServiceRequest): string | unde
   );
 }
 
-/** A coordinator of an older release would drop the update. */
 export function validateAttributeName(name: string): string | undefined {
   return validateLength("an attribute", name);
 }

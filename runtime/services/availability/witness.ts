@@ -1,14 +1,13 @@
 // Turns what a node observes into marks of the availability record. Only a change yields one, so an idle cluster writes
 // nothing.
 //
-// Each node speaks for its own instances. The member with the lowest id that keeps the record also speaks for members
-// of earlier releases, for remote nodes, and for the configuration.
+// Each node speaks for its own instances. The member with the lowest id also speaks for remote nodes, and for the
+// configuration.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { REMOTE_AGENT } from "../../model/agent-names.ts";
 import { instanceKey, MAX_ADDRESSES, type Mark, type MarkOf } from "../../model/availability/marks.ts";
 import type { Replayer } from "../../model/availability/replayer.ts";
@@ -18,12 +17,10 @@ import { lastWritten } from "../../model/cib/moment.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { followersOfClone } from "../../model/dependencies.ts";
-import { historiesOf } from "../../model/history/entries.ts";
 import { isAddressAgent } from "../../model/preflight/suppliers.ts";
 import { REPORT_PREFIX, readReport } from "../../model/records/resource-report.ts";
 import { Configured } from "../../model/status/configured.ts";
 import { runToCompletion } from "../../model/steps.ts";
-import { nodeState } from "../attributes/edits.ts";
 import type { FenceRecord } from "../fencer/types.ts";
 import type { ClusterEvent } from "../messages.ts";
 import type { OperationResult } from "../operation.ts";
@@ -71,8 +68,6 @@ export class Witness {
   readonly #blocked = new Map<string, string>();
   /** The virtual IPs that serve nobody, with the failed instance of a clone behind each. */
   readonly #failedBackends = new Map<Instance, string>();
-  /** The histories of older members that have been read. */
-  readonly #read = new WeakSet<Element>();
   /** What served at the start. Reading the record for each first result would delay the start of many resources. */
   readonly #initial: ReadonlySet<string>;
   #state: ClusterState;
@@ -102,7 +97,7 @@ export class Witness {
     if (ofMembers.some(({ kind }) => kind === "joined"))
       this.#triggers.set({ epochMs, isPlanned: true, text: "the return of a node" });
     const ofFences = this.#members.fencesChanged(fencingHistory);
-    return [...this.#withGuests(ofMembers), ...ofFences, ...this.#olderMembers(epochMs), ...this.#remoteNodes(epochMs)];
+    return [...this.#withGuests(ofMembers), ...ofFences, ...this.#remoteNodes(epochMs)];
   }
 
   /** Of this node. A result that is sent again counts once. */
@@ -168,9 +163,8 @@ export class Witness {
     this.#forgetDeleted();
 
     // The others have counted a member as lost, and its services have run on.
-    const spokenFor = new Set([this.#config.name, ...this.#olderIds().map(this.#config.nameOf)]);
     const found = [...this.#instances.values()]
-      .filter(({ resource, node, serves }) => serves && spokenFor.has(node) && !record.serves(resource, node))
+      .filter(({ resource, node, serves }) => serves && node === this.#config.name && !record.serves(resource, node))
       .filter(({ node }) => record.lostEpochMs(node) < epochMs)
       .map((instance) => this.#up(instance, epochMs, { isFound: true }));
 
@@ -186,31 +180,8 @@ export class Witness {
 
   get #isSpeaker(): boolean {
     const { standing } = this.#state;
-    const ids = standing?.view.members
-      .filter(({ featureLevel }) => featureLevel >= FEATURES.availabilityRecord)
-      .map(({ id }) => id);
+    const ids = standing?.view.members.map(({ id }) => id);
     return standing?.established === true && Math.min(...(ids ?? [])) === this.#config.self;
-  }
-
-  /** The members that this node speaks for. */
-  #olderIds(): NodeId[] {
-    const older =
-      this.#state.standing?.view.members.filter(({ featureLevel }) => featureLevel < FEATURES.availabilityRecord) ?? [];
-    return older.length > 0 && this.#isSpeaker ? older.map(({ id }) => id) : [];
-  }
-
-  #olderMembers(epochMs: number): Mark[] {
-    const spokenFor = this.#olderIds().map((id) => ({ id, node: this.#config.nameOf(id) }));
-    if (spokenFor.length === 0) return [];
-    // What a node ran is forgotten when it is lost.
-    const { cib } = this.#state;
-    this.#forget((node) => !remoteNodes(cib).has(node) && !spokenFor.some((one) => one.node === node));
-
-    return spokenFor.flatMap(({ id, node }) => {
-      const unread = historiesOf(nodeState(cib, `${id}`)).filter((history) => !this.#read.has(history));
-      for (const history of unread) this.#read.add(history);
-      return this.#readHistories(unread, node, epochMs);
-    });
   }
 
   #remoteNodes(epochMs: number): Mark[] {

@@ -245,7 +245,6 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       incarnationOf: (id) => (typeof id === "string" ? sessionEpoch(id, context) : this.#incarnationOf(id)),
       isFencingRemote: (name) => this.#fences.isFencingRemote(name),
       send: (to, order) => sendOrder(to, order, context),
-      featureLevelOf: (id) => quorumState.view.members.find((member) => member.id === id)?.featureLevel ?? 0,
       replan: (reason) => this.#planning.atOnce(reason),
       onResult: (result, isFault, before) => this.#recovery.result(result, isFault, before, context),
       onLoss: (node, before) => this.#recovery.nodeLost(node, before, context),
@@ -420,8 +419,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   #advance(isTick: boolean): void {
     this.#withContext((context) => {
-      // A coordinator of an earlier release did not record its own leave, and loses its attributes when it is marked
-      // down.
+      // First, because a node loses its attributes when it is marked down.
       recordKeptStates(context);
       this.#syncNodeStates(context);
       recordStoppedNodes(context);

@@ -91,8 +91,6 @@ export interface ControllerContext {
   isFencingRemote(name: string): boolean;
   /** To the node's executor. That of a remote node runs on its owner. */
   send(to: NodeKey, order: ExecutorOrder): void;
-  /** 0 unless the node is a member. */
-  featureLevelOf(id: NodeId): number;
   replan(reason: string): void;
   /** A result has been written. `before`: the CIB without it. */
   onResult(result: OperationResult, isFault: boolean, before: Element): void;

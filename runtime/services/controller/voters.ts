@@ -13,7 +13,6 @@ import { childNamed, childrenNamed, type Element } from "../../kernel/cib/elemen
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit, CibPath, PathStep, QuorumState } from "../../kernel/messages.ts";
 import { memoize } from "../../kernel/objects.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { isUnfenced } from "../../model/cib/unfenced-mode.ts";
 import { foundingActivations } from "../../model/records/activation.ts";
 import { type ControllerConfig, type ControllerContext, nodeName } from "./effects.ts";
@@ -169,8 +168,6 @@ export function reconcileVoters(
   const present = quorumState.view.members.map((member) => member.id);
   const next = nextVoters(committed, wanted.votes, present, wanted.expectedVotes(committedCib));
   const step = stepTowards(committed, next, pair, wanted.twoNode === true || isUnfenced(committedCib));
-  const hasOlderMember = quorumState.view.members.some(({ featureLevel }) => featureLevel < FEATURES.twoNodeGrowth);
-  if (step.pair !== undefined && hasOlderMember) return;
 
   const edits = [...(step.pair === pair ? [] : [pairEdit(step.pair)]), ...(step.votes ? [votersEdit(step.votes)] : [])];
   if (edits.length > 0) context.writer.write(edits);

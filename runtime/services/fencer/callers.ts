@@ -1,9 +1,9 @@
 // Selects the member that calls a fence device, and routes calls to it.
 
 import type { Departure, Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import { FEATURES } from "../../kernel/release.ts";
+import type { NodeIncarnation } from "../../kernel/messages.ts";
 import type { DeviceCall } from "../calls.ts";
-import type { FencerConfig, FencerEffect, Member } from "./contract.ts";
+import type { FencerConfig, FencerEffect } from "./contract.ts";
 import type { FenceDevice } from "./device.ts";
 import { canFence, deviceOn } from "./devices.ts";
 import { isResponsible } from "./storage-fencing.ts";
@@ -25,7 +25,7 @@ export class Callers {
   readonly #config: FencerConfig;
   readonly #emit: (effect: FencerEffect) => void;
   /** Sorted by id. */
-  #members: ReadonlyMap<NodeId, Member> = new Map();
+  #members: ReadonlyMap<NodeId, NodeIncarnation> = new Map();
   readonly #lastIncarnations = new Map<NodeId, Incarnation>();
   #departures: readonly Departure[] = [];
 
@@ -34,11 +34,11 @@ export class Callers {
     this.#emit = emit;
   }
 
-  get members(): readonly Member[] {
+  get members(): readonly NodeIncarnation[] {
     return [...this.#members.values()];
   }
 
-  setMembers(members: readonly Member[], departures: readonly Departure[]): void {
+  setMembers(members: readonly NodeIncarnation[], departures: readonly Departure[]): void {
     this.#members = new Map(members.toSorted((a, b) => a.id - b.id).map((member) => [member.id, member]));
     this.#departures = departures;
     for (const { id, incarnation } of [...members, ...departures])
@@ -53,7 +53,7 @@ export class Callers {
     return this.#config.nodes.find((node) => node.id === id)?.name ?? `${id}`;
   }
 
-  memberNamed(name: string): Member | undefined {
+  memberNamed(name: string): NodeIncarnation | undefined {
     return this.#members.get(this.idOf(name) ?? 0);
   }
 
@@ -64,13 +64,6 @@ export class Callers {
   /** The latest incarnation seen, or 0. */
   lastIncarnationOf(name: string): Incarnation {
     return this.#lastIncarnations.get(this.idOf(name) ?? 0) ?? 0;
-  }
-
-  /** True if the member's release reports no device timing, and would drop the newer messages. */
-  isOutdated(id: NodeId): boolean {
-    return (
-      id !== this.#config.self && (this.#members.get(id)?.featureLevel ?? FEATURES.fenceDetails) < FEATURES.fenceDetails
-    );
   }
 
   /** This node if it may call the device, otherwise the first member that may. */
@@ -91,9 +84,8 @@ export class Callers {
     return this.#members.get(node)?.incarnation !== incarnation;
   }
 
-  /** On an outdated node, the call runs until its deadline. */
   abort({ node, id }: PendingCall, why: string): void {
     if (node === this.#config.self) this.#emit({ type: "plugin-abort", kind: "fence-device", node, id, why });
-    else if (!this.isOutdated(node)) this.#emit({ type: "send", to: node, message: { type: "device-abort", id, why } });
+    else this.#emit({ type: "send", to: node, message: { type: "device-abort", id, why } });
   }
 }

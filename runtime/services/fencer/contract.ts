@@ -20,9 +20,6 @@ export interface FencerConfig {
   readonly raceDelays?: (cib: Element) => RaceDelays | undefined;
 }
 
-/** Without a feature level, it has this node's. */
-export type Member = NodeIncarnation & { readonly featureLevel?: number };
-
 export interface Established {
   readonly type: "established";
   readonly coordinator: NodeId;
@@ -33,7 +30,7 @@ export type FencerInput =
   | Tick
   | ({ readonly type: "fence" } & FenceOrder)
   | { readonly type: "cib"; readonly cib: Element; readonly moment?: Moment }
-  | { readonly type: "members"; readonly members: readonly Member[]; readonly gone?: readonly Departure[] }
+  | { readonly type: "members"; readonly members: readonly NodeIncarnation[]; readonly gone?: readonly Departure[] }
   | Established
   /** The network thread's verdict on an incarnation that was read as off. */
   | { readonly type: "watched"; readonly node: NodeId; readonly incarnation: Incarnation; readonly heard: boolean }

@@ -158,16 +158,11 @@ export function switchesOnAgain({ type, settings, cutsOff }: FenceDevice, action
   return mapped === "reboot" || (action === "reboot" && mapped !== "off" && mapped !== "on");
 }
 
-/** Assumed if the caller cannot report the device's timing: that of a power outlet. */
-const CAUTIOUS_TIMING: OffTiming = { settleMs: 2_000, minOffMs: 5_000 };
-
 /** The declared timing, unless the resource overrides it. */
-export function offTiming(device: FenceDevice, declared: OffTiming | "unknown" | undefined): OffTiming {
-  const switchesPower = !device.cutsOff && device.type !== WATCHDOG;
-  const preset = declared !== "unknown" ? declared : switchesPower ? CAUTIOUS_TIMING : undefined;
+export function offTiming(device: FenceDevice, declared: OffTiming | undefined): OffTiming {
   return {
-    settleMs: durationMs(device.settings["pcmk_settle_time"]) ?? preset?.settleMs ?? 0,
-    minOffMs: durationMs(device.settings["pcmk_min_off_time"]) ?? preset?.minOffMs ?? 0,
+    settleMs: durationMs(device.settings["pcmk_settle_time"]) ?? declared?.settleMs ?? 0,
+    minOffMs: durationMs(device.settings["pcmk_min_off_time"]) ?? declared?.minOffMs ?? 0,
   };
 }
 

@@ -10,7 +10,6 @@ import type { Incarnation, NodeId, View } from "../../kernel/membership/view.ts"
 import type { QuorumState } from "../../kernel/messages.ts";
 import { effectiveQuorum } from "../../kernel/quorum/effective.ts";
 import type { QuorumConfig } from "../../kernel/quorum/types.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { runsMoreServices } from "../even-split.ts";
 import { readDevices } from "./devices.ts";
@@ -89,10 +88,8 @@ function turnMs(detectionTimeoutMs: number): number {
 }
 
 function swapGoalMs(cib: Element, { members: [lower, higher] }: View, detectionTimeoutMs: number): number {
-  if (lower === undefined || higher === undefined || lower.featureLevel < FEATURES.swappedFenceTurns) return 0;
-  if (!runsMoreServices(cib, [higher], [lower])) return 0;
-  // The first step needs nothing of the higher id.
-  return higher.featureLevel < FEATURES.swappedFenceTurns ? 1 : 2 * turnMs(detectionTimeoutMs);
+  if (lower === undefined || higher === undefined) return 0;
+  return runsMoreServices(cib, [higher], [lower]) ? 2 * turnMs(detectionTimeoutMs) : 0;
 }
 
 /** The nodes can have the same turn only if their progress differs by a whole turn. */

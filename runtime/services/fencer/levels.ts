@@ -33,7 +33,6 @@ export function usableLevels(
     level.map((task) => ({ ...task, device: asCalled(task.device) })),
   );
   const all = action === "on" ? found.map(withPower).filter((level) => level.length > 0) : found;
-  // A refused agent is excluded here too, because a node of an earlier release would run it.
   const whyUnusable = (level: readonly Task[]): string | undefined =>
     level.map(({ device }) => agentRefusal(device.type)).find((text) => text !== undefined) ?? trust.objection(level);
   const levels = all.filter((level) => whyUnusable(level) === undefined);

@@ -88,8 +88,7 @@ export class FencerPeers {
   /** An operator may have confirmed them in another partition. */
   #sendConfirmations(to: NodeId, all: readonly FenceRecord[]): void {
     const records = all.filter(({ cause }) => cause?.code === "confirmed");
-    if (records.length > 0 && !this.#callers.isOutdated(to))
-      this.#emit({ type: "send", to, message: { type: "fence-records", records } });
+    if (records.length > 0) this.#emit({ type: "send", to, message: { type: "fence-records", records } });
   }
 
   /** Forwards records that were new to this node. */
@@ -101,12 +100,10 @@ export class FencerPeers {
     this.#received = { from, report, atMs: nowMs };
   }
 
-  sendRecords(all: readonly FenceRecord[]): void {
-    if (all.length === 0) return;
-    for (const to of this.#others) {
-      const records = this.#callers.isOutdated(to) ? all.map(({ cause: _cause, ...record }) => record) : [...all];
-      this.#emit({ type: "send", to, message: { type: "fence-records", records } });
-    }
+  sendRecords(records: readonly FenceRecord[]): void {
+    if (records.length === 0) return;
+    for (const to of this.#others)
+      this.#emit({ type: "send", to, message: { type: "fence-records", records: [...records] } });
   }
 
   /** Reports changes to the members and the host, after each step. */
@@ -127,10 +124,7 @@ export class FencerPeers {
     if (!this.#isCoordinator || key === this.#reported) return;
     this.#reported = key;
     this.#hasReported = true;
-    for (const to of this.#others) {
-      if (!this.#callers.isOutdated(to))
-        this.#emit({ type: "send", to, message: { type: "fences-under-way", ...report } });
-    }
+    for (const to of this.#others) this.#emit({ type: "send", to, message: { type: "fences-under-way", ...report } });
   }
 
   #reportToHost(all: FencesUnderWay["uses"]): void {

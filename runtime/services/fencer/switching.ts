@@ -118,7 +118,7 @@ export class Switching {
     if (this.#call?.id !== id || this.#call.node !== by) return;
     this.#call = undefined;
     if (this.#verb === "setPower") this.#onSwitched(outcome, nowMs);
-    else this.#onReading(outcome, by, nowMs);
+    else this.#onReading(outcome, nowMs);
   }
 
   #start(verb: "setPower" | "power", nowMs: number): void {
@@ -168,11 +168,10 @@ export class Switching {
     this.#start("power", nowMs);
   }
 
-  #onReading(outcome: DeviceOutcome, by: NodeId, nowMs: number): void {
+  #onReading(outcome: DeviceOutcome, nowMs: number): void {
     const { device, want, attempts } = this.order;
     if (outcome.outcome === "power" && outcome.power === want) {
-      const declared = this.#callers.isOutdated(by) ? "unknown" : outcome.timing;
-      this.result = { ok: true, timing: offTiming(device, declared) };
+      this.result = { ok: true, timing: offTiming(device, outcome.timing) };
       return;
     }
     if (outcome.outcome === "power" && outcome.power !== "unknown" && attempts === 0) {

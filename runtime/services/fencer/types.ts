@@ -40,7 +40,6 @@ export interface FenceRecord {
   readonly durationMs?: number;
   /** The cause, or the reason for the failure. */
   readonly text?: string;
-  /** Only sent to members of level 5. */
   readonly cause?: Cause;
 }
 
@@ -88,7 +87,7 @@ export interface FencesUnderWay {
   readonly powerOns: readonly PendingPowerOn[];
 }
 
-/** Messages between fencers. All but `fence-records` go only to members of level 5. */
+/** Messages between fencers. */
 export type FencerMessage =
   /** From the coordinator: new records, or all of them in a new view. To it: a member's confirmations. */
   | { readonly type: "fence-records"; readonly records: readonly FenceRecord[] }

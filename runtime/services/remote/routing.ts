@@ -2,7 +2,6 @@
 
 import { sanitizeValue } from "../../kernel/cib/content.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import type { AttributesInput } from "../attributes/attributes.ts";
 import type { ComponentInput, RouterDeps } from "../component-inputs.ts";
 import { splitOperationList } from "../controller/transition/operation-lists.ts";
@@ -39,7 +38,7 @@ export function routeConnectionsEffect(effect: ConnectionsEffect, deps: RoutingD
     case "operations-under-way": {
       const { type, session, operations } = effect;
       const list = { type, viewNumber: deps.standing?.view.id.number ?? 0, session, operations };
-      for (const message of splitOperationList(list, FEATURES.remoteNodes)) sendToCoordinator(message, deps);
+      for (const message of splitOperationList(list)) sendToCoordinator(message, deps);
       break;
     }
     default:
@@ -47,9 +46,7 @@ export function routeConnectionsEffect(effect: ConnectionsEffect, deps: RoutingD
   }
 }
 
-/** Without a coordinator that understands it, the session repeats it in the next view. */
+/** Without a coordinator, the session repeats it in the next view. */
 function sendToCoordinator(message: ServiceMessage, { standing, send }: RoutingDeps): void {
-  const coordinator = standing?.view.members.find(({ id }) => id === standing.coordinator);
-  if (standing?.established === true && coordinator !== undefined && coordinator.featureLevel >= FEATURES.remoteNodes)
-    send(coordinator.id, message);
+  if (standing?.established === true) send(standing.coordinator, message);
 }

@@ -117,13 +117,7 @@ export type RosterOrder =
   | { readonly order: "write-nodes"; readonly entries: readonly NodeId[]; readonly nodes: NodeList }
   | { readonly order: "key"; readonly step: "use" | "forget" | "drop"; readonly fingerprint: string }
   | { readonly order: "notify-removed"; readonly node: NodeId; readonly version?: number }
-  /** `toOlder`: also to earlier releases, which write the list to their file unchecked. */
-  | {
-      readonly order: "announce";
-      readonly announcement: Announcement;
-      readonly to: readonly NodeId[];
-      readonly toOlder: boolean;
-    };
+  | { readonly order: "announce"; readonly announcement: Announcement; readonly to: readonly NodeId[] };
 
 export type RosterHostInput = { readonly type: "roster" } & RosterReport;
 export type RosterHostEffect = { readonly type: "roster" } & RosterOrder;

@@ -1,8 +1,7 @@
 // Decides the next roster or key change on the coordinator, from a command or from the members' files.
 
-import type { NodeId, View } from "../../kernel/membership/view.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { endpointsOf, entryOf, isSameEntry, mergeLists } from "../../model/node-list.ts";
 import {
   isUnderWay,
@@ -24,7 +23,6 @@ export interface DecisionInput {
   readonly roster: Roster | undefined;
   readonly keys: KeyState;
   readonly facts: ClusterFacts;
-  readonly view: View;
   readonly files: ReadonlyMap<NodeId, NodeFiles>;
   readonly twoNode: boolean;
   readonly takesPeers: boolean;
@@ -53,7 +51,6 @@ const PHASE_TEXTS: Readonly<Record<KeyChange["phase"], string>> = {
 export function automaticChange(situation: DecisionInput): Decision | undefined {
   const { roster, keys, facts, files, isKeyOverdue } = situation;
   if (roster === undefined) {
-    if (olderMembers(situation).length > 0) return undefined;
     const first = firstRoster(facts);
     if (!hasVotes(first.nodes)) return undefined;
     return { edits: [rosterEdit(first)], why: "the cluster records its nodes", isRoutine: true };
@@ -71,8 +68,7 @@ export function automaticChange(situation: DecisionInput): Decision | undefined 
 
 export function commandedChange(command: RosterCommand, situation: DecisionInput): Decision | Refusal {
   const { roster, keys, facts } = situation;
-  const older = olderMembers(situation, levelFor(command));
-  if (roster === undefined || older.length > 0) return olderRelease(older);
+  if (roster === undefined) return { refused: "The cluster has not recorded its nodes yet. Try again in a moment." };
   if ("invitation" in command && command.command !== "invite" && command.invitation !== keys.invitation)
     return {
       refused: "This token was revoked by a newer invitation or a new key. Make a new one: systole cluster invite.",
@@ -118,16 +114,6 @@ export function commandedChange(command: RosterCommand, situation: DecisionInput
   }
 }
 
-/** The feature level that all members need for a command. */
-export function levelFor({ command }: RosterCommand): number {
-  return command === "address" || command === "replace" ? FEATURES.liveRosterChanges : FEATURES.roster;
-}
-
-export function olderRelease(names: readonly string[]): Refusal {
-  const what = `${names.join(", ")} ${names.length === 1 ? "runs" : "run"} an earlier release`;
-  return { refused: `${what}, which cannot take part in this change. Upgrade all nodes first.` };
-}
-
 function add(
   command: Extract<RosterCommand, { command: "add" }>,
   roster: Roster,
@@ -140,12 +126,6 @@ function add(
 
   const present = roster.nodes.find((node) => node.name === name);
   const refusal = present ? undefined : refuseListChange(situation);
-  const older =
-    situation.twoNode && !present && roster.nodes.length >= 2
-      ? olderMembers(situation, FEATURES.liveRosterChanges)
-      : [];
-  if (older.length > 0) return olderRelease(older);
-
   const next = refusal ?? addNode(roster, command, facts);
   if ("refused" in next) return next;
 
@@ -191,10 +171,6 @@ function refuseEndOfPair(name: string, roster: Roster, { twoNode, facts }: Decis
   const how = `Run "systole maintenance on", so that services keep running. Take it out of both configuration files, restart the nodes one after the other, remove ${name}, and end the maintenance`;
   const instead = `For a new machine in its place, run "systole member replace ${name}" instead`;
   return { refused: `This cluster has "quorum.twoNode", which needs two nodes. ${how}. ${instead}.` };
-}
-
-function olderMembers({ view, nameOf }: DecisionInput, level: number = FEATURES.roster): string[] {
-  return view.members.filter(({ featureLevel }) => featureLevel < level).map(({ id }) => nameOf(id));
 }
 
 function rosterDecision(next: Roster, why: string, situation: DecisionInput): Decision | Refusal {

@@ -36,7 +36,7 @@ export interface ClusterFacts {
   /** Including uncommitted status. */
   readonly cib: Element;
   readonly members: readonly NodeId[];
-  /** The list in each member's file. Members of earlier releases report none. */
+  /** The list in each member's file. */
   readonly files: ReadonlyMap<NodeId, NodeList>;
   readonly expectedVotes: number | undefined;
 }

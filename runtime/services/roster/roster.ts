@@ -7,7 +7,6 @@ import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, QuorumState } from "../../kernel/messages.ts";
 import type { QuorumConfig } from "../../kernel/quorum/types.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { entryOf, isSameList, type NodeList } from "../../model/node-list.ts";
 import { keyStateOf, type Roster, replacementOf, rosterOf } from "../../model/records/roster.ts";
 import type { ClusterEvent, RequestOutcome } from "../messages.ts";
@@ -264,10 +263,8 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     const routes = this.#routes;
     if (last?.view === view && last.files === files && last.routes === routes) return;
     this.#reportedIn = { view, files, routes };
-    const level = view.members.find(({ id }) => id === coordinator)?.featureLevel ?? 0;
-    const report = routes.length > 0 && level >= FEATURES.liveRosterChanges ? { ...files, routes } : files;
-    if (level >= FEATURES.roster)
-      this.#effects.push({ type: "send", to: coordinator, message: { type: "node-files", files: report } });
+    const report = routes.length > 0 ? { ...files, routes } : files;
+    this.#effects.push({ type: "send", to: coordinator, message: { type: "node-files", files: report } });
   }
 
   /**
@@ -289,7 +286,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     this.#announceMs = this.#nowMs + RETRY_MS;
     const to = nodes.map(({ id }) => id).filter((id) => !quorumState.view.members.some((member) => member.id === id));
     const announcement = { version: roster?.version ?? 0, nodes };
-    this.#order({ order: "announce", announcement, to, toOlder: quorumState.primary });
+    this.#order({ order: "announce", announcement, to });
   }
 
   // --- coordinator ---
@@ -309,11 +306,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     this.#learnUntilMs = isLearning ? (this.#learnUntilMs ?? this.#nowMs + LEARN_TIMEOUT_MS) : undefined;
 
     const { view } = quorumState;
-    if (
-      this.#isDecided ||
-      view.members.some(({ id, featureLevel }) => featureLevel >= FEATURES.roster && !this.#files.has(id))
-    )
-      return;
+    if (this.#isDecided || view.members.some(({ id }) => !this.#files.has(id))) return;
 
     this.#isDecided = true;
     const decisionInput = this.#decisionInput(view, host);
@@ -346,7 +339,6 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       roster: this.#roster,
       keys: keyStateOf(this.#cib),
       facts: { cib: workingCib() ?? this.#cib, members, files: lists, expectedVotes },
-      view,
       files,
       twoNode,
       takesPeers,

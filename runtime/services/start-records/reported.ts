@@ -1,6 +1,6 @@
 // Start records in the status. A resource that may run on a node, but has no history there, is listed as a
 // <start_record> in that node's <lrm> until its next result. The coordinator probes it, whatever the configuration
-// says. Earlier releases ignore the element.
+// says.
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
@@ -20,7 +20,7 @@ export function identityIn({ attributes }: Element): ResourceIdentity {
   return { id, class: agentClass, ...given({ provider }), type };
 }
 
-/** The node's records that have no history. An older coordinator leaves a record in place when it writes one. */
+/** The node's records that have no history. */
 export function unobservedOn(cib: Element, nodeId: string): ResourceIdentity[] {
   const lrm = childNamed(nodeState(cib, nodeId), "lrm");
   const histories = childNamed(lrm, "lrm_resources");

@@ -28,11 +28,11 @@ export interface Admitter {
   readonly node: string;
   /** Larger than the mark of each withdrawal that this node has committed before. */
   readonly nextMark: () => [incarnation: number, count: number];
-  /** For a request from a node of an earlier release. */
+  /** For a request that is not dated. */
   readonly epochMs: number;
 }
 
-/** Dates a change of tickets. The edit changes nothing, so a coordinator of an earlier release accepts it too. */
+/** Dates a change of tickets. The edit changes nothing. */
 export function withClientClock(request: ChangeRequest, epochMs: number): ChangeRequest {
   if (!request.edits.some(editsTickets)) return request;
   const clock: CibEdit = {

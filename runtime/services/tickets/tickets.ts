@@ -10,7 +10,6 @@ import { statusOf } from "../../kernel/cib/version.ts";
 import { earliest } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit, QuorumState } from "../../kernel/messages.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { ticketPath } from "../../model/edits/ticket.ts";
 import {
   afterReboot,
@@ -156,9 +155,7 @@ export class Tickets {
     const isOwn = (record: TicketRecord) => own.find(({ id }) => id === record.id);
     const shown = ticketRecords(status, epochMs);
 
-    // A ticket that vanishes without a record was cleaned up under an earlier release.
-    const vanished = earlier.filter(({ id }) => !shown.some((record) => record.id === id));
-    const changed = [...shown.filter((record) => isNews(record, earlier)), ...vanished.map(cleanedUp)];
+    const changed = shown.filter((record) => isNews(record, earlier));
     const kept = own.filter(({ id }) => !changed.some((record) => record.id === id));
     const records = this.#isMerging
       ? mergeRecords([...shown, ...own]).map((record) => limitedTo(shown, record))
@@ -172,12 +169,10 @@ export class Tickets {
     return [{ type: "save-tickets", snapshot: this.#own }, ...events];
   }
 
-  /** A coordinator of an earlier release corrects nothing, so its members do. */
   get #mayCorrect(): boolean {
     const standing = this.#standing;
     if (standing?.established !== true || this.#isMerging || this.#requestId !== undefined) return false;
-    const coordinator = standing.view.members.find(({ id }) => id === standing.coordinator);
-    return standing.coordinator === this.#config.self || (coordinator?.featureLevel ?? 0) < FEATURES.tickets;
+    return standing.coordinator === this.#config.self;
   }
 
   #correct(): TicketsEffect[] {
@@ -201,7 +196,7 @@ export class Tickets {
   }
 }
 
-/** A grant that a coordinator of an earlier release has not taken over must not come back under a later one. */
+/** A grant that the coordinator has not taken over must not come back under a later one. */
 function limitedTo(shown: readonly TicketRecord[], record: TicketRecord): TicketRecord {
   const limit = shown.find(({ id }) => id === record.id);
   if (limit === undefined || limit.permit === "forgotten") return afterReboot(record);
@@ -222,10 +217,6 @@ function withLeaseOf(own: TicketRecord | undefined, record: TicketRecord): Ticke
   )
     return record;
   return { ...record, leaseMs: Math.min(own.leaseMs, record.leaseMs) };
-}
-
-function cleanedUp({ state: _state, leaseMs: _leaseMs, ...record }: TicketRecord): TicketRecord {
-  return { ...record, permit: "revoked" };
 }
 
 function hasExpired({ id, leaseMs, serial }: TicketRecord, earlier: readonly TicketRecord[]): boolean {

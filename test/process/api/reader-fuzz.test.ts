@@ -9,13 +9,12 @@ import { SystoleError } from "../../../runtime/os/errors.ts";
 import { isMethod, isParams } from "../../../runtime/protocol/control/request-line.ts";
 import { API, type ApiMethod } from "../../../runtime/protocol/control/schema.ts";
 import { Cluster, configuration, dummy, pairs, WAIT_MS } from "../../lab/cluster.ts";
-import { IS_SAMPLED } from "../../runs.ts";
 import { extremeValues, largeConfigurations } from "./extreme-values.ts";
 
 /** Far above any bounded step on a busy machine, and far below what one unbounded step takes. */
 const MAIN_SILENCE_MS = 15_000;
 /** For each method that a reader may call. */
-const REQUESTS = IS_SAMPLED ? 20 : 60;
+const REQUESTS = 60;
 const METHODS = Object.keys(API).filter(isMethod);
 const REFUSALS = ["not-found", "request-too-large"];
 

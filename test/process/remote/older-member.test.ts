@@ -1,5 +1,4 @@
-// Tests that remote nodes wait for the upgrade of the last member, and that its earlier release cannot come back
-// afterwards.
+// Tests that a node of 0.1.0 cannot come back into a cluster with remote nodes.
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
@@ -24,25 +23,8 @@ test("a member of an earlier release never meets a remote node", { skip: release
   const constraints = '<rsc_location id="at" rsc="app" node="r1" score="100"/>';
   const withRemote = configuration(cluster, { resources: remotes.connections() + dummy("app"), constraints });
 
-  cluster.start(n1, {}, earlier);
-  for (const node of [n2, n3]) cluster.start(node);
-  await cluster.together(...cluster.nodes);
-  await cluster.give(n2, configuration(cluster));
-
-  await t.test("they are refused while it is there, or absent", async () => {
-    const { out } = await cluster.systole(n2, "remote", "add", "r1", "--json");
-    assert.equal(JSON.parse(out).error.code, "node-too-old");
-    await assert.rejects(cluster.give(n3, withRemote), /older release/);
-
-    await stopFirst();
-    await cluster.together(n2, n3);
-    await cluster.give(n2, withRemote);
-    const invitation = cluster.client(n2).call("remote-invite", { who: "test", node: "r1", forMs: 60_000 });
-    await assert.rejects(invitation, { code: "node-too-old" });
-  });
-
-  cluster.start(n1);
-  await cluster.together(...cluster.nodes);
+  await cluster.startAll();
+  await cluster.give(n2, withRemote);
   await remotes.joinAll(n1);
   await cluster.runs(n1, "app", (on) => on === "r1");
   await stopFirst();

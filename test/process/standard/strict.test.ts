@@ -1,12 +1,10 @@
 // What `strict` changes, and what a plugin gets on a node of the release before.
 
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { level6Features } from "../../../runtime/client/plugins/compatibility.ts";
-import { bundlePackage, openPackage } from "../../../runtime/plugin-host/bundling.ts";
 import { listen, sandboxed, scratchDirectory } from "./sandboxed.ts";
 
 const path = scratchDirectory();
@@ -100,28 +98,4 @@ test("every template of a plugin is strict", () => {
 
   assert.ok(plugins.length > 0);
   for (const { file, text } of plugins) assert.match(text, /^ {2}strict: true,$/m, file);
-});
-
-test("the check for older nodes finds what a plugin uses of this release, and not what the standard APIs name", async () => {
-  const featuresOf = async (code: string): Promise<string[]> => {
-    const file = join(path, "uses.ts");
-    writeFileSync(
-      file,
-      `import fs, { chown, stat } from "node:fs/promises"; import net from "node:net"; export default async () => ${code};`,
-    );
-    const { bytes } = await bundlePackage(await openPackage(file, path));
-    return level6Features({ permissions: PERMISSIONS }, bytes);
-  };
-
-  assert.deepEqual(await featuresOf('[fs.writeFile("/a", ""), (await stat("/a")).size, net.connect(1)]'), []);
-  assert.deepEqual(
-    await featuresOf(
-      '[chown("/a", 1, 1), (await stat("/a")).dev, fs.writeFile("/a", "", { flush: true }), net.connect({ localAddress: "" })]',
-    ),
-    [".chown", ".dev", ".flush", ".localAddress"],
-  );
-
-  assert.deepEqual(await featuresOf('(ctx) => [ctx.run("a", []), ctx.fetch("b", { timeoutMs: 1 })]'), []);
-  assert.deepEqual(await featuresOf('(ctx) => ctx.run("a", [], { timeoutMs: 1 })'), [".timeoutMs"]);
-  assert.deepEqual(await featuresOf('({ run }) => run("a", [], { timeoutMs: 1 })'), [".timeoutMs"]);
 });

@@ -3,14 +3,10 @@
 
 import { isSameList } from "../../../runtime/model/node-list.ts";
 import { pendingRosterChanges, rosterOf } from "../../../runtime/model/records/roster.ts";
-import { lacksRoster } from "../dials.ts";
 import type { Facts } from "../observations.ts";
 
 /** Says what is missing; undefined when nothing is. */
-export function filesMissing({ members, dials }: Facts): string | undefined {
-  // A roster is made while all such nodes are away, and falls behind once one of them coordinates.
-  if (members.some(({ id }) => lacksRoster(dials, id))) return undefined;
-
+export function filesMissing({ members }: Facts): string | undefined {
   const [first] = members;
   const cib = first?.life?.cib;
   const roster = cib && rosterOf(cib);

@@ -9,7 +9,6 @@ import { filesMissing } from "../checkers/files.ts";
 import { remotesMissing } from "../checkers/remotes.ts";
 import { membersMissing } from "../checkers/whole.ts";
 import { workMissing } from "../checkers/work.ts";
-import { isOlderRelease } from "../dials.ts";
 import type { Layer } from "../layer.ts";
 import type { Facts } from "../observations.ts";
 import { kernelConfig } from "./kernel.ts";
@@ -37,7 +36,7 @@ export const allLayers: Layer = {
       random: () => random.fraction(),
       detectionTimeoutMs: world.dials.detectionTimeoutMs,
       boot: computer.boot,
-      recorded: isOlderRelease(world.dials, computer.id) ? [] : computer.recorded,
+      recorded: world.dials.lacksStartRecords ? [] : computer.recorded,
       tickets: computer.tickets,
       runId: `00000000-0000-4000-8000-${life}`,
       epochMs: computer.clock.epochMs(world.nowMs),

@@ -1,6 +1,5 @@
 // Agents on several nodes count in one transient attribute at the same time.
 
-import { FEATURES } from "../../../runtime/kernel/release.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
 import type { Computer } from "../computer.ts";
 import type { World } from "../world.ts";
@@ -42,5 +41,5 @@ export function* countAttribute(world: World, random: Random): Script {
 function countingIncarnation(writer: Computer, owner: Computer): number | undefined {
   const standing = writer.life?.standing;
   const member = standing?.established ? standing.view.members.find(({ id }) => id === owner.id) : undefined;
-  return member !== undefined && member.featureLevel >= FEATURES.attributeRequests ? member.incarnation : undefined;
+  return member?.incarnation;
 }

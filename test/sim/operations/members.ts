@@ -6,20 +6,13 @@ import { committedVoters } from "../../../runtime/services/controller/voters.ts"
 import type { RosterCommand } from "../../../runtime/services/roster/contract.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
 import type { Computer } from "../computer.ts";
-import { lacksRoster } from "../dials.ts";
 import { entryFor } from "../settings.ts";
 import { isTwoNode } from "../setups.ts";
 import type { World } from "../world.ts";
 import { isPrimary, newestCib, request, type Script, startNodes, stopNode, until } from "./script.ts";
 
-function membersWithoutRoster({ members, dials }: World): Computer[] {
-  return members.filter(({ id }) => lacksRoster(dials, id));
-}
-
 function* command(world: World, random: Random, asked: RosterCommand, via?: Computer): Script {
   if (!(yield* until(world, () => world.members.some(isPrimary)))) return false;
-  // The manual has such a node upgraded before it returns, which is not simulated. Beside one, the command is refused.
-  if (!membersWithoutRoster(world).every(isPrimary)) return false;
 
   const node = via ?? random.pick(world.members.filter(isPrimary));
   return yield* request(world, node, (id) => ({ id, request: "roster", who: "operator", command: asked }));
@@ -200,8 +193,6 @@ export function* replaceMember(world: World, random: Random): Script {
 /** The only way with a cluster engine: the files of all nodes are edited, and the nodes restart one after the other. */
 export function* editMembers(world: World, random: Random): Script {
   if (isTwoNode(world.dials.setup) || world.roster === undefined) return false;
-  // The world takes its members from the roster, which a coordinator of such a release would not update.
-  if (membersWithoutRoster(world).length > 0) return false;
   if (world.members.some(({ settings }) => settings.file === undefined || settings.isEdited)) return false;
   // With waitForAll, a restart of all nodes before its vote is gone would wait for it, as that option promises.
   const gone = random.chance(0.5) && world.dials.arbiter?.waitForAll !== true ? spareMember(world, random) : undefined;

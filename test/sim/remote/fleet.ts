@@ -152,7 +152,7 @@ function serviceOn(node: string): string {
 }
 
 function quietDials(random: Random, remotes: RemoteDials): Dials {
-  const { featureLevels: _older, alerts: _alerts, ...dials } = withoutFaults(drawDials(random, MEMBERS));
+  const { alerts: _alerts, ...dials } = withoutFaults(drawDials(random, MEMBERS));
   return {
     ...dials,
     remotes,

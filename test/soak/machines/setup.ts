@@ -3,6 +3,7 @@
 
 import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { PREVIOUS_RELEASE } from "../../../runtime/kernel/release.ts";
 import { createKeyFile } from "../../../runtime/node/config/key.ts";
 import { releaseVersion } from "../../../runtime/os/version.ts";
 import { LATEST_RELEASE } from "../../releases.ts";
@@ -36,7 +37,8 @@ export async function offerPackage(lab: Lab, kind: "build" | "release", source: 
   const file = join(directory, "systole.deb");
   mkdirSync(directory, { recursive: true });
   if (ready === undefined) {
-    const version = kind === "release" ? `0.1.0~${LATEST_RELEASE}` : `${releaseVersion()}+soak${Date.now()}`;
+    const version =
+      kind === "release" ? `${PREVIOUS_RELEASE}~${LATEST_RELEASE}` : `${releaseVersion()}+soak${Date.now()}`;
     await execute("npm", ["run", "package", "--", "--quick", "--version", version, "--folder", directory], "", source);
     renameSync(join(directory, `systole_${version}_amd64.deb`), file);
     if (kind === "build") {

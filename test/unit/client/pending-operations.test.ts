@@ -84,7 +84,6 @@ test("a wait that loses its node says that the change is committed", async (t) =
 
 test("the pending operations are incomplete while a member is silent, or has a later CIB", async () => {
   const cluster = new FaultyCluster("");
-  cluster.featureLevel = 5;
   cluster.view([1, 2]);
   const { standing } = cluster.node(1).machine;
   const cib = element("cib", { admin_epoch: "0", epoch: "1", num_updates: "5" });

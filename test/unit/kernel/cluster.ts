@@ -19,6 +19,7 @@ import type {
   StoreRecord,
 } from "../../../runtime/kernel/messages.ts";
 import type { QuorumConfig } from "../../../runtime/kernel/quorum/types.ts";
+import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 
 export const EMPTY: LogPosition = {
   primaryNumber: 0,
@@ -85,8 +86,6 @@ export interface FakeNode {
 
 export interface ClusterOptions {
   readonly nodes: number;
-  /** Of all nodes; 1 if absent. */
-  readonly featureLevel?: number;
   readonly quorum?: Partial<QuorumConfig>;
   readonly random?: () => number;
   readonly persistMs?: (node: NodeId) => number;
@@ -215,7 +214,7 @@ export class Cluster {
       .sort((a, b) => a - b)
       .map((id) => {
         const { kernel, incarnation } = this.node(id);
-        return { id, incarnation, featureLevel: this.#options.featureLevel ?? 1, ...kernel.chain };
+        return { id, incarnation, featureLevel: FEATURE_LEVEL, ...kernel.chain };
       });
     const view: View = {
       id: { number: this.#viewNumber, proposer: members[0]?.id ?? 0 },

@@ -58,7 +58,7 @@ test("two names are swapped in one file: its node leaves before it takes part, a
   }
 });
 
-test("nodes of feature level 1 report only their own name, which is compared", () => {
+test("nodes without a list report only their own name, which is compared", () => {
   const withoutList = (message: KernelMessage): KernelMessage => {
     if (message.type !== "state" || message.nodeState === undefined) return message;
     const { id, uname } = message.nodeState.attributes;

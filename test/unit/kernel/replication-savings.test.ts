@@ -9,8 +9,8 @@ import type { CibVersion } from "../../../runtime/kernel/messages.ts";
 import { Cluster, property } from "./cluster.ts";
 
 /** How many entries a member writes at a time, when ten changes come at once. */
-function writesAt(featureLevel: number): number[] {
-  const cluster = new Cluster({ nodes: 3, featureLevel });
+function writeSizes(): number[] {
+  const cluster = new Cluster({ nodes: 3 });
   cluster.view([1, 2, 3]);
   cluster.run(20);
   const writes: number[] = [];
@@ -24,8 +24,7 @@ function writesAt(featureLevel: number): number[] {
 }
 
 test("the first change is sent at once, and the following ones are batched", () => {
-  assert.deepEqual(writesAt(4), [1, 9]);
-  assert.deepEqual(writesAt(3), [1, 1, 8], "an earlier release is not told that more follows");
+  assert.deepEqual(writeSizes(), [1, 9]);
 });
 
 test("the oldest completed request is evicted from the recent requests", () => {
@@ -37,10 +36,10 @@ test("the oldest completed request is evicted from the recent requests", () => {
 const ofThird = (text: string): Element => element("node_state", { id: "3" }, [element("lrm", { text })]);
 
 /** Node 3 has a history that is in the status. Records the nodes to which it then sends a history. */
-function withHistory(featureLevel: number) {
+function withHistory() {
   const mergeNodeState = (recorded: Element, own: Element) =>
     sameElements(recorded.children, own.children) ? recorded : own;
-  const cluster = new Cluster({ nodes: 3, featureLevel, config: { mergeNodeState } });
+  const cluster = new Cluster({ nodes: 3, config: { mergeNodeState } });
   const form = (...ids: number[]): void => {
     cluster.view(ids);
     cluster.run(20);
@@ -62,30 +61,28 @@ function withHistory(featureLevel: number) {
   return { cluster, form, told: receivers, history, forget };
 }
 
-test("a history that is in the status is sent only to an earlier release", () => {
-  for (const featureLevel of [3, 4]) {
-    const { form, told: receivers, history } = withHistory(featureLevel);
-    form(2, 3);
-    assert.deepEqual([receivers, history()], [featureLevel === 4 ? [] : [2], "old"]);
-  }
+test("a history that is in the status is not sent", () => {
+  const { form, told: receivers, history } = withHistory();
+  form(2, 3);
+  assert.deepEqual([receivers, history()], [[], "old"]);
 });
 
 test("a history with something new goes to the coordinator alone", () => {
-  const { cluster, form, told: receivers, history } = withHistory(4);
+  const { cluster, form, told: receivers, history } = withHistory();
   cluster.input(3, { type: "node-state", element: ofThird("new") });
   form(1, 2, 3);
   assert.deepEqual([receivers, history()], [[1], "new"]);
 });
 
 test("the coordinator asks for the history when the member has missed a change of the status", () => {
-  const { form, told: receivers, history, forget } = withHistory(4);
+  const { form, told: receivers, history, forget } = withHistory();
   forget();
   form(1, 2, 3);
   assert.deepEqual([receivers, history()], [[1], "old"]);
 });
 
 test("the coordinator asks for the history when the member was away", () => {
-  const { form, told: receivers, history } = withHistory(4);
+  const { form, told: receivers, history } = withHistory();
   form(1, 2);
   form(1, 2, 3);
   assert.deepEqual([receivers, history()], [[1], "old"]);

@@ -16,7 +16,7 @@ function cibWith(meta, value) {
 }
 
 /** A node in virtual time, whose updates are committed at once. */
-function start({ meta = FOLLOWS, featureLevel = 6 } = {}) {
+function start({ meta = FOLLOWS } = {}) {
   const published: string[] = [];
   const timers = new Set<{ atMs: number; call: () => void }>();
   const listeners = new Set<(network: unknown) => void>();
@@ -39,7 +39,7 @@ function start({ meta = FOLLOWS, featureLevel = 6 } = {}) {
   };
   const host = {
     cib: cibWith(meta, null),
-    standing: { view: { members: [{ featureLevel: 6 }, { featureLevel }] } },
+    standing: { view: { members: [] } },
     attribute(_name, value) {
       published.push(`${nowMs} ${value}`);
       after(0, () => commit(meta, value));
@@ -112,11 +112,9 @@ test("a loss is published again after a rejoin, and withdrawn with the option", 
   assert.equal(listeners.size, 0);
 });
 
-test("nothing is published without the option, or beside a node that would not report its own links", () => {
-  for (const options of [{ meta: "" }, { featureLevel: 5 }]) {
-    const { published, runTo, toggle } = start(options);
-    toggle(1_000);
-    runTo(5_000);
-    assert.deepEqual(published, []);
-  }
+test("nothing is published without the option", () => {
+  const { published, runTo, toggle } = start({ meta: "" });
+  toggle(1_000);
+  runTo(5_000);
+  assert.deepEqual(published, []);
 });

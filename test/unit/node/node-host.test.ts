@@ -49,7 +49,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
     },
     alive: () => {},
     refuseBefore: () => {},
-    requireLevel: () => {},
+    surveyed: Promise.resolve(),
     submit: (messages) => void told.push(...messages.map(({ to, bytes }) => `submit ${to} ${bytes.length}`)),
     chain: () => told.push("chain"),
     exclude: (node) => told.push(`exclude ${node}`),

@@ -36,7 +36,7 @@ function cibOf({ resources, constraints = "", properties = "", running = [] }, v
 }
 
 /** A node in virtual time. Each check takes 10 ms, and updates are committed at once. */
-function start(cluster, answer = (_id) => ({ result: "ready", paths: [] }), featureLevel = 6) {
+function start(cluster, answer = (_id) => ({ result: "ready", paths: [] })) {
   const timers = new Set<{ atMs: number; call: () => void }>();
   const node = { checked: [], writes: [], pendingResources: [], idleAgents: [], mostAtOnce: 0, configurationsRead: 0 };
   let [nowMs, atOnce, value] = [0, 0, null];
@@ -52,7 +52,7 @@ function start(cluster, answer = (_id) => ({ result: "ready", paths: [] }), feat
   };
   const host = {
     cib: cibOf(cluster, null),
-    standing: { primary: true, view: { members: [{ featureLevel: 6 }, { featureLevel }] } },
+    standing: { primary: true, view: { members: [] } },
     stopping: false,
     attribute(_name, next) {
       node.writes.push(next);
@@ -261,16 +261,13 @@ test("dependencies count through constraints and groups, in one direction, until
   assert.equal(node.state("app"), "not-ready");
 });
 
-test("nothing is checked in maintenance, or beside an earlier release", async () => {
+test("nothing is checked in maintenance", async () => {
   const node = start({
     resources: primitive("app"),
     properties: `<nvpair id="m" name="maintenance-mode" value="true"/>`,
   });
-  const mixed = start({ resources: primitive("app") }, undefined, 5);
-  for (const one of [node, mixed]) {
-    await one.pass(2 * ROUND_MS + 1_000);
-    assert.deepEqual([one.checked, one.writes, one.state("app")], [[], [], "unknown"]);
-  }
+  await node.pass(2 * ROUND_MS + 1_000);
+  assert.deepEqual([node.checked, node.writes, node.state("app")], [[], [], "unknown"]);
 
   node.change({ properties: "" });
   await node.pass();

@@ -13,8 +13,7 @@ import { dormantSetting } from "../../../runtime/model/records/activation.ts";
 import { restoredSnapshot } from "../../../runtime/model/restore.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { guardChange } from "../../../runtime/services/guard.ts";
-import { Cluster } from "../services/cluster.ts";
-import { type Parts, POWER, sections } from "./configuration.ts";
+import { type Parts, POWER } from "./configuration.ts";
 import { cibOf, FORMED, Machines } from "./machines.ts";
 
 const read = (cib: Element) => propertiesOf(cib, lastWritten(cib));
@@ -85,30 +84,6 @@ test("After the upgrade, the watchdog property arms the watchdogs as before, and
 
   await cluster.change(propertyEdits(cluster.cib, "stonith-watchdog-timeout", "20s"));
   assert.equal(cluster.hosts.length, 1);
-});
-
-test("Nothing is activated while a member runs an older release", () => {
-  for (const [featureLevel, expected] of [
-    [5, "node-too-old"],
-    [6, "done"],
-  ] as const) {
-    const cluster = new Cluster(3, sections({ properties: { ...FORMED, "shutdown-lock": "true" } }));
-    cluster.featureLevel = featureLevel;
-    cluster.start(1, 2, 3);
-    cluster.view([1, 2, 3]);
-    cluster.run(1_000);
-    const outcomeOf = (name: string, value: string) => {
-      const result = propertyEdits(cluster.node(2).machine.cib, name, value);
-      assert.ok("edits" in result);
-      cluster.input(2, { type: "change", request: { id: name, edits: result.edits, who: "test", why: "" } });
-      cluster.run(1_000);
-      const answer = cluster.answers.get(name);
-      return answer?.outcome === "refused" ? answer.code : answer?.outcome;
-    };
-
-    assert.equal(outcomeOf("batch-limit", "3"), "done");
-    assert.deepEqual([outcomeOf("shutdown-lock", "true"), outcomeOf("fencing-action", "OFF")], [expected, expected]);
-  }
 });
 
 test("A restored setting is as active as it was in the backup", () => {

@@ -18,7 +18,6 @@ export class Running extends Cluster {
   /** Nothing has started yet. */
   constructor(parts: Parts, count = 3) {
     super(count, sections(parts));
-    this.featureLevel = 6;
   }
 
   static settled(parts: Parts, count = 3): Running {

@@ -94,13 +94,13 @@ test("every datagram round-trips", () => {
 
 test("a message with any CIB round-trips", () => {
   fc.assert(
-    fc.property(anyElement, counter, fc.constantFrom(3, 4), (tree, number, featureLevel) => {
+    fc.property(anyElement, counter, fc.boolean(), (tree, number, isCbor) => {
       const message: Message = {
         type: "fetched",
         view: { number, proposer: 1 },
         status: tree,
       };
-      const decoded = messages.decode(messages.encode(message, featureLevel));
+      const decoded = messages.decode(isCbor ? encodeCbor(message) : messages.encode(message));
       assert.ok("value" in decoded, JSON.stringify(decoded));
       assert.deepEqual(decoded.value, message);
     }),
@@ -113,20 +113,18 @@ test("the same message for several members is encoded once", () => {
   assert.equal(messages.encode(message), messages.encode(message));
 });
 
-test("JSON is sent only to peers that support it, and bytes are never sent as JSON", () => {
+test("JSON is sent, CBOR is read too, and bytes are never sent as JSON", () => {
   const message: Message = { type: "commit", view: { number: 1, proposer: 1 }, sequence: 4 };
-  assert.deepEqual(JSON.parse(Buffer.from(messages.encode(message, 4)).toString()), message);
-  assert.deepEqual(decodeCbor(messages.encode(message, 3), BOUNDS), { value: message });
+  assert.deepEqual(JSON.parse(Buffer.from(messages.encode(message)).toString()), message);
+  assert.deepEqual(messages.decode(encodeCbor(message)), { value: message });
   const bundle = { type: "bundle-given", sha512: "0".repeat(128), bytes: Uint8Array.of(1, 2) } as const;
-  assert.deepEqual(messages.encode(bundle, 4), encodeCbor(bundle));
+  assert.deepEqual(messages.encode(bundle), encodeCbor(bundle));
 });
 
 test("a CIB that JSON would make too long still arrives", () => {
   const quotes = element("nvpair", { value: '"'.repeat(1024 * 1024) });
   const status = element("status", {}, new Array(32).fill(quotes));
-  assert.ok(
-    "value" in messages.decode(messages.encode({ type: "fetched", view: { number: 1, proposer: 1 }, status }, 4)),
-  );
+  assert.ok("value" in messages.decode(messages.encode({ type: "fetched", view: { number: 1, proposer: 1 }, status })));
 });
 
 test("JSON that is malformed, too deep or not a message is rejected without an exception", () => {

@@ -10,7 +10,6 @@ import { type Job, jobsOf } from "../../runner/jobs.ts";
 import { runPool } from "../../runner/pool.ts";
 import { summarize } from "../../runner/report.ts";
 import { ROOT, SUITES, type Suite, testFiles } from "../../runner/suites.ts";
-import { OUTSIDE_SAMPLE } from "../../runs.ts";
 
 const PASSED = { outcome: "passed", file: "a.test.ts", name: "a", nesting: 0 } as const;
 const CI = { requireAll: true, hasShared: true };
@@ -38,13 +37,6 @@ test("CI may skip what needs ../shared only where there is none, and lists it", 
   assert.equal(alone.ok, true);
   assert.ok(alone.text.includes("../shared/lab"));
   assert.equal(summarize(records, CI).ok, false);
-});
-
-test("CI may skip a row outside the sample, and lists it", () => {
-  const { ok, text } = summarize(withSkip(OUTSIDE_SAMPLE), CI);
-
-  assert.equal(ok, true);
-  assert.ok(text.includes(OUTSIDE_SAMPLE));
 });
 
 test("the pool runs each job once, and only patient ones in the background", async () => {

@@ -6,6 +6,7 @@ import { formatXml } from "../../../runtime/formats/xml.ts";
 import { type DurableLog, snapshotOf } from "../../../runtime/kernel/cib/log.ts";
 import type { Departure, DepartureCause, NodeId, View } from "../../../runtime/kernel/membership/view.ts";
 import type { ChangeOutcome } from "../../../runtime/kernel/messages.ts";
+import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import { afterReboot } from "../../../runtime/model/records/ticket-record.ts";
 import type {
   AgentCall,
@@ -51,7 +52,7 @@ export interface Line {
 export class Cluster implements PluginWorld {
   nowMs = 0;
   /** Of all members in the views from now on. */
-  featureLevel = 2;
+  featureLevel = FEATURE_LEVEL;
   /** From now on, plans are computed in the background and take this long. */
   planMs: number | undefined;
   synchronousPlans = 0;

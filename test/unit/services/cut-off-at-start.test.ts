@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import { CUT_OFF, LAST_BOOT, nodeRecord } from "../../../runtime/model/records/node-records.ts";
 import { Cluster } from "./cluster.ts";
 
@@ -15,7 +14,6 @@ function running(): Cluster {
     3,
     `<crm_config/><nodes/><resources>${scsi}${web}</resources><constraints><rsc_location id="l" rsc="web" node="n3" score="50"/></constraints>`,
   );
-  cluster.featureLevel = FEATURE_LEVEL;
   cluster.devices.set("scsi", "cuts");
   cluster.start(...ALL);
   cluster.view(ALL);
@@ -72,11 +70,6 @@ test("a node is unfenced only when its new boot is committed, so an earlier boot
   assert.deepEqual([...new Set(whenAsked)], ["n3.1"]);
 });
 
-test("with a member of an earlier release, which would not keep the records, there are none", () => {
-  const cluster = running();
-  assert.equal(nodeRecord(cluster.node(1).machine.cib, "3", LAST_BOOT), "n3.0");
-  cluster.featureLevel = 4;
-  cluster.view(ALL);
-  cluster.run(1000);
-  assert.equal(nodeRecord(cluster.node(1).machine.cib, "3", LAST_BOOT), undefined);
+test("the boot of each member is recorded", () => {
+  assert.equal(nodeRecord(running().node(1).machine.cib, "3", LAST_BOOT), "n3.0");
 });

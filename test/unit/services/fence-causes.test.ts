@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import { CAUSE_EXPIRY_MS } from "../../../runtime/services/fencer/causes.ts";
 import type { ServiceRequest } from "../../../runtime/services/messages.ts";
 import { Cluster } from "./cluster.ts";
@@ -11,7 +10,7 @@ const SETTLE_MS = 3_000;
 const ALL = [1, 2, 3];
 
 /** Three nodes, of which these have started; `web` runs on the one named. n1 is the coordinator. */
-function running(home: string, started = ALL, featureLevel = FEATURE_LEVEL): Cluster {
+function running(home: string, started = ALL): Cluster {
   const options = `<cluster_property_set id="o"><nvpair id="a" name="stonith-action" value="off"/></cluster_property_set>`;
   const resources = `<primitive id="power" class="stonith" type="systole:dummy"/><primitive id="web" class="ocf" provider="systole" type="dummy"/>`;
   const alerts = `<alerts><alert id="pager" path="systole:log"/></alerts>`;
@@ -19,7 +18,6 @@ function running(home: string, started = ALL, featureLevel = FEATURE_LEVEL): Clu
     3,
     `<crm_config>${options}</crm_config><nodes/><resources>${resources}</resources><constraints><rsc_location id="l" rsc="web" node="${home}" score="50"/></constraints>${alerts}`,
   );
-  cluster.featureLevel = featureLevel;
   cluster.start(...started);
   cluster.view(started);
   cluster.run(SETTLE_MS);
@@ -137,17 +135,4 @@ test("a fence that failed long ago is not the cause of a later silence", () => {
   cluster.silence(3);
   lose(cluster, 3);
   assertCauses(cluster, 3, ["operator", "silent"]);
-});
-
-test("members of an earlier release get no data that they would drop", () => {
-  const cluster = running("n3", ALL, 4);
-  const sent: string[] = [];
-  cluster.beforeEffect = (_id, effect) => {
-    if (effect.type === "send" && !("view" in effect.message)) sent.push(JSON.stringify(effect.message));
-    return false;
-  };
-  fillDisk(cluster, 3);
-  lose(cluster, 3);
-  assert.equal(cluster.node(2).machine.fencingHistory[0]?.state, "done");
-  assert.doesNotMatch(sent.join(), /node-failing|fences-under-way|"cause"/);
 });

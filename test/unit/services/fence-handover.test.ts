@@ -3,7 +3,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import { Cluster } from "./cluster.ts";
 
 const SETTLE_MS = 3_000;
@@ -15,7 +14,6 @@ function running(stonithAction: string, settings = ""): Cluster {
     3,
     `<crm_config>${options}</crm_config><nodes/><resources>${power}</resources><constraints/>`,
   );
-  cluster.featureLevel = FEATURE_LEVEL;
   cluster.start(1, 2, 3);
   show(cluster, [1, 2, 3]);
   return cluster;

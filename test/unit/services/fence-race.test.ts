@@ -42,6 +42,6 @@ test("with priority-fencing-delay the node with the more important resources is 
   assert.equal(leadOfN1("5"), -15_000);
 });
 
-test("if the priorities are equal, the node with the lower id is first, and not both at once", () => {
-  assert.ok(leadOfN1("0") > SWITCHING_MS);
+test("if the priorities are equal, the node that runs the services is first, and not both at once", () => {
+  assert.ok(leadOfN1("0") < -SWITCHING_MS);
 });

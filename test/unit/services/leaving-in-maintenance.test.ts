@@ -15,14 +15,13 @@ import { Cluster, EPOCH_MS } from "./cluster.ts";
 
 const ALL: readonly NodeId[] = [1, 2, 3];
 
-function started(fencing: boolean, more = "", on = "n2", alerts = "", featureLevel = 2): Cluster {
+function started(fencing: boolean, more = "", on = "n2", alerts = ""): Cluster {
   const pairs = `<nvpair id="o-f" name="stonith-enabled" value="${fencing}"/>${more}`;
   const options = `<crm_config><cluster_property_set id="options">${pairs}</cluster_property_set></crm_config><nodes/>`;
   const web = `<primitive id="web" class="ocf" provider="systole" type="dummy"><operations><op id="web-m" name="monitor" interval="10s" timeout="5s"/></operations></primitive>`;
   const power = `<primitive id="power" class="stonith" type="systole:dummy"/>`;
   const there = `<constraints><rsc_location id="l" rsc="web" node="${on}" score="50"/></constraints>`;
   const cluster = new Cluster(3, `${options}<resources>${power}${web}</resources>${there}${alerts}`);
-  cluster.featureLevel = featureLevel;
   cluster.start(...ALL);
   cluster.view(ALL);
   cluster.run(3000);
@@ -135,18 +134,16 @@ function skippedIn(answer: RequestOutcome | ChangeOutcome | undefined): readonly
   return "skipped" in answer ? answer.skipped : undefined;
 }
 
-test("a member of an earlier release is told only in the text what a cleanup has skipped", () => {
-  for (const featureLevel of [5, 6]) {
-    const cluster = started(true, "", "n2", "", featureLevel);
-    property(cluster, "maintenance-mode", "true");
-    stop(cluster, 2);
-    cluster.view([1, 3], "left");
-    cluster.run(2000);
+test("a member is told what a cleanup has skipped", () => {
+  const cluster = started(true);
+  property(cluster, "maintenance-mode", "true");
+  stop(cluster, 2);
+  cluster.view([1, 3], "left");
+  cluster.run(2000);
 
-    cluster.input(3, { type: "request", request: { id: "c", request: "cleanup", who: "test" } });
-    cluster.run(1000);
-    assert.equal(skippedIn(cluster.answers.get("c"))?.length, featureLevel === 6 ? 1 : undefined);
-  }
+  cluster.input(3, { type: "request", request: { id: "c", request: "cleanup", who: "test" } });
+  cluster.run(1000);
+  assert.equal(skippedIn(cluster.answers.get("c"))?.length, 1);
 });
 
 test("a cleanup does not forget the services that an absent node has left running", () => {

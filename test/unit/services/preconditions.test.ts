@@ -8,7 +8,6 @@ import { element } from "../../../runtime/kernel/cib/element.ts";
 import { configurationOf } from "../../../runtime/kernel/cib/rebase.ts";
 import { versionOf } from "../../../runtime/kernel/cib/version.ts";
 import type { ChangeRequest, CibEdit } from "../../../runtime/kernel/messages.ts";
-import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import { Cluster } from "./cluster.ts";
 
 const AGENT = "root@n2 (for the agent of db on n2)";
@@ -28,9 +27,8 @@ const pair = (name: string, value: string, id = name): CibEdit => ({
 type Write = Pick<ChangeRequest, "who" | "edits" | "tolerates"> & { readonly asWhole?: true };
 
 /** Submits writes that all have the same base, `pauseMs` apart. */
-function race(writes: readonly Write[], pauseMs: number, featureLevel = FEATURE_LEVEL) {
+function race(writes: readonly Write[], pauseMs: number) {
   const cluster = new Cluster(3, CONFIGURATION);
-  cluster.featureLevel = featureLevel;
   cluster.start(1, 2, 3);
   cluster.view([1, 2, 3]);
   cluster.run(1000);
@@ -98,8 +96,4 @@ test("a resource is deleted with what its agent has written since, but is not mo
   const primitive = element("primitive", { id: "db", class: "ocf", provider: "systole", type: "dummy" });
   const group: CibEdit = { edit: "put", parent: RESOURCES, element: element("group", { id: "g" }, [primitive]) };
   assert.deepEqual(race([byAgent(pair("a", "1")), byOperator(remove, group)], 50).outcomes, ["done", "stale"]);
-});
-
-test("an older coordinator gets the request without the tolerance", () => {
-  assert.deepEqual(race([byAgent(pair("a", "1")), byAgent(pair("b", "2"))], 0, 5).outcomes, ["done", "stale"]);
 });

@@ -32,8 +32,8 @@ class Harness {
   }
 
   /** The incarnation of n1 that is a member; none if absent. */
-  view(incarnation?: number, featureLevel = 1): void {
-    const chain = { primaryNumber: 1, seniority: 1, featureLevel };
+  view(incarnation?: number): void {
+    const chain = { primaryNumber: 1, seniority: 1, featureLevel: 6 };
     const members = [{ id: 2, incarnation: 5, ...chain }];
     if (incarnation !== undefined) members.unshift({ id: 1, incarnation, ...chain });
     const view: View = { id: { number: 1, proposer: 1 }, members, departures: [] };
@@ -94,24 +94,6 @@ test("each incarnation numbers its calls above all earlier ones, exactly, whatev
   }
 });
 
-test("a requester of an earlier release gets outcomes without the fields that it does not know", () => {
-  const harness = new Harness();
-  harness.view(1);
-  harness.calls.begin(1, 1, CALL);
-  harness.calls.begin(1, 1, CALL);
-  harness.calls.ended(101, { ...OFF, timing: { settleMs: 2_000, minOffMs: 5_000 } });
-  harness.calls.ended(102, { outcome: "error", reason: "no", isPermanent: true });
-  const answers = [OFF, { outcome: "error", reason: "no" }].map((outcome) => ({
-    type: "device-outcome",
-    id: 7,
-    outcome,
-  }));
-  assert.deepEqual(
-    harness.sent,
-    answers.map((message) => ({ to: 1, message })),
-  );
-});
-
 test("only the requesting incarnation can abort a call", () => {
   const harness = new Harness();
   harness.view(1);
@@ -124,20 +106,13 @@ test("only the requesting incarnation can abort a call", () => {
   ]);
 });
 
-test("an error has only the members that the requester's release knows", () => {
-  const plain = { outcome: "error", reason: "no" } as const;
-  const whole = { ...plain, isPermanent: true, isBusy: true } as const;
-  const understood = new Map<number, object>([
-    [4, plain],
-    [5, { ...plain, isPermanent: true }],
-    [6, whole],
-  ]);
-
-  for (const [featureLevel, outcome] of understood) {
+test("the requester gets the whole outcome", () => {
+  const failure = { outcome: "error", reason: "no", isPermanent: true, isBusy: true } as const;
+  for (const outcome of [failure, { ...OFF, timing: { settleMs: 2_000, minOffMs: 5_000 } }]) {
     const harness = new Harness();
-    harness.view(1, featureLevel);
+    harness.view(1);
     harness.calls.begin(1, 1, CALL);
-    harness.calls.ended(101, whole);
+    harness.calls.ended(101, outcome);
     assert.deepEqual(harness.sent, [{ to: 1, message: { type: "device-outcome", id: 7, outcome } }]);
   }
 });

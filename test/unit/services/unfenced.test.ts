@@ -105,15 +105,14 @@ test("the mode refuses remote and guest nodes, at the switch and later, also whe
   }
 });
 
-test("it begins only without older members, and ends only with all nodes", () => {
-  assert.equal(refusal(cibOf({}), cibOf(ON), standingOf(6, 5)), "node-too-old");
+test("it ends only with all nodes", () => {
   assert.equal(refusal(cibOf(ON), cibOf({}), standingOf(6)), "unfenced-mode");
   assert.equal(refusal(cibOf(ON), cibOf({})), undefined);
 });
 
-test("with an older member, the verdict is the one that it reaches", () => {
-  const verdict = (cib: Element, level: number) => {
-    const { view } = standingOf(6, level);
+test("it applies to two nodes of which one has lost its store", () => {
+  const verdict = (cib: Element) => {
+    const { view } = standingOf(6, 7);
     const config = quorumUnder(cib, { ...TWO_NODE, twoNode: false, waitForAll: false });
     const states = [1, 2].map((id) => ({
       id,
@@ -125,8 +124,8 @@ test("with an older member, the verdict is the one that it reaches", () => {
     }));
     return evaluateView(config, view, states);
   };
-  assert.equal(verdict(cibOf(ON), 6).unfenced, true);
-  assert.deepEqual(verdict(cibOf(ON), 5), verdict(cibOf({}), 5));
+  assert.equal(verdict(cibOf(ON)).unfenced, true);
+  assert.equal(verdict(cibOf({})).unfenced, undefined);
 });
 
 test("a two-node cluster can switch both ways, and gets fencing back if it has a device", () => {

@@ -4,8 +4,8 @@
 import { existsSync, readFileSync, statSync, watch } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { checkOlderNodes } from "../../../client/older-nodes.ts";
 import { bundlePlugin } from "../../../client/plugins/bundle.ts";
-import { checkOlderNodes } from "../../../client/plugins/compatibility.ts";
 import { commit, type PluginOptions } from "../../../client/plugins/install.ts";
 import { OFFER_TIMEOUT_MS, offerBundle, refuseTakenName, versionOf } from "../../../client/plugins/offer.ts";
 import { requireApproval } from "../../../client/plugins/review.ts";
@@ -122,7 +122,7 @@ async function deploy(io: CliIo, options: DevFlags, session: Session, spec: stri
   const signed = { bundle: await bundlePlugin(spec), signatures: [] };
   const offer = await offerBundle(session, signed);
   const { kind, name, permissions } = offer.plugin;
-  const note = await checkOlderNodes(session, offer.plugin, signed.bundle.bytes, options);
+  const note = await checkOlderNodes(session, offer.plugin, options);
   if (note !== undefined) io.err(`\n${note}\n`);
   const known = findLocked((await queryCib(session)).cib, name, kind);
   const version = { ...versionOf(signed, offer), unproven: true as const, grants: permissions };

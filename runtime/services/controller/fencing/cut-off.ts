@@ -8,7 +8,6 @@
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId, View } from "../../../kernel/membership/view.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
-import { FEATURES } from "../../../kernel/release.ts";
 import { type Configuration, configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten, type Moment } from "../../../model/cib/moment.ts";
 import { CUT_OFF, LAST_BOOT, nodeRecord, nodeRecordEdits } from "../../../model/records/node-records.ts";
@@ -107,8 +106,7 @@ export function lastBootEdits(
   { members }: View,
   moment: Moment,
 ): CibEdit[] {
-  const isKept =
-    hasCuttingDevice(cib, moment) && members.every(({ featureLevel }) => featureLevel >= FEATURES.bootRecords);
+  const isKept = hasCuttingDevice(cib, moment);
   return nodes.flatMap(({ id }) => {
     const recorded = nodeRecord(cib, `${id}`, LAST_BOOT);
     const now = members.some((member) => member.id === id) ? statusBoot(cib, `${id}`) || undefined : recorded;

@@ -66,7 +66,7 @@ function unplanned(nodeId: string, graph: TransitionGraph, { writer, primary }: 
   return records.filter(({ id }) => !probed.has(id) && (isFinal || !isConfigured(writer.working, id)));
 }
 
-/** For a member below feature level 6, which reports no records: the services that it had when it left. */
+/** The services that the node had when it left. Those that the first release started have no start record. */
 function keptAndDeleted(node: ExecutorNode, context: ControllerContext): readonly ResourceIdentity[] {
   // Without quorum the list cannot be removed, and the probe would be repeated whenever the orphan's history is
   // deleted.

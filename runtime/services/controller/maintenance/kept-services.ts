@@ -1,7 +1,7 @@
 // Forces probes of services that may be running without a history, even where probes are disabled. They would count as
 // stopped, and start twice.
 //
-// A node reports such services by its start records. Members below feature level 6 neither report nor read those, so
+// A node reports such services by its start records. A service that the first release started has none, so
 // while enable-startup-probes or resource-discovery disable any probe, the coordinator also lists the services that a
 // node leaves running in a node attribute. The scheduler gets a CIB with probes enabled, and the unwanted probes are
 // removed from its plan.

@@ -281,7 +281,7 @@ export class Planning {
     const { run } = engine;
     if (run === undefined || this.#throttle.reason !== undefined) return;
     engine.run = undefined;
-    if (run.size === 0 || engine.deliveries.isBlocked(run.number)) return;
+    if (run.size === 0) return;
     if (this.#followUps >= MAX_FOLLOW_UP_PLANS) {
       const text = `${MAX_FOLLOW_UP_PLANS} plans in a row have led to another one; waiting for a change. This is a bug in Systole: please report it with the CIB`;
       context.report({ kind: "transition", code: "restless", text, severity: "error" });

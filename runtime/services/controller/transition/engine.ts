@@ -27,7 +27,6 @@ import { forgetPendingEdits } from "../status/results.ts";
 import { AbortedTransitions, isNotifiedFailure, PreNotifications } from "./aborted.ts";
 import { Arrivals } from "./arrivals.ts";
 import { clusterAction } from "./cluster-actions.ts";
-import { Deliveries } from "./deliveries.ts";
 import { performHistoryAction } from "./history-actions.ts";
 import { OperationRetries } from "./operation-retries.ts";
 import { OperationSync } from "./operation-sync.ts";
@@ -46,7 +45,6 @@ type Wanted = (action: GraphAction) => boolean;
 
 export class TransitionEngine {
   readonly pendingOperations = new PendingOperations();
-  readonly deliveries = new Deliveries();
   readonly #fences = new PlannedFences();
   run: TransitionRun | undefined;
   #related = new Related({ name: "cib", attributes: {}, children: [] });
@@ -90,7 +88,6 @@ export class TransitionEngine {
   /** After a view change, members report their pending operations and resend unacknowledged results. */
   viewChanged(members: readonly NodeIncarnation[], nowMs: number): void {
     this.pendingOperations.viewChanged();
-    this.deliveries.viewChanged();
     this.#sync.begin(members, nowMs);
     this.#recorded.clear();
     this.#fences.retries.clear();
@@ -260,10 +257,6 @@ export class TransitionEngine {
     incarnation: Incarnation,
     context: ControllerContext,
   ): void {
-    if (!this.deliveries.admit(operation, node, run.number, context)) {
-      run.fail(action.id);
-      return;
-    }
     this.#preNotifications.begins(operation);
     this.#arrivals.begins(operation, run, context.config.runId);
     const delayMs = operation.startDelayMs + operation.timeoutMs + run.graph.clusterDelayMs;

@@ -3,16 +3,13 @@
 
 import { MESSAGE_LIMITS } from "../../../kernel/limits.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
-import { FEATURES } from "../../../kernel/release.ts";
 import type { ServiceMessage } from "../../messages.ts";
 import type { Operation } from "../../operation.ts";
 
 export type OperationList = Extract<ServiceMessage, { type: "operations-under-way" }>;
 
-/** The messages that carry the list to a coordinator of this level. */
-export function splitOperationList(list: OperationList, featureLevel: number): OperationList[] {
-  if (featureLevel < FEATURES.splitOperationLists) return [list];
-
+/** The messages that carry the list to the coordinator. */
+export function splitOperationList(list: OperationList): OperationList[] {
   const messages: OperationList[] = [];
   let operations: Operation[] = [];
   let characters = 0;

@@ -6,7 +6,6 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, QuorumState } from "../../../kernel/messages.ts";
-import { FEATURES } from "../../../kernel/release.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import type { Moment } from "../../../model/cib/moment.ts";
 import { type WatchdogUse, watchdogUse } from "../../../model/watchdog.ts";
@@ -249,8 +248,6 @@ function isOutdated({ member, viewNumber }: Waiter, { cib, standing }: GrantsSit
 }
 
 function grantors({ view, coordinator }: QuorumState): (NodeId | undefined)[] {
-  const deputy = view.members.find(
-    ({ id, featureLevel }) => id !== coordinator && featureLevel >= FEATURES.remoteNodes,
-  );
+  const deputy = view.members.find(({ id }) => id !== coordinator);
   return [coordinator, deputy?.id];
 }

@@ -7,7 +7,6 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
-import { FEATURES } from "../../../kernel/release.ts";
 import { promiseOfNode } from "../../../model/watchdog.ts";
 import { nodeState } from "../../attributes/edits.ts";
 import { isDown } from "../../controller/status/node-states.ts";
@@ -105,7 +104,7 @@ export class RemoteWaits {
   }
 
   #ask(wait: Wait, { view }: QuorumState, nowMs: number): LeaseSend[] {
-    const members = view.members.filter(({ featureLevel }) => featureLevel >= FEATURES.remoteNodes).map(({ id }) => id);
+    const members = view.members.map(({ id }) => id);
     wait.viewNumber = view.id.number;
     wait.unconfirmed = new Set(members);
     wait.sinceMs = undefined;

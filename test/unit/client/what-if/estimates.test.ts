@@ -40,13 +40,9 @@ test("a fence counts with the delay that the fencer would wait", OPTIONS, () => 
   assert.equal(fenceMs({ devices: device("power", { pcmk_delay_base: "n1:0s;n2:7s" }) }, "n2"), 7_000);
   assert.equal(fenceMs({ devices: device("power", { pcmk_delay_max: "10s" }) }, "n2"), 5_000);
 
-  // The standby has the later turn, except beside an earlier release.
-  const pairMs = (featureLevel: number) => {
-    const before = (cluster: { featureLevel: number }) => {
-      cluster.featureLevel = featureLevel;
-    };
-    return ["n1", "n2"].map((node) => fenceMs({ count: 2, before }, node));
-  };
-  assert.deepEqual(pairMs(6), [6_000, 6_000]);
-  assert.deepEqual(pairMs(5), [6_000, 1_000]);
+  // The standby has the later turn.
+  assert.deepEqual(
+    ["n1", "n2"].map((node) => fenceMs({ count: 2 }, node)),
+    [6_000, 6_000],
+  );
 });

@@ -8,9 +8,7 @@ import { formatXml, parseXml } from "../../../../runtime/formats/xml.ts";
 import { createDigest } from "../../../../runtime/kernel/cib/digest.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { type Element, element } from "../../../../runtime/kernel/cib/element.ts";
-import { statusForAll } from "../../../../runtime/kernel/cib/selection.ts";
 import { elementAt } from "../../../../runtime/kernel/cib/version.ts";
-import type { View } from "../../../../runtime/kernel/membership/view.ts";
 import type { CibEdit, KernelMessage } from "../../../../runtime/kernel/messages.ts";
 import { createMessageCodec } from "../../../../runtime/protocol/codec-message.ts";
 import { attributeEdit } from "../../../../runtime/services/attributes/edits.ts";
@@ -194,16 +192,6 @@ test("program output is sanitized, never refused", () => {
   assertOneCluster(cluster);
   const reported = elementAt(cluster.node(3).kernel.cib, [{ name: "status" }, { name: "node_state", id: "2" }]);
   assert.equal(reported?.attributes["text"], "red\ufffd");
-});
-
-test("status content accepted by a level 1 coordinator does not keep level 1 nodes out of the next view", () => {
-  const viewOf = (featureLevel: number): View => {
-    const member = { id: 1, incarnation: 1, primaryNumber: 0, seniority: 0, featureLevel };
-    return { id: { number: 1, proposer: 1 }, members: [member], departures: [] };
-  };
-  const status = element("status", {}, [nodeState(1, "\u001b[31mred")]);
-  assert.equal(statusForAll(status, viewOf(1)).children[0]?.attributes["text"], "red");
-  assert.equal(statusForAll(status, viewOf(2)), status);
 });
 
 test("a refusal names the character and where it is", () => {

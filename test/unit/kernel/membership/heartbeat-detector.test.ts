@@ -25,12 +25,6 @@ test("a link that loses a fifth of its datagrams evicts no node", () => {
   assert.equal(falseAlarmsInAnHour(formed().net), 0);
 });
 
-test("nodes of an earlier feature level are not probed, and heartbeats alone are not enough on such a link", () => {
-  const { net, hailed: probed } = formed({ featureLevel: () => 2 });
-  assert.ok(falseAlarmsInAnHour(net) > 10);
-  assert.deepEqual(probed, []);
-});
-
 test("no probes are sent while all are reachable; a dead node is probed a few times, and declared failed in time", () => {
   const { net, hailed: probed } = formed();
   net.run(10_000);

@@ -136,24 +136,20 @@ describe("a claim", () => {
   });
 });
 
-it("a refusal that advises the override says so in the vote, unless a member would drop the offer", () => {
-  const advice = (featureLevel: number): true | undefined => {
-    const members = [6, featureLevel].map((level, at) => ({
-      id: at + 1,
-      incarnation: 1,
-      featureLevel: level,
-      primaryNumber: 3,
-      seniority: 1,
-    }));
-    const view = { id: { number: 9, proposer: 1 }, members, departures: [] };
-    const calls: string[] = [];
-    const outlet = { callArbiter: (id: string) => void calls.push(id), emit: () => {} };
-    const arbitration = new Arbitration({ self: 1, view, outlet, nowMs: () => 0 });
+it("a refusal that advises the override says so in the vote", () => {
+  const members = [1, 2].map((id) => ({
+    id,
+    incarnation: 1,
+    featureLevel: 6,
+    primaryNumber: 3,
+    seniority: 1,
+  }));
+  const view = { id: { number: 9, proposer: 1 }, members, departures: [] };
+  const calls: string[] = [];
+  const outlet = { callArbiter: (id: string) => void calls.push(id), emit: () => {} };
+  const arbitration = new Arbitration({ self: 1, view, outlet, nowMs: () => 0 });
 
-    arbitration.request({ register: "r1", number: 5, intact: [1, 2], adopted: 3, startOverride: false });
-    arbitration.outcome(calls[0] ?? "", read({ ...FREE, number: 9, members: [3, 4] }));
-    return arbitration.vote?.advisesOverride;
-  };
-
-  assert.deepEqual([advice(6), advice(5)], [true, undefined]);
+  arbitration.request({ register: "r1", number: 5, intact: [1, 2], adopted: 3, startOverride: false });
+  arbitration.outcome(calls[0] ?? "", read({ ...FREE, number: 9, members: [3, 4] }));
+  assert.equal(arbitration.vote?.advisesOverride, true);
 });

@@ -16,8 +16,8 @@ const SETTINGS = {
 const TWO: QuorumConfig = { ...SETTINGS, fencing: true };
 
 /** Of nodes that have just started. */
-function view(ids: readonly number[], more: Partial<View> = {}, featureLevel = 6): View {
-  const members = ids.map((id) => ({ id, incarnation: 8, featureLevel, primaryNumber: 4, seniority: 0 }));
+function view(ids: readonly number[], more: Partial<View> = {}): View {
+  const members = ids.map((id) => ({ id, incarnation: 8, featureLevel: 6, primaryNumber: 4, seniority: 0 }));
   return { id: { number: 1, proposer: 1 }, members, departures: [], ...more };
 }
 
@@ -77,10 +77,9 @@ test("it waits for a peer that may be down on purpose, or may run services on pu
   assert.equal(stageWith({ set: "systole-cluster-stop" }), "waits");
 });
 
-test("it starts beside a peer that has lost its store, if that peer's release agrees", () => {
+test("it starts beside a peer that has lost its store", () => {
   const blank = state(2, [], { intact: false, promisedPrimary: 0 });
 
   assert.equal(stage(TWO, view([1, 2]), state(1, [1]), blank), "primary");
   assert.equal(stage(TWO, view([1, 2]), state(1, [1, 2]), blank), "waits");
-  assert.equal(stage(TWO, view([1, 2], {}, 5), state(1, [1]), blank), "waits");
 });

@@ -13,7 +13,6 @@ interface Scene {
   readonly before: readonly number[];
   readonly running?: boolean;
   readonly config?: Partial<QuorumConfig>;
-  readonly featureLevel?: number;
 }
 
 /** What the operator has done. */
@@ -22,11 +21,11 @@ interface Done {
   readonly accepted: boolean;
 }
 
-function evaluate({ nodes, here, before, running = true, config, featureLevel = 2 }: Scene, done: Done) {
+function evaluate({ nodes, here, before, running = true, config }: Scene, done: Done) {
   const chain = running ? { primaryNumber: 4, seniority: 2 } : { primaryNumber: 0, seniority: 0 };
   const view: View = {
     id: { number: 9, proposer: 1 },
-    members: here.map((id) => ({ id, incarnation: 1, featureLevel, ...chain })),
+    members: here.map((id) => ({ id, incarnation: 1, featureLevel: 6, ...chain })),
     departures: [],
   };
   const isNew = before.length === 0;
@@ -107,24 +106,16 @@ test("a node seen again after it was confirmed off must be confirmed again", () 
   assert.match(reason, /One step is left: make sure that n3 is off/);
 });
 
-test("a view with a node of feature level 1 decides as that node does", () => {
-  const scene: Scene = { nodes: 5, here: [1, 2], before: [1, 2, 3, 4, 5], featureLevel: 1 };
-  assert.equal(evaluate(scene, { confirmed: [3, 4, 5], accepted: true }).primary, false);
-});
-
 /** The next view after {1} of three continued by the operator's override, which no node remembers. */
-function evaluateAfter(
-  here: readonly number[],
-  change: { isNew?: boolean; before?: readonly number[]; level?: number } = {},
-) {
-  const { isNew = true, before = [1], level = 2 } = change;
+function evaluateAfter(here: readonly number[], change: { isNew?: boolean; before?: readonly number[] } = {}) {
+  const { isNew = true, before = [1] } = change;
   const joined = (id: number) => !before.includes(id);
   const view: View = {
     id: { number: 12, proposer: 1 },
     members: here.map((id) => ({
       id,
       incarnation: 1,
-      featureLevel: level,
+      featureLevel: 6,
       ...(joined(id) ? { primaryNumber: 0, seniority: 0 } : { primaryNumber: 5, seniority: 2 }),
     })),
     departures: [],
@@ -147,8 +138,7 @@ test("the operator's override carries over to the next view, also when new nodes
   assert.match(evaluateAfter([1, 2]).reason, /^1 of 3 expected votes are here, and continue by operator override/);
 });
 
-test("the override does not carry over if a member of that view is missing, or with a node that decides differently", () => {
+test("the override does not carry over if a member of that view is missing", () => {
   assert.equal(evaluateAfter([1], { before: [1, 2] }).primary, false);
   assert.equal(evaluateAfter([1, 3], { before: [1, 2] }).primary, false);
-  assert.equal(evaluateAfter([1, 2], { level: 1 }).primary, false);
 });

@@ -45,9 +45,10 @@ const ALL = [1, 2, 3, 4, 5];
 describe("quorum", () => {
   it("needs more than half of the expected votes, for each size and each number of members", () => {
     for (let nodes = 1; nodes <= 9; nodes++) {
+      const all = Array.from({ length: nodes }, (_, i) => i + 1);
       for (let here = 1; here <= nodes; here++) {
         const ids = Array.from({ length: here }, (_, i) => i + 1);
-        const verdict = evaluateQuorum(config(nodes), view(ids), states(ids, ids));
+        const verdict = evaluateQuorum(config(nodes), view(ids), states(ids, all));
         assert.equal(verdict.quorate, here * 2 > nodes, `${here} of ${nodes}`);
         assert.equal(verdict.votes, here);
       }
@@ -62,7 +63,7 @@ describe("quorum", () => {
       [2, false, false],
     ] as const) {
       const ids = ALL.slice(0, here);
-      const verdict = evaluateQuorum(config(5), { ...view(ids), backendQuorate }, states(ids, ids));
+      const verdict = evaluateQuorum(config(5), { ...view(ids), backendQuorate }, states(ids, [1, 2, 3]));
       assert.equal(verdict.quorate, quorate, `${here} of 5, backend: ${backendQuorate}`);
       assert.equal(verdict.primary, quorate);
       assert.match(
@@ -300,13 +301,8 @@ describe("quorum with an arbiter", () => {
       for (const ids of [[1], [1, 2]])
         for (const more of progress)
           for (const vote of [undefined, word(0), override])
-            for (const [isRunning, featureLevel] of [
-              [true, 6],
-              [false, 6],
-              [false, 1],
-            ] as const) {
-              const base = view(ids, isRunning);
-              const present = { ...base, members: base.members.map((member) => ({ ...member, featureLevel })) };
+            for (const isRunning of [true, false]) {
+              const present = view(ids, isRunning);
               const verdict = evaluateQuorum(rules, present, states(ids, [1, 2, 3], more), vote);
               const mentions = verdict.reason.split(START_OVERRIDE_COMMAND).length - 1;
               assert.equal(verdict.advisesRecovery ? 1 : 0, verdict.quorate ? 0 : mentions, verdict.reason);

@@ -137,15 +137,3 @@ test(
     assert.deepEqual(incidents("n1").map(summaryOf), ["operation-failed: disabled web"]);
   },
 );
-
-test("a member that keeps no record is spoken for", options, async (t) => {
-  const { cluster, crash, watch, record, incidents } = await witnessedCluster(t, { resources: { web } }, [1, 2]);
-  await watch(4_000);
-  crash("web");
-  const crashed = await watch(15_000);
-  assertContains(outagesOf(record("n3"))[0], crashed);
-  cluster.kill("n2");
-  const lost = await watch(15_000);
-  assertContains(outagesOf(record("n3"))[1], lost);
-  assert.deepEqual(incidents("n3").map(summaryOf), ["operation-failed: recovered web", "node-lost: recovered web"]);
-});

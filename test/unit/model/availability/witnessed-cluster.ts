@@ -39,12 +39,7 @@ export interface WitnessedCluster {
   marks(node: string): number;
 }
 
-/** `older`: the nodes that keep no record, like those of an earlier release. */
-export async function witnessedCluster(
-  t: TestContext,
-  setup: ClusterSetup,
-  older: readonly number[] = [],
-): Promise<WitnessedCluster> {
+export async function witnessedCluster(t: TestContext, setup: ClusterSetup): Promise<WitnessedCluster> {
   const nodes = new Map<string, WitnessedNode>();
   const events: ClusterEvent[] = [];
   const crashed = new Set<string | undefined>();
@@ -68,11 +63,10 @@ export async function witnessedCluster(
       nodes.set(name, node);
 
       const write = (marks: readonly Mark[]): void => {
-        if (!older.includes(Number(name.slice(1)))) node.marks.add(marks);
+        node.marks.add(marks);
       };
       const step = machine.step.bind(machine);
       const calls = new Map<unknown, AgentCall>();
-      const levelled = withOlderMembers(older);
       machine.step = (input, nowMs) => {
         if (input.type === "wall-clock") clock.offsetMs = input.epochMs - this.queue.nowMs;
         const call = input.type === "plugin-outcome" ? calls.get(input.id) : undefined;
@@ -91,7 +85,7 @@ export async function witnessedCluster(
             calls.set(effect.call.id, effect.call);
           else if (effect.type === "cib" || effect.type === "standing") {
             const { cib, standing, fencingHistory } = machine;
-            write(node.witness.changed({ cib, standing: standing && levelled(standing), fencingHistory }, now()));
+            write(node.witness.changed({ cib, standing, fencingHistory }, now()));
           }
         }
         return effects;
@@ -103,7 +97,7 @@ export async function witnessedCluster(
   const cluster = await testCluster(setup);
 
   const exchange = (): void => {
-    const running = [...nodes].filter(([name]) => cluster.isOn(name) && !older.includes(Number(name.slice(1))));
+    const running = [...nodes].filter(([name]) => cluster.isOn(name));
     for (const [, node] of running)
       for (const peer of peersOf(node)) node.marks.add(peer.marks.beyond(node.marks.digest));
     for (const [, { marks, witness }] of running) marks.add(witness.reconcile(now()));
@@ -154,17 +148,4 @@ function startWitness(
   const identity = { self: Number(name.slice(1)), name, nameOf: (id: number) => `n${id}`, detectionTimeoutMs: 1_000 };
   const config = { ...identity, startedEpochMs: epochMs, lastRunEpochMs, record: new Replayer(marks) };
   return { machine, marks, witness: new Witness(config, machine.cib), lastEpochMs: epochMs };
-}
-
-type Standing = NonNullable<NodeMachine["standing"]>;
-
-/** Keeps the identity of a standing that has not changed. */
-function withOlderMembers(older: readonly number[]): (standing: Standing) => Standing {
-  const known = new WeakMap<Standing, Standing>();
-  return (standing) => {
-    const members = standing.view.members.map((one) => (older.includes(one.id) ? { ...one, featureLevel: 5 } : one));
-    const changed = known.get(standing) ?? { ...standing, view: { ...standing.view, members } };
-    known.set(standing, changed);
-    return changed;
-  };
 }

@@ -5,10 +5,8 @@ import { test } from "node:test";
 import type { Datagram } from "../../../../runtime/kernel/membership/datagram.ts";
 import { ENCRYPTION_OVERHEAD_BYTES } from "../../../../runtime/node/network/encryption.ts";
 import { DATAGRAM_BYTES, DatagramParts } from "../../../../runtime/node/network/fragmentation.ts";
-import { createDatagramCodec } from "../../../../runtime/protocol/codec-datagram.ts";
 
 const INCARNATION = 1_800_000_000_000;
-const LEVEL = 5;
 
 /** The largest datagram of a cluster of that size: a view, with as many departures. */
 function install(nodes: number): Datagram {
@@ -16,7 +14,7 @@ function install(nodes: number): Datagram {
   const members = ids.map((id) => ({
     id,
     incarnation: INCARNATION,
-    featureLevel: LEVEL,
+    featureLevel: 6,
     primaryNumber: 7,
     seniority: id,
   }));
@@ -32,7 +30,7 @@ function received(receiver: DatagramParts, sent: readonly Uint8Array[], incarnat
 test("the view of any cluster fits, and arrives whole in any order", () => {
   for (const limit of [512, 900, DATAGRAM_BYTES]) {
     for (const nodes of [1, 3, 11, 12, 16, 64, 255]) {
-      const sent = new DatagramParts(limit).encode(install(nodes), LEVEL);
+      const sent = new DatagramParts(limit).encode(install(nodes));
       assert.ok(
         sent.every(({ length }) => length + ENCRYPTION_OVERHEAD_BYTES <= limit),
         `${nodes} nodes in ${limit} bytes`,
@@ -42,28 +40,18 @@ test("the view of any cluster fits, and arrives whole in any order", () => {
   }
 });
 
-test("no fragments are sent to a node of an earlier release, or to one that has sent nothing yet", () => {
-  for (const level of [undefined, 1, 4]) {
-    const sent = new DatagramParts(DATAGRAM_BYTES).encode(install(64), level);
-    assert.deepEqual(
-      sent.map((bytes) => createDatagramCodec().decode(bytes)),
-      [{ value: install(64) }],
-    );
-  }
-});
-
 test("a lost fragment loses one datagram; fragments of other datagrams and incarnations do not replace it", () => {
   const [sender, receiver] = [new DatagramParts(DATAGRAM_BYTES), new DatagramParts(DATAGRAM_BYTES)];
-  const first = sender.encode(install(30), LEVEL);
+  const first = sender.encode(install(30));
   assert.deepEqual(received(receiver, [...first.slice(1), ...first.slice(1)]), []);
   assert.deepEqual(received(receiver, first.slice(0, 1), INCARNATION + 1), []);
-  assert.deepEqual(received(receiver, sender.encode(install(31), LEVEL)), [{ value: install(31) }]);
+  assert.deepEqual(received(receiver, sender.encode(install(31))), [{ value: install(31) }]);
   assert.deepEqual(received(receiver, first.slice(0, 1)), [{ value: install(30) }]);
 });
 
 test("incomplete datagrams are not kept for ever", () => {
   const [sender, receiver] = [new DatagramParts(DATAGRAM_BYTES), new DatagramParts(DATAGRAM_BYTES)];
-  const all = Array.from({ length: 100 }, () => sender.encode(install(30), LEVEL));
+  const all = Array.from({ length: 100 }, () => sender.encode(install(30)));
   for (const parts of all) received(receiver, parts.slice(1));
   assert.deepEqual(received(receiver, all[0]?.slice(0, 1) ?? []), []);
   assert.equal(received(receiver, all[99]?.slice(0, 1) ?? []).length, 1);

@@ -4,7 +4,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { deflateRawSync } from "node:zlib";
-import { initialQuorumState } from "../../../../runtime/kernel/cib/formation.ts";
 import { Outbox } from "../../../../runtime/node/network/outbox.ts";
 import { encodeCbor } from "../../../../runtime/protocol/cbor.ts";
 import { bundle, createMessageCodec } from "../../../../runtime/protocol/codec-message.ts";
@@ -18,11 +17,7 @@ function makeOutbox() {
   const turns: (() => void)[] = [];
   const handed: { readonly to: number; readonly bytes: Uint8Array }[][] = [];
   const timers = new Set<() => void>();
-  const members = [2, 3].map((id) => ({ id, incarnation: 1, featureLevel: id, primaryNumber: 1, seniority: 1 }));
-  const machine = {
-    isCrowded: false,
-    standing: initialQuorumState({ id: { number: 1, proposer: 1 }, members, departures: [] }, 1),
-  };
+  const machine = { isCrowded: false };
   const after = (_: number, call: () => void) => {
     timers.add(call);
     return () => void timers.delete(call);
@@ -93,7 +88,7 @@ test("an invalid message in a batch is rejected alone; an invalid batch is rejec
   assert.deepEqual(kinds(Uint8Array.of(0x9a, 0xff, 0xff, 0xff, 0xff)), ["truncated"]);
 });
 
-test("long batches are compressed, but not for a node of an earlier feature level", () => {
+test("long batches are compressed", () => {
   const { outbox, endTurn, handed, read } = makeOutbox();
   const messages = Array.from({ length: 20 }, () => large("x"));
   for (const message of messages) for (const to of [2, 3]) outbox.send(to, message);
@@ -101,7 +96,7 @@ test("long batches are compressed, but not for a node of an earlier feature leve
   assert.deepEqual([read(2), read(3)], [messages, messages]);
   assert.deepEqual(
     handed[0]?.map(({ bytes }) => bytes.length < 1_000),
-    [false, true],
+    [true, true],
   );
 });
 

@@ -37,7 +37,7 @@ class Harness {
   }
 
   follow(id: number | undefined): void {
-    this.give({ type: "coordinator", coordinator: id === undefined ? undefined : { id, givesReceipts: false } });
+    this.give({ type: "coordinator", coordinator: id });
   }
 
   set(node: string, name: string, value: string | null, dampeningMs = 0): void {

@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FEATURE_LEVEL } from "../../../../runtime/kernel/release.ts";
 import { transientAttribute } from "../../../../runtime/services/attributes/edits.ts";
 import { ATTRIBUTE_TIMEOUT_MS, type AttributeRequest } from "../../../../runtime/services/attributes/requests.ts";
 import { property } from "../../kernel/cluster.ts";
@@ -12,9 +11,8 @@ const CONFIGURATION = `<crm_config><cluster_property_set id="options"><nvpair id
 <nodes/><resources/><constraints/>`;
 
 /** n1 is the coordinator. */
-function running(featureLevel = FEATURE_LEVEL): Cluster {
+function running(): Cluster {
   const cluster = new Cluster(3, CONFIGURATION);
-  cluster.featureLevel = featureLevel;
   cluster.start(1, 2, 3);
   cluster.view([1, 2, 3]);
   cluster.run(1000);
@@ -44,32 +42,30 @@ function stall(cluster: Cluster): void {
   cluster.run(10);
 }
 
-for (const level of [FEATURE_LEVEL, 5]) {
-  test(`level ${level}: a write is answered only after its commit, which a view change does not prevent`, () => {
-    const cluster = running(level);
-    stall(cluster);
-    const answers = [set(cluster, 1, "1", { name: "other" }), set(cluster, 1, "2")];
-    cluster.run(100);
-    assert.deepEqual(
-      answers.map((answer) => answer()),
-      [undefined, undefined],
-    );
+test("a write is answered only after its commit, which a view change does not prevent", () => {
+  const cluster = running();
+  stall(cluster);
+  const answers = [set(cluster, 1, "1", { name: "other" }), set(cluster, 1, "2")];
+  cluster.run(100);
+  assert.deepEqual(
+    answers.map((answer) => answer()),
+    [undefined, undefined],
+  );
 
-    cluster.view([1, 2]);
-    cluster.run(100);
-    assert.deepEqual([...answers.map((answer) => answer()), scoreOn(cluster, 2)], ["done", "done", "2"]);
-  });
+  cluster.view([1, 2]);
+  cluster.run(100);
+  assert.deepEqual([...answers.map((answer) => answer()), scoreOn(cluster, 2)], ["done", "done", "2"]);
+});
 
-  test(`level ${level}: a write outlives the coordinator`, () => {
-    const cluster = running(level);
-    cluster.kill(1);
-    const answer = set(cluster, 3, "7");
-    cluster.run(100);
-    cluster.view([2, 3]);
-    cluster.run(100);
-    assert.deepEqual([answer(), scoreOn(cluster, 2), scoreOn(cluster, 3)], ["done", "7", "7"]);
-  });
-}
+test("a write outlives the coordinator", () => {
+  const cluster = running();
+  cluster.kill(1);
+  const answer = set(cluster, 3, "7");
+  cluster.run(100);
+  cluster.view([2, 3]);
+  cluster.run(100);
+  assert.deepEqual([answer(), scoreOn(cluster, 2), scoreOn(cluster, 3)], ["done", "7", "7"]);
+});
 
 test("a dampened write outlives the coordinator that has waited for it", () => {
   const cluster = running();

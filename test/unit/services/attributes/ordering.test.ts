@@ -3,7 +3,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FEATURE_LEVEL } from "../../../../runtime/kernel/release.ts";
 import { transientAttribute } from "../../../../runtime/services/attributes/edits.ts";
 import type { AgentCall } from "../../../../runtime/services/calls.ts";
 import { property } from "../../kernel/cluster.ts";
@@ -33,7 +32,6 @@ class Rig extends Cluster {
   constructor(home: number) {
     super(4, configuration(home));
     this.home = home;
-    this.featureLevel = FEATURE_LEVEL;
     this.start(1, 2, 3, 4);
     this.view([1, 2, 3, 4]);
     this.run(1000);

@@ -32,9 +32,9 @@ function cibWith(...nodes: readonly (readonly string[])[]): Element {
 const ON_LOWER = cibWith(["start"], ["stop"]);
 const ON_HIGHER = cibWith(["stop"], ["start"]);
 
-function standing(ids: readonly number[], { levels = [6, 6], incarnation = 1 } = {}): QuorumState {
+function standing(ids: readonly number[], { incarnation = 1 } = {}): QuorumState {
   const chain = { incarnation, primaryNumber: 1, seniority: 1 };
-  const members = ids.map((id) => ({ id, featureLevel: levels[id - 1] ?? 0, ...chain }));
+  const members = ids.map((id) => ({ id, featureLevel: 6, ...chain }));
   const view = { id: { number: 1, proposer: 1 }, members, departures: [] };
   return { ...initialQuorumState(view, 1), established: true, primary: ids.length === 2 };
 }
@@ -44,16 +44,12 @@ function raceOn(self: number): FenceRace {
 }
 
 test("the node with more services goes first, a promoted instance counts more, and the lower id wins a tie", () => {
-  const delays = (cib: Element, levels = [6, 6]) =>
-    Object.values(settledDelays(cib, standing([1, 2], { levels }).view, DETECTION_MS));
+  const delays = (cib: Element) => Object.values(settledDelays(cib, standing([1, 2]).view, DETECTION_MS));
 
   assert.deepEqual(delays(ON_LOWER), [1_000, 6_000]);
   assert.deepEqual(delays(ON_HIGHER), [6_000, 1_000]);
   assert.deepEqual(delays(cibWith(["start"], ["start"])), [1_000, 6_000]);
   assert.deepEqual(delays(cibWith(["start"], ["promote"])), [6_000, 1_000]);
-  // An earlier release keeps its turn.
-  assert.deepEqual(delays(ON_HIGHER, [5, 6]), [1_000, 6_000]);
-  assert.deepEqual(delays(ON_HIGHER, [6, 5]), [11_000, 6_000]);
 });
 
 test("two nodes that learn of a move less than a turn apart never have the same turn, whenever they are partitioned", () => {

@@ -52,11 +52,11 @@ export class Rig {
   }
 
   /** The others have fallen silent. */
-  members(ids: readonly number[], featureLevel = 5): void {
+  members(ids: readonly number[]): void {
     const gone = [1, 2, 3].filter((id) => !ids.includes(id));
     this.give({
       type: "members",
-      members: ids.map((id) => ({ id, incarnation: 1, featureLevel })),
+      members: ids.map((id) => ({ id, incarnation: 1 })),
       gone: gone.map((id) => ({ id, incarnation: 1, cause: "silent" })),
     });
   }

@@ -62,15 +62,6 @@ test("power that comes back within the settle time is no fence", () => {
   assert.deepEqual([rig.outcomes, rig.switches], [["2000 failed"], ["0 pdu off"]]);
 });
 
-test("a caller of an earlier release reports no times, so those of an outlet are assumed", () => {
-  const rig = new Rig(device("pdu"), banned("pdu"));
-  rig.members([1, 2], 4);
-  rebooted(rig);
-  assert.deepEqual([rig.outcomes, rig.switches], [["2000 done"], ["0 pdu off", "5000 pdu on"]]);
-  assert.deepEqual(new Set(rig.sent.map(({ type }) => type)), new Set(["fence-records"]));
-  assert.ok(!JSON.stringify(rig.sent).includes('"cause"'));
-});
-
 test("an off that needs nearly the whole timeout succeeds", () => {
   const rig = new Rig(device("slow", {}, "fence_slow"));
   rig.callMs = ({ want }) => (want === "off" ? TIMEOUT_MS - 500 : 1_000);

@@ -57,7 +57,6 @@ export class RemoteCluster extends Cluster {
 
   constructor(xml: string) {
     super(3, xml);
-    this.featureLevel = 6;
     this.start(1, 2, 3);
     const machine = {
       deadlineMs: () => this.daemon?.deadlineMs(),

@@ -184,7 +184,6 @@ test("the key does not change while a member's file lists a node that is yet to 
       roster: FOUR,
       keys: {},
       facts: factsOf(cibOf(ALL), { 1: first, 2: ALL, 3: ALL, 4: ALL }),
-      view: { id: { number: 1, proposer: 1 }, members: [], departures: [] },
       files: new Map(),
       twoNode: false,
       takesPeers: true,
@@ -213,7 +212,7 @@ test("every member announces the list to a node outside of the view, which may n
   service.step({ type: "roster", report: "files", files: { nodes: list(...ALL), key: OLD }, takesPeers: true }, 0);
   service.step({ type: "standing", standing: { ...initialQuorumState(view, 1), established: true } }, 0);
   assert.deepEqual(service.step({ type: "tick" }, RETRY_MS), [
-    { type: "roster", order: "announce", announcement: { version: 1, nodes: FOUR.nodes }, to: [4], toOlder: false },
+    { type: "roster", order: "announce", announcement: { version: 1, nodes: FOUR.nodes }, to: [4] },
   ]);
 });
 
@@ -225,7 +224,6 @@ test("neither a command nor the files leave the roster without votes", () => {
       roster,
       keys: {},
       facts: { ...factsOf(cibOf([1, 2], { 1: DOWN }), {}), members },
-      view: { id: { number: 1, proposer: 1 }, members: [], departures: [] },
       files: new Map(),
       twoNode: false,
       takesPeers: true,

@@ -101,18 +101,16 @@ test("a replaced machine is recognised, however late its incarnation, and does n
   assert.deepEqual([isRefused(90), isRefused(91, 1), isRefused(5, 2), isRefused(6, 3)], [true, true, false, false]);
 });
 
-test("a member of an earlier release prevents a new address, a replacement and a third node", () => {
+test("two nodes accept a new address, a replacement and a third node", () => {
   const commands = [
     { command: "address" as const, nodes: [{ name: "n2", links: [at(22)] }] },
     { command: "replace" as const, node: "n2" },
     { command: "add" as const, node: node(3) },
   ];
-  for (const [featureLevel, command] of [5, 6].flatMap((level) => commands.map((one) => [level, one] as const))) {
-    const members = [{ id: 1, incarnation: 1, featureLevel, primaryNumber: 1, seniority: 1 }];
-    const view = { id: { number: 1, proposer: 1 }, members, departures: [] };
+  for (const command of commands) {
     const modes = { twoNode: true, takesPeers: true, isKeyOverdue: false, nameOf: String, isFencing: () => false };
-    const situation = { roster: PAIR, keys: {}, facts: factsWith(DOWN), view, files: new Map(), ...modes };
-    assert.equal("refused" in commandedChange(command, situation), featureLevel < 6, command.command);
+    const situation = { roster: PAIR, keys: {}, facts: factsWith(DOWN), files: new Map(), ...modes };
+    assert.equal("refused" in commandedChange(command, situation), false, command.command);
   }
 });
 

@@ -115,7 +115,6 @@ for (const [name, agent] of Object.entries({ "the same agent": SCRIPT, "another 
 test("a renamed service does not start while the old one has failed to stop, until that is released", () => {
   const options = { "stonith-enabled": "false" };
   const rig = new Rig(primitive("old"), "n3", options);
-  rig.featureLevel = 6;
   rig.view([1, 2, 3]);
   rig.machine("n3").override = ({ resource }) => ({
     outcome: { outcome: "exit", code: resource.id === "old" ? 1 : 7, reason: "" },
@@ -146,13 +145,6 @@ test("a monitor whose first result crosses a cleanup is started again", () => {
   rig.machine("n3").services.clear();
   rig.run(70_000);
   assert.deepEqual(rig.services, ["plugin:1 n3"]);
-});
-
-test("a release is refused while a member cannot carry it out", () => {
-  const rig = new Rig(primitive("db"), "n3");
-  rig.cleanUp({ resource: "db", release: true });
-  rig.run(SETTLE_MS);
-  assert.equal(rig.answers.get("cleanup")?.outcome, "refused");
 });
 
 test("a renamed service with another agent waits for the old one, although a node is lost meanwhile", () => {
@@ -261,7 +253,6 @@ for (const renamed of ["fs", "fs, db and ip"]) {
 test("without probes, a released service that is still configured is found again", () => {
   const options = { "enable-startup-probes": "false" };
   const rig = new Rig(primitive("db"), "n3", options);
-  rig.featureLevel = 6;
   rig.view([1, 2, 3]);
   rig.configure(primitive("db"), "n2", options);
   rig.cleanUp({ resource: "db", release: true });

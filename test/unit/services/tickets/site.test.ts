@@ -21,7 +21,6 @@ class Site extends Cluster {
     const web = `<primitive id="web" class="ocf" provider="systole" type="dummy"/>`;
     const ticket = `<rsc_ticket id="t" rsc="web" ticket="paris"/><rsc_location id="l" rsc="web" node="n3" score="50"/>`;
     super(3, `${options}<resources>${web}</resources><constraints>${ticket}</constraints>`);
-    this.featureLevel = 6;
     this.start(...ALL);
     this.split(ALL);
   }

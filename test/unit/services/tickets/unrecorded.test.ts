@@ -1,5 +1,4 @@
-// Tests a member's tickets under a coordinator of an earlier release, which changes <ticket_state> without its record,
-// and merges nothing.
+// Tests tickets without a record, as a status that dates from 0.1.0 has them.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,7 +16,7 @@ function statusWith(state: TicketState | undefined) {
   return element("status", {}, [element("tickets", {}, states)]);
 }
 
-/** n2, whose coordinator n1 has feature level 5. */
+/** n2, whose coordinator is n1. */
 class Member {
   readonly tickets = new Tickets({ self: 2, incarnation: 1, runId: "run" });
   /** The attributes that it has asked the coordinator to set. */
@@ -40,7 +39,7 @@ class Member {
   }
 
   joins(state: TicketState | undefined): void {
-    const members = [1, 2].map((id) => ({ id, incarnation: 1, featureLevel: 4 + id, primaryNumber: 1, seniority: 1 }));
+    const members = [1, 2].map((id) => ({ id, incarnation: 1, featureLevel: 6, primaryNumber: 1, seniority: 1 }));
     const standing = initialQuorumState({ id: { number: 1, proposer: 1 }, members, departures: [] }, 1);
     this.step({ type: "standing", standing });
     this.sees(state);
@@ -53,18 +52,6 @@ class Member {
   }
 }
 
-for (const [name, withdrawn] of Object.entries({ revocation: REVOKED, cleanup: undefined })) {
-  test(`a member repeats a ${name} that the merge has lost, and activates nothing until then`, () => {
-    const member = new Member(GRANTED);
-    member.sees(withdrawn);
-    member.joins(GRANTED);
-    assert.deepEqual([member.requested, member.tickets.isOverstated], [[{ granted: "false" }], true]);
-
-    member.sees(REVOKED);
-    assert.equal(member.tickets.isOverstated, false);
-  });
-}
-
 test("a member accepts a grant after the revocation that it knows, in its view or in its absence", () => {
   const member = new Member(REVOKED);
   member.sees(GRANTED);
@@ -74,17 +61,6 @@ test("a member accepts a grant after the revocation that it knows, in its view o
 
   assert.deepEqual(member.requested, []);
   assert.equal(member.takesOver(later), "true");
-});
-
-test("a member ends a lease, but not an operator's grant with the `expires` of an earlier one", () => {
-  const [leased, manual] = [60, -200].map(
-    (seconds) => new Member({ ...GRANTED, expires: `${EPOCH_SECONDS + seconds}` }),
-  );
-  assert.deepEqual([leased!.tickets.deadlineMs(), manual!.tickets.deadlineMs()], [60_000, undefined]);
-
-  leased!.nowMs = 60_000;
-  leased!.step({ type: "tick" });
-  assert.deepEqual([leased!.requested, manual!.requested], [[{ granted: "false" }], []]);
 });
 
 test("a grant that the coordinator has lost does not come back later", () => {

@@ -1,0 +1,66 @@
+// Tests when a starting node gets its first view, and how older peers are reported.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { OlderPeers } from "../../../../runtime/node/network/older-peers.ts";
+
+/** A node that is alone at time 0. `posted` has the times of notes, and of views with their sizes. */
+function start(hasPeers = true) {
+  const posted: string[] = [];
+  const pending = new Set<{ atMs: number; call: () => void }>();
+  let nowMs = 0;
+  const after = (delayMs: number, call: () => void) => {
+    const timer = { atMs: nowMs + delayMs, call };
+    pending.add(timer);
+    return () => void pending.delete(timer);
+  };
+  const peers = new OlderPeers({
+    hasPeers,
+    timing: { heartbeatIntervalMs: 200, detectionTimeoutMs: 1_000 },
+    timers: { nowMs: () => nowMs, after },
+    post: (message) => posted.push(`${nowMs} ${message.type === "view" ? message.view.members.length : message.type}`),
+  });
+
+  const runTo = (endMs: number): void => {
+    for (; nowMs < endMs; nowMs += 1)
+      for (const timer of pending) if (timer.atMs <= nowMs && pending.delete(timer)) timer.call();
+  };
+  const view = (...ids: number[]): void => {
+    const members = ids.map((id) => ({ id, incarnation: 1, featureLevel: 7, primaryNumber: 0, seniority: 0 }));
+    peers.forwardView({
+      type: "view",
+      view: { id: { number: 1, proposer: 1 }, members, departures: [] },
+      detectedAfterMs: {},
+    });
+  };
+  view(1);
+  return { peers, posted, runTo, view };
+}
+
+test("a node listens before it acts alone, unless it has no peers", () => {
+  const { posted, runTo } = start();
+  runTo(5_000);
+  assert.deepEqual([posted, start(false).posted], [["300 1"], ["0 1"]]);
+});
+
+test("it waits until the older peer has gone, and logs it once", () => {
+  const { peers, posted, runTo } = start();
+  for (let atMs = 100; atMs <= 4_000; atMs += 900) {
+    runTo(atMs);
+    peers.heard("n2");
+  }
+  assert.deepEqual([typeof peers.problem("n2"), peers.problem("n3")], ["string", undefined]);
+
+  runTo(9_000);
+  assert.deepEqual([posted, peers.problem("n2")], [["100 note", "4700 1"], undefined]);
+});
+
+test("another member ends the wait for good", () => {
+  const { peers, posted, view } = start();
+  peers.heard("n2");
+  view(1, 3);
+  peers.heard("n2");
+  view(1);
+  assert.deepEqual(posted, ["0 note", "0 1", "0 2", "0 1"]);
+  assert.match(peers.problem("n2") ?? "", /Upgrade n2/);
+});
