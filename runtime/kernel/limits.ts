@@ -30,8 +30,6 @@ export const CIB_LIMITS = {
   resources: 20_000,
   constraints: 100_000,
   cloneInstances: 10_000,
-  /** Replicas of one bundle, each of which is also a node. */
-  bundleReplicas: 1_000,
 } as const;
 
 /**
@@ -67,4 +65,6 @@ export const MESSAGE_LIMITS = {
   entriesOfCatchUp: 100_000,
   recentRequests: 100_000,
   pastChanges: 10_000,
+  /** Also the length of the fence history that a node keeps. */
+  fenceRecords: 100,
 } as const;

@@ -10,12 +10,12 @@
 import { constants, deflateRawSync, inflateRawSync } from "node:zlib";
 import { DOCUMENT_LIMITS, MESSAGE_LIMITS } from "../kernel/limits.ts";
 import type { Message } from "../services/messages.ts";
+import { serviceMessageSchemas } from "../services/wire/members.ts";
 import { decodeCbor, encodeCbor } from "./cbor.ts";
 import { type Codec, createCodec, type Decoded, type Rejection } from "./codec.ts";
 import { withTruncatedTexts } from "./peer/free-text.ts";
 import { kernelMessageSchemas } from "./peer/kernel.ts";
 import { type RpcMessage, rpcMessageSchemas } from "./peer/rpc.ts";
-import { serviceMessageSchemas } from "./peer/services.ts";
 
 /**
  * A whole CIB with its log must fit. Each element nests twice (the element, its children), each message a few levels

@@ -27,7 +27,7 @@ type Tagged = TSchema & { readonly properties: { readonly type: { readonly const
 type Check<Value> = (value: unknown) => value is Value;
 
 /**
- * `schemas` must describe `Value`; the schema files prove that with `Same`.
+ * `schemas` must describe `Value`: it is derived from them, or proven equal with `Same`.
  * Validators are compiled on first use: most nodes never see most types, and startup must be fast.
  */
 export function createCodec<Value extends { readonly type: string }>(

@@ -6,8 +6,8 @@ import * as Type from "typebox";
 import { Check } from "typebox/schema";
 import { concurrencyLimit } from "../os/concurrency.ts";
 import { errorText, systemCode } from "../os/errors.ts";
-import { count, id } from "../protocol/peer/kernel.ts";
 import type { Ownership } from "../services/remote/contract.ts";
+import { count, id } from "../services/wire/fields.ts";
 
 const ownershipSchema = Type.Object({ epoch: count, owner: id });
 

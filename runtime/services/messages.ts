@@ -1,116 +1,35 @@
 // Wire messages between the services, and the inputs and effects of the node state machine (node.ts).
 
 import type { Element } from "../kernel/cib/element.ts";
-import type { RefusalCode } from "../kernel/error-codes.ts";
 import type { EventCoding } from "../kernel/event-codes.ts";
 import type { Tick } from "../kernel/machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, KernelMessage, QuorumState, StoreRecord } from "../kernel/messages.ts";
 import type { SbdSlotOrder, WatchdogOrder, WatchdogReport } from "../kernel/watchdog/types.ts";
-import type { DeviceCall, DeviceOutcome, PluginAbort, PluginCall, PluginOutcome, RequestVerb } from "./calls.ts";
-import type { DevicesInUse, FencerMessage } from "./fencer/types.ts";
-import type { Diagnosis, ExecutorOrder, Operation, OperationResult, Recheck } from "./operation.ts";
+import type { PluginAbort, PluginCall, PluginOutcome, RequestVerb } from "./calls.ts";
+import type { DevicesInUse } from "./fencer/types.ts";
+import type { Diagnosis, OperationResult, Recheck } from "./operation.ts";
 import type { LinkEffect, LinkInput } from "./remote/contract.ts";
-import type { LeaseMessage, RemoteOrder, RemoteReport, Session } from "./remote/messages.ts";
 import type { RosterHostEffect, RosterHostInput, RosterMessage, RosterRequest } from "./roster/contract.ts";
 import type { Schedule } from "./scheduler/mod.ts";
 import type { SaveTickets } from "./tickets/snapshot.ts";
+import type { Infer } from "./wire/fields.ts";
+import type { serviceMessageSchemas } from "./wire/members.ts";
+import type { eventSchema, peerRequestOutcomeSchema, serviceRequestSchema } from "./wire/requests.ts";
 
+/** The messages with node lists keep the roster's own types, which are not read-only. */
 export type ServiceMessage =
-  | ExecutorOrder
-  | RemoteOrder
-  | RemoteReport
-  | LeaseMessage
-  | { readonly type: "operation-result"; readonly result: OperationResult }
-  /**
-   * Sent to the coordinator of a new view, after the resent results. A dispatched operation that is not listed never
-   * arrived.
-   */
-  | {
-      readonly type: "operations-under-way";
-      readonly viewNumber: number;
-      /** Those without a result. For a recurring one, only the first result counts. */
-      readonly operations: readonly Operation[];
-      /** The list goes on in the next message. */
-      readonly isContinued?: true;
-      /** The list is that of a remote node. It is also sent when the node attaches. */
-      readonly session?: Session;
-    }
-  /** A device call delegated by the coordinator. */
-  | { readonly type: "device-call"; readonly call: DeviceCall }
-  | { readonly type: "device-outcome"; readonly id: number; readonly outcome: DeviceOutcome }
-  /** Tells an incarnation that was reported off to obey fence-reaction. */
-  | { readonly type: "fence-survived"; readonly incarnation: Incarnation; readonly device: string }
-  /** Tells an incarnation to let its watchdog reset the machine. */
-  | { readonly type: "reset"; readonly incarnation: Incarnation }
-  | FencerMessage
+  | Exclude<Infer<(typeof serviceMessageSchemas)[number]>, { type: "node-files" | "request" }>
   | RosterMessage
-  | {
-      readonly type: "attribute";
-      readonly node: string;
-      readonly name: string;
-      readonly value: string | null;
-      readonly dampeningMs: number;
-      /** Asks for an `attribute-receipt` with this number. */
-      readonly receipt?: number;
-    }
-  /** The update is committed, or refused. */
-  | {
-      readonly type: "attribute-receipt";
-      readonly node: string;
-      readonly name: string;
-      readonly receipt: number;
-      readonly refusal?: { readonly code: RefusalCode; readonly reason: string };
-    }
-  | { readonly type: "request"; readonly request: CoordinatorRequest }
-  | { readonly type: "request-answer"; readonly requestId: string; readonly outcome: RequestOutcome };
+  | { readonly type: "request"; readonly request: CoordinatorRequest };
 
 /** A client request other than a CIB change. Forwarded to the coordinator, or to the node whose attribute it sets. */
-export type ServiceRequest =
-  | {
-      readonly id: string;
-      readonly request: "fence";
-      readonly node: string;
-      readonly action: "off" | "on" | "reboot";
-      readonly who: string;
-    }
-  /** An operator confirms that the node is off, which counts as a fence. Refused for a member. */
-  | { readonly id: string; readonly request: "fence-confirm"; readonly node: string; readonly who: string }
-  /** Clears failures and history, on one node or all, so that the resource is probed again. */
-  | {
-      readonly id: string;
-      readonly request: "cleanup";
-      readonly resource?: string;
-      readonly node?: string;
-      /** `monitor_10000`: the fail counts of other operations remain. */
-      readonly operation?: string;
-      /** Also forgets the start records. */
-      readonly release?: true;
-      readonly who: string;
-    }
-  | {
-      readonly id: string;
-      readonly request: "attribute";
-      readonly node: string;
-      readonly name: string;
-      readonly value: string | null;
-      readonly dampeningMs: number;
-      /** Adds to the current value atomically. `value` is then ignored. */
-      readonly increment?: number;
-      readonly who: string;
-    };
+export type ServiceRequest = Infer<typeof serviceRequestSchema>;
 
 /** Changes of the roster have methods of their own in the control API. */
 export type CoordinatorRequest = ServiceRequest | RosterRequest;
 
-export type RequestOutcome =
-  | {
-      readonly outcome: "done";
-      readonly text: string;
-      /** The sentences of `text` about what a cleanup has left out. */
-      readonly skipped?: readonly string[];
-    }
-  | { readonly outcome: "refused"; readonly code: RefusalCode; readonly reason: string };
+export type RequestOutcome = Infer<typeof peerRequestOutcomeSchema>;
 
 /** An operator's request for the agent of a resource on this node. Its `request-answer` comes within `timeoutMs`. */
 export interface AgentRequest {
@@ -138,20 +57,7 @@ export interface RecordReplacement {
 }
 
 /** An event for the log, `status` and the live view. */
-export interface ClusterEvent {
-  readonly epochMs: number;
-  /** view, standing, transition, operation, fence, recovery, change, disk, plugin, denied, alert, note. */
-  readonly kind: string;
-  readonly code: string;
-  /** One sentence: what happened, to what, and why. */
-  readonly text: string;
-  readonly severity: "info" | "warning" | "error";
-  readonly node?: string;
-  readonly resource?: string;
-  /** Instead of `resource`, if it is about several. */
-  readonly resources?: readonly string[];
-  readonly durationMs?: number;
-}
+export interface ClusterEvent extends Infer<typeof eventSchema> {}
 
 /** An event that this node reports. */
 export type OwnEvent = ClusterEvent & EventCoding;

@@ -3,7 +3,7 @@
 import * as Type from "typebox";
 import { MoveSchema } from "../../model/status/schema.ts";
 import { closed } from "../../model/values/schema.ts";
-import { count, nodeId } from "./kernel.ts";
+import { count, nodeId } from "../../services/wire/fields.ts";
 
 /** Of each list. */
 export const MAX_ACTIVITY_ITEMS = 500;

@@ -3,7 +3,7 @@
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import { closed } from "../../model/values/schema.ts";
-import { id } from "./kernel.ts";
+import { id, onlyTrue } from "../../services/wire/fields.ts";
 
 /** The instance is not monitored during an action, so the action must be bounded. */
 export const MAX_AGENT_REQUEST_MS = 60 * 60_000;
@@ -16,7 +16,7 @@ export const agentRequestSchema = closed({
   resource: id,
   call: Type.Union([
     closed({ verb: Type.Literal("action"), action: id }),
-    closed({ verb: Type.Literal("veto"), target: Type.Optional(id), isPreview: Type.Optional(Type.Literal(true)) }),
+    closed({ verb: Type.Literal("veto"), target: Type.Optional(id), isPreview: onlyTrue }),
     closed({
       verb: Type.Literal("veto-stop"),
       nodes: Type.Immutable(Type.Array(id, { minItems: 1, maxItems: MAX_NODES })),

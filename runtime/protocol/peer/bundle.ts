@@ -1,9 +1,8 @@
 // Schemas for transferring a plugin bundle between nodes, and for trying a new version on each of them.
 
-import type { Static } from "typebox";
 import * as Type from "typebox";
 import { MAX_BUNDLE_BYTES, MAX_SHADOW_MS } from "../../plugin-host/contracts.ts";
-import type { Immutable } from "./type-equality.ts";
+import type { Infer } from "../../services/wire/fields.ts";
 
 export const sha512 = Type.String({ pattern: "^sha512-[A-Za-z0-9+/]{86}==$" });
 export const bundleSchema = Type.Refine(
@@ -20,4 +19,4 @@ export const trialSchema = Type.Object({
   shadowMs: Type.Integer({ minimum: 0, maximum: MAX_SHADOW_MS }),
   purpose: Type.Optional(Type.Enum(["add", "rollback", "active"])),
 });
-export type TrialRequest = Immutable<Static<typeof trialSchema>>;
+export type TrialRequest = Infer<typeof trialSchema>;

@@ -5,7 +5,8 @@ import * as Type from "typebox";
 import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import type { Datagram } from "../../kernel/membership/datagram.ts";
 import { closed } from "../../model/values/schema.ts";
-import { count, departureSchema, incarnation, nodeId, viewId, viewSchema, votesSchema } from "./kernel.ts";
+import { count, incarnation, message, nodeId } from "../../services/wire/fields.ts";
+import { departureSchema, viewId, viewSchema, votesSchema } from "./kernel.ts";
 import type { Proven, Same } from "./type-equality.ts";
 
 /** Largest message fragment in one datagram; UDP over IPv4 allows 65,507 bytes. */
@@ -29,8 +30,7 @@ const bytes = Type.Refine(
 );
 
 export const datagramSchemas = [
-  closed({
-    type: Type.Literal("heartbeat"),
+  message("heartbeat", {
     incarnation,
     sequence: count,
     heard: reachable,
@@ -39,9 +39,8 @@ export const datagramSchemas = [
     featureLevel: count,
     word: backendState,
   }),
-  closed({ type: Type.Literal("propose"), incarnation, id: viewId, members: reachable }),
-  closed({
-    type: Type.Literal("accept"),
+  message("propose", { incarnation, id: viewId, members: reachable }),
+  message("accept", {
     incarnation,
     id: viewId,
     chain: closed({ primaryNumber: count, seniority: count }),
@@ -49,12 +48,11 @@ export const datagramSchemas = [
     departures: Type.Array(departureSchema, { maxItems: MESSAGE_LIMITS.departures }),
     word: backendState,
   }),
-  closed({ type: Type.Literal("refuse"), incarnation, id: viewId, promised: count }),
-  closed({ type: Type.Literal("install"), incarnation, view: viewSchema }),
-  closed({ type: Type.Literal("hail"), incarnation }),
-  closed({ type: Type.Literal("leave"), incarnation }),
-  closed({
-    type: Type.Literal("fragment"),
+  message("refuse", { incarnation, id: viewId, promised: count }),
+  message("install", { incarnation, view: viewSchema }),
+  message("hail", { incarnation }),
+  message("leave", { incarnation }),
+  message("fragment", {
     incarnation,
     to: incarnation,
     stream: count,
@@ -62,16 +60,15 @@ export const datagramSchemas = [
     last: Type.Boolean(),
     bytes,
   }),
-  closed({
-    type: Type.Literal("acknowledge"),
+  message("acknowledge", {
     incarnation,
     to: incarnation,
     stream: count,
     upTo: count,
     also: Type.Array(count, { maxItems: MAX_ACKNOWLEDGED_AFTER_GAP }),
   }),
-  closed({ type: Type.Literal("vouch-request"), incarnation, view: viewId, askedMs: count }),
-  closed({ type: Type.Literal("vouch"), incarnation, to: incarnation, view: viewId, askedMs: count }),
+  message("vouch-request", { incarnation, view: viewId, askedMs: count }),
+  message("vouch", { incarnation, to: incarnation, view: viewId, askedMs: count }),
 ] as const;
 
 /** Compile-time proof that the schemas match the types. */

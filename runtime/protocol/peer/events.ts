@@ -1,9 +1,8 @@
 // Schema of a query of the event history, from a client or another node.
 
-import type { Static } from "typebox";
 import * as Type from "typebox";
 import { closed } from "../../model/values/schema.ts";
-import type { Immutable } from "./type-equality.ts";
+import type { Infer } from "../../services/wire/fields.ts";
 
 /** Per response. */
 export const MAX_EVENTS = 1_000;
@@ -20,4 +19,4 @@ export const eventQuerySchema = closed({
   text: Type.Optional(name),
   limit: Type.Integer({ minimum: 1, maximum: MAX_EVENTS }),
 });
-export type EventQuery = Immutable<Static<typeof eventQuerySchema>>;
+export type EventQuery = Infer<typeof eventQuerySchema>;

@@ -1,9 +1,8 @@
 // Schemas of the health check behind `systole doctor`.
 
-import type { Static } from "typebox";
 import * as Type from "typebox";
 import { closed } from "../../model/values/schema.ts";
-import type { Immutable } from "./type-equality.ts";
+import type { Infer } from "../../services/wire/fields.ts";
 
 /** A present or imminent problem of a machine. */
 export const findingSchema = closed({
@@ -13,7 +12,7 @@ export const findingSchema = closed({
   /** Fixes or locates the problem, when run on that machine. */
   command: Type.String({ maxLength: 4_096 }),
 });
-export type Finding = Immutable<Static<typeof findingSchema>>;
+export type Finding = Infer<typeof findingSchema>;
 
 /** The result of one node, for clients. `answer` is absent if the node is busy or too old. */
 export const healthCheckSchema = closed({

@@ -4,7 +4,6 @@
 import type { Static, TSchema } from "typebox";
 import * as Type from "typebox";
 import type { Element } from "../../kernel/cib/element.ts";
-import type { RefusalCode } from "../../kernel/error-codes.ts";
 import { DOCUMENT_LIMITS, MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import type { View } from "../../kernel/membership/view.ts";
 import type {
@@ -19,21 +18,23 @@ import type {
   QuorumState,
 } from "../../kernel/messages.ts";
 import { closed } from "../../model/values/schema.ts";
+import {
+  attributeValue,
+  count,
+  id,
+  incarnation,
+  literals,
+  message,
+  nodeId,
+  onlyTrue,
+  refusalCode,
+  text,
+  value,
+} from "../../services/wire/fields.ts";
 import { isElement } from "./element.ts";
 import type { Proven, Same } from "./type-equality.ts";
 
-const largest = Number.MAX_SAFE_INTEGER;
-
-export const count = Type.Integer({ minimum: 0, maximum: largest });
-export const nodeId = Type.Integer({ minimum: 1, maximum: 2 ** 31 - 1 });
-export const incarnation = count;
-export const id = Type.String({ minLength: 1, maxLength: MESSAGE_LIMITS.idCharacters });
-/**
- * A name from the CIB, or one that is built from such names. The CIB has checked it, perhaps under an earlier release.
- */
-export const cibName = Type.String();
-export const text = Type.String({ maxLength: MESSAGE_LIMITS.textCharacters });
-export const value = Type.String({ maxLength: DOCUMENT_LIMITS.valueCharacters });
+export { count, id, incarnation, nodeId, text } from "../../services/wire/fields.ts";
 
 export const elementSchema = Type.Refine(Type.Unsafe<Element>({ type: "object" }), isElement);
 
@@ -46,12 +47,7 @@ export const viewId = closed({ number: count, proposer: nodeId });
 export const departureSchema = closed({
   id: nodeId,
   incarnation,
-  cause: Type.Union([
-    Type.Literal("left"),
-    Type.Literal("silent"),
-    Type.Literal("restarted"),
-    Type.Literal("unreachable"),
-  ]),
+  cause: literals("left", "silent", "restarted", "unreachable"),
 });
 
 export const votesSchema = closed({ expected: count, twoNode: Type.Boolean(), device: Type.Optional(count) });
@@ -97,7 +93,7 @@ export const editSchema = Type.Union([
   closed({
     edit: Type.Literal("set"),
     path: pathSchema,
-    attributes: Type.Record(Type.String(), Type.Union([value, Type.Null()]), attributeNames),
+    attributes: Type.Record(Type.String(), attributeValue, attributeNames),
   }),
   closed({ edit: Type.Literal("delete"), path: pathSchema }),
   closed({ edit: Type.Literal("replace-configuration"), element: elementSchema }),
@@ -107,13 +103,11 @@ export const changeRequestSchema = closed({
   id,
   edits: Type.Array(editSchema, { maxItems: MESSAGE_LIMITS.editsOfRequest }),
   base: Type.Optional(versionSchema),
-  tolerates: Type.Optional(Type.Union([Type.Literal("agents"), Type.Literal("all")])),
-  acceptLoss: Type.Optional(Type.Literal(true)),
+  tolerates: Type.Optional(literals("agents", "all")),
+  acceptLoss: onlyTrue,
   who: text,
   why: text,
 });
-
-export const refusalCode = Type.Unsafe<RefusalCode>(id);
 
 const changeOutcomeWith = <Code extends TSchema>(code: Code) =>
   Type.Union([
@@ -151,13 +145,7 @@ export const logEntrySchema = closed({
 const missingSchema = closed({
   id: nodeId,
   incarnation,
-  account: Type.Union([
-    Type.Literal("left"),
-    Type.Literal("fenced"),
-    Type.Literal("outvoted"),
-    Type.Literal("loss-accepted"),
-    Type.Literal("unaccounted"),
-  ]),
+  account: literals("left", "fenced", "outvoted", "loss-accepted", "unaccounted"),
 });
 
 export const quorumStateSchema = closed({
@@ -165,7 +153,7 @@ export const quorumStateSchema = closed({
   coordinator: nodeId,
   quorate: Type.Boolean(),
   primary: Type.Boolean(),
-  unfenced: Type.Optional(Type.Literal(true)),
+  unfenced: onlyTrue,
   established: Type.Boolean(),
   primaryNumber: count,
   votes: count,
@@ -213,8 +201,7 @@ const pastView = closed({ number: count, proposer: nodeId, proposerIncarnation: 
 const ofPrimary = { view: viewId, primaryNumber: count } as const;
 
 export const kernelMessageSchemas = [
-  closed({
-    type: Type.Literal("state"),
+  message("state", {
     view: viewId,
     position: logPositionSchema,
     version: versionSchema,
@@ -224,54 +211,48 @@ export const kernelMessageSchemas = [
     fenced: nodeIncarnations,
     startOverride: Type.Boolean(),
     nodeState: Type.Optional(elementSchema),
-    brief: Type.Optional(Type.Literal(true)),
+    brief: onlyTrue,
   }),
-  closed({ type: Type.Literal("state-wanted"), view: viewId }),
-  closed({
-    type: Type.Literal("fetch"),
+  message("state-wanted", { view: viewId }),
+  message("fetch", {
     view: viewId,
     after: Type.Optional(logPositionSchema),
     status: Type.Boolean(),
   }),
-  closed({
-    type: Type.Literal("fetched"),
+  message("fetched", {
     view: viewId,
     log: Type.Optional(differenceSchema),
     status: Type.Optional(elementSchema),
   }),
-  closed({
-    type: Type.Literal("catch-up"),
+  message("catch-up", {
     view: viewId,
     primaryNumber: count,
     fenced: nodeIncarnations,
     startOverride: Type.Boolean(),
-    arbiter: Type.Optional(
-      closed({ register: id, number: count, text, advisesOverride: Type.Optional(Type.Literal(true)) }),
-    ),
+    arbiter: Type.Optional(closed({ register: id, number: count, text, advisesOverride: onlyTrue })),
     log: Type.Optional(differenceSchema),
     status: Type.Optional(elementSchema),
     version: versionSchema,
     digest,
   }),
-  closed({ type: Type.Literal("synced"), ...ofPrimary }),
-  closed({ type: Type.Literal("adopt"), ...ofPrimary }),
-  closed({ type: Type.Literal("adopted"), ...ofPrimary }),
-  closed({ type: Type.Literal("established"), ...ofPrimary }),
-  closed({
-    type: Type.Literal("append"),
+  message("synced", ofPrimary),
+  message("adopt", ofPrimary),
+  message("adopted", ofPrimary),
+  message("established", ofPrimary),
+  message("append", {
     view: viewId,
     sequence: count,
     entry: logEntrySchema,
     committed: count,
-    more: Type.Optional(Type.Literal(true)),
+    more: onlyTrue,
     digest: Type.Optional(digest),
   }),
-  closed({ type: Type.Literal("stored"), view: viewId, sequence: count }),
-  closed({ type: Type.Literal("commit"), view: viewId, sequence: count }),
-  closed({ type: Type.Literal("change"), view: viewId, request: changeRequestSchema }),
-  closed({ type: Type.Literal("change-answer"), view: viewId, requestId: id, outcome: peerChangeOutcomeSchema }),
-  closed({ type: Type.Literal("fenced"), view: viewId, node: nodeId, incarnation }),
-  closed({ type: Type.Literal("start-override"), view: viewId }),
+  message("stored", { view: viewId, sequence: count }),
+  message("commit", { view: viewId, sequence: count }),
+  message("change", { view: viewId, request: changeRequestSchema }),
+  message("change-answer", { view: viewId, requestId: id, outcome: peerChangeOutcomeSchema }),
+  message("fenced", { view: viewId, node: nodeId, incarnation }),
+  message("start-override", { view: viewId }),
 ] as const;
 
 /** Compile-time proof that the schemas match the types. */

@@ -1,9 +1,8 @@
 // Schema of the files that a node contributes to `systole report`.
 
-import type { Static } from "typebox";
 import * as Type from "typebox";
 import { closed } from "../../model/values/schema.ts";
-import type { Immutable } from "./type-equality.ts";
+import type { Infer } from "../../services/wire/fields.ts";
 
 const reportFileSchema = closed({
   /** Relative to the node's directory in the report, such as `log.txt`. The pattern prevents path traversal. */
@@ -11,6 +10,6 @@ const reportFileSchema = closed({
   /** Redacted. */
   text: Type.String({ maxLength: 16_777_216 }),
 });
-export type NodeReportFile = Immutable<Static<typeof reportFileSchema>>;
+export type NodeReportFile = Infer<typeof reportFileSchema>;
 
 export const nodeReportSchema = Type.Array(reportFileSchema, { maxItems: 64 });

@@ -3,6 +3,7 @@
 import * as Type from "typebox";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { closed } from "../../model/values/schema.ts";
+import { count } from "../../services/wire/fields.ts";
 
 export const OUTPUT_LIMITS = {
   /** Resources in a request, and instances in a result. */
@@ -11,7 +12,6 @@ export const OUTPUT_LIMITS = {
   waitMs: 5_000,
 } as const;
 
-const count = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 const instance = Type.String({ minLength: 1, maxLength: CIB_LIMITS.idCharacters });
 const cursor = closed({ file: Type.String({ maxLength: 64 }), position: count });
 

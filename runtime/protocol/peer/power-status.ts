@@ -2,8 +2,9 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
+import type { Immutable } from "../../model/values/schema.ts";
 import { closed } from "../../model/values/schema.ts";
-import type { Immutable } from "./type-equality.ts";
+import { literals } from "../../services/wire/fields.ts";
 
 /** For reading all nodes through all devices. Whatever is not read by then is reported as unread. */
 export const POWER_CHECK_TIMEOUT_MS = 40_000;
@@ -23,7 +24,7 @@ export const powerReadingSchema = closed({
   /** Such as systole:redfish. */
   type: name,
   /** Absent if the read failed; `problem` then says why. */
-  power: Type.Optional(Type.Union([Type.Literal("on"), Type.Literal("off"), Type.Literal("unknown")])),
+  power: Type.Optional(literals("on", "off", "unknown")),
   problem: Type.Optional(Type.String({ maxLength: 4_096 })),
   tookMs: Type.Number({ minimum: 0 }),
 });

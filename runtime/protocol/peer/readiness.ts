@@ -4,8 +4,8 @@ import type { Static } from "typebox";
 import * as Type from "typebox";
 import { ReadinessSchema } from "../../model/status/readiness-schema.ts";
 import { closed } from "../../model/values/schema.ts";
+import type { Infer } from "../../services/wire/fields.ts";
 import { versionSchema } from "./kernel.ts";
-import type { Immutable } from "./type-equality.ts";
 
 /** What only the node itself knows. */
 export const ownObservationSchema = closed({
@@ -15,7 +15,6 @@ export const ownObservationSchema = closed({
   ageMs: Type.Optional(Type.Number({ minimum: 0 })),
   fencingProblems: Type.Array(Type.String({ maxLength: 4_096 }), { maxItems: 1_024 }),
 });
-export type OwnObservation = Immutable<Static<typeof ownObservationSchema>>;
 
 export const observationSchema = closed({
   node: Type.String(),
@@ -23,11 +22,11 @@ export const observationSchema = closed({
   /** Smallest offset from the clock of the asking node that network delay cannot explain. */
   clockAheadMs: Type.Number(),
 });
-export type Observation = Immutable<Static<typeof observationSchema>>;
+export type Observation = Infer<typeof observationSchema>;
 
 /** The state of the cluster that an assessment is about. */
 const basisSchema = closed({ view: Type.String({ maxLength: 256 }), version: versionSchema });
-export type Basis = Immutable<Static<typeof basisSchema>>;
+export type Basis = Infer<typeof basisSchema>;
 
 export const publicationSchema = closed({
   basis: basisSchema,

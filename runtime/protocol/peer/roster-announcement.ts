@@ -3,14 +3,12 @@
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import { nodeEntrySchema } from "../../model/node-list.ts";
-import { closed } from "../../model/values/schema.ts";
-import { count, incarnation } from "./kernel.ts";
+import { count, incarnation, message } from "../../services/wire/fields.ts";
 
 const place = Type.Integer({ minimum: 0, maximum: 64 });
 
 /** Entry `index` of a node list with `of` entries. `version` is the roster's, or 0 without one. */
-export const configuredSchema = closed({
-  type: Type.Literal("configured"),
+export const configuredSchema = message("configured", {
   incarnation,
   index: place,
   of: place,
@@ -21,8 +19,7 @@ export const configuredSchema = closed({
 /**
  * Tells incarnation `of` of the receiver that its node was removed. A sender without quorum adds its roster `version`.
  */
-export const removedSchema = closed({
-  type: Type.Literal("removed"),
+export const removedSchema = message("removed", {
   incarnation,
   of: incarnation,
   version: Type.Optional(count),

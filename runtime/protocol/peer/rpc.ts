@@ -5,26 +5,26 @@
 // `{ type: "<method>-given", request: <id>, ...result }`. Three methods were released with another format; `toWire` and
 // `fromWire` hide that.
 
-import type { Static, TObject, TProperties } from "typebox";
+import type { TObject, TProperties } from "typebox";
 import * as Type from "typebox";
 import { isRecord } from "../../kernel/objects.ts";
 import { markSchema } from "../../model/availability/marks.ts";
 import { closed } from "../../model/values/schema.ts";
+import { cibName, type Infer, message } from "../../services/wire/fields.ts";
+import { eventSchema, peerRequestOutcomeSchema } from "../../services/wire/requests.ts";
 import { activitySchema } from "./activity.ts";
 import { agentRequestSchema } from "./agent-requests.ts";
 import { bundleSchema, sha512, trialSchema } from "./bundle.ts";
 import { eventQuerySchema, MAX_EVENTS } from "./events.ts";
 import { findingSchema } from "./health-check.ts";
-import { cibName, versionSchema } from "./kernel.ts";
+import { versionSchema } from "./kernel.ts";
 import { heardSchema } from "./links.ts";
 import { nodeReportSchema } from "./node-report.ts";
 import { outputQuerySchema, outputsSchema } from "./output.ts";
 import { knownMachinesSchema, machineSchema, POWER_CHECK_TIMEOUT_MS, powerReadingsSchema } from "./power-status.ts";
 import { ownObservationSchema, publicationSchema } from "./readiness.ts";
 import { revisionSchema, SECRETS_PER_RESPONSE, secretSchema, storedNameSchema } from "./secrets.ts";
-import { eventSchema, peerRequestOutcomeSchema } from "./services.ts";
 import { settingsStepSchema } from "./settings.ts";
-import type { Immutable } from "./type-equality.ts";
 
 export const MAX_RPC_TEXT = 4_096;
 /** Allowance for the round trip, beyond a time limit that the peer enforces itself. */
@@ -168,16 +168,14 @@ const METHODS = {
 } satisfies Record<string, MethodSpec>;
 
 export type RpcMethod = keyof typeof METHODS;
-export type RpcParams<Method extends RpcMethod> = Immutable<Static<TObject<(typeof METHODS)[Method]["params"]>>>;
-export type RpcResult<Method extends RpcMethod> = Immutable<Static<TObject<(typeof METHODS)[Method]["result"]>>>;
+export type RpcParams<Method extends RpcMethod> = Infer<TObject<(typeof METHODS)[Method]["params"]>>;
+export type RpcResult<Method extends RpcMethod> = Infer<TObject<(typeof METHODS)[Method]["result"]>>;
 export const RPC_METHODS: Readonly<Record<RpcMethod, MethodSpec>> = METHODS;
 
 export interface RpcMessage {
   readonly type: `${RpcMethod}-${"wanted" | "given"}` | "bundle-missing" | "machines-given";
   readonly [member: string]: unknown;
 }
-
-const message = (type: string, members: TProperties) => closed({ type: Type.Literal(type), ...members });
 
 /** Of two schemas for one type, the codec uses the later. */
 export const rpcMessageSchemas = [

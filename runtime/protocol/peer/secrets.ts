@@ -1,6 +1,5 @@
 // Schemas of the cluster's secrets, as nodes exchange and store them.
 
-import type { Static } from "typebox";
 import * as Type from "typebox";
 import {
   MAX_SECRET_BYTES,
@@ -9,8 +8,8 @@ import {
   STORED_NAME_PATTERN,
 } from "../../model/records/cluster-secrets.ts";
 import { closed } from "../../model/values/schema.ts";
+import type { Infer } from "../../services/wire/fields.ts";
 import { versionSchema } from "./kernel.ts";
-import type { Immutable } from "./type-equality.ts";
 
 /** Bounds one response to about a megabyte. */
 export const SECRETS_PER_RESPONSE = 16;
@@ -29,4 +28,4 @@ export const secretSchema = closed({
   base: versionSchema,
   value: secretValueSchema,
 });
-export type Secret = Immutable<Static<typeof secretSchema>>;
+export type Secret = Infer<typeof secretSchema>;

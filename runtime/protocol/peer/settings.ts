@@ -1,10 +1,9 @@
 // Schema of the steps that one node requests on the other nodes' files. The rest of a change follows from the log.
 
-import type { Static } from "typebox";
 import * as Type from "typebox";
 import { nodeListSchema } from "../../model/node-list.ts";
 import { closed } from "../../model/values/schema.ts";
-import type { Immutable } from "./type-equality.ts";
+import type { Infer } from "../../services/wire/fields.ts";
 
 export const settingsStepSchema = Type.Union([
   /** Tests whether the node could adopt the list. */
@@ -20,4 +19,4 @@ export const settingsStepSchema = Type.Union([
   }),
 ]);
 
-export type SettingsStep = Immutable<Static<typeof settingsStepSchema>>;
+export type SettingsStep = Infer<typeof settingsStepSchema>;

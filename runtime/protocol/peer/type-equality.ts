@@ -1,5 +1,5 @@
-// Type helpers for schemas. The types of kernel and services are written twice: as schemas that validate input, and as
-// documented types. `Same` proves at compile time that the two are equal, including optional members.
+// Proves at compile time that a schema equals a type, including optional members. It is for types that cannot be
+// derived from their schemas, such as those of the kernel, which imports no package.
 
 /** A type with `readonly` ignored and "optional" made visible, so that mutual assignability means equality. */
 type Shape<T> = T extends string
@@ -23,11 +23,4 @@ export type Same<A, B> = [Shape<A>] extends [Shape<B>] ? ([Shape<B>] extends [Sh
 /** Does not compile unless its argument is `true`. */
 export type Proven<T extends true> = T;
 
-/** Deeply read-only version of a type that is derived from a schema. */
-export type Immutable<T> = T extends Uint8Array | string
-  ? T
-  : T extends readonly (infer Item)[]
-    ? readonly Immutable<Item>[]
-    : T extends object
-      ? { readonly [Key in keyof T]: Immutable<T[Key]> }
-      : T;
+export type { Immutable } from "../../model/values/schema.ts";

@@ -1,15 +1,14 @@
 // The requests that a remote node's daemon and its owner make of each other.
 
-import type { Static, TObject, TProperties } from "typebox";
+import type { TObject, TProperties } from "typebox";
 import * as Type from "typebox";
 import { Compile, type Validator } from "typebox/schema";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { closed } from "../../model/values/schema.ts";
+import { attributeValue, type Infer, id, onlyTrue, parameters, text, value } from "../../services/wire/fields.ts";
+import { resourceSchema } from "../../services/wire/operations.ts";
 import { bundleSchema, sha512, trialSchema } from "../peer/bundle.ts";
-import { id, text, value } from "../peer/kernel.ts";
 import { outputQuerySchema, outputsSchema } from "../peer/output.ts";
-import { resourceSchema } from "../peer/services.ts";
-import type { Immutable } from "../peer/type-equality.ts";
 
 /** Of one remote node, so that it cannot fill the CIB. */
 export const ATTRIBUTE_LIMITS = { count: 1_024, valueCharacters: 16_384, totalCharacters: 256 * 1024 } as const;
@@ -18,9 +17,8 @@ const MAX_TOOL_WORDS = 256;
 const MAX_PREFLIGHT_PATHS = 64;
 
 const resource = Type.String({ minLength: 1, maxLength: CIB_LIMITS.idCharacters });
-const strings = Type.Record(Type.String(), Type.String());
 const optionalValue = { value: Type.Optional(value) };
-const write = { name: id, value: Type.Union([value, Type.Null()]) };
+const write = { name: id, value: attributeValue };
 
 /** Not a record: the names are chosen by users, and some are not valid as keys. */
 export const pairsSchema = Type.Array(closed({ name: Type.String(), value: Type.String() }));
@@ -34,8 +32,8 @@ const METHODS = {
         Type.Object({
           name: Type.String(),
           online: Type.Boolean(),
-          remote: Type.Optional(Type.Literal(true)),
-          maintenance: Type.Optional(Type.Literal(true)),
+          remote: onlyTrue,
+          maintenance: onlyTrue,
           lostAtMs: Type.Optional(Type.Number()),
         }),
       ),
@@ -87,7 +85,7 @@ const METHODS = {
   // Served by the daemon.
   output: { params: { query: outputQuerySchema }, result: { outputs: outputsSchema } },
   preflight: {
-    params: { resource: resourceSchema, parameters: strings, meta: strings },
+    params: { resource: resourceSchema, parameters, meta: parameters },
     result: {
       result: Type.Union([
         Type.Literal("ready"),
@@ -105,8 +103,8 @@ const METHODS = {
 } satisfies Record<string, { readonly params: TProperties; readonly result: TProperties }>;
 
 export type LinkMethod = keyof typeof METHODS;
-export type LinkParams<Method extends LinkMethod> = Immutable<Static<TObject<(typeof METHODS)[Method]["params"]>>>;
-export type LinkResult<Method extends LinkMethod> = Immutable<Static<TObject<(typeof METHODS)[Method]["result"]>>>;
+export type LinkParams<Method extends LinkMethod> = Infer<TObject<(typeof METHODS)[Method]["params"]>>;
+export type LinkResult<Method extends LinkMethod> = Infer<TObject<(typeof METHODS)[Method]["result"]>>;
 
 export function isLinkMethod(name: string): name is LinkMethod {
   return Object.hasOwn(METHODS, name);

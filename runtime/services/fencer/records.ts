@@ -1,8 +1,7 @@
 // The fence history. Every node keeps it, so that it outlives the coordinator.
 
+import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import type { FenceRecord } from "./types.ts";
-
-export const MAX_FENCE_HISTORY = 100;
 
 /** Oldest first. */
 export class FenceRecords {
@@ -14,7 +13,7 @@ export class FenceRecords {
 
   remember(record: FenceRecord): void {
     this.#records.push(record);
-    if (this.#records.length > MAX_FENCE_HISTORY) this.#records.shift();
+    if (this.#records.length > MESSAGE_LIMITS.fenceRecords) this.#records.shift();
   }
 
   /** Merges the records of another coordinator, and returns the new ones. */

@@ -2,10 +2,11 @@
 
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { DeviceCall } from "../calls.ts";
-import type { Cause } from "../transition.ts";
+import type { fenceRecordSchema, fencerMessageSchemas, fencesUnderWaySchema } from "../wire/fencer.ts";
+import type { Infer } from "../wire/fields.ts";
 import type { FenceDevice } from "./device.ts";
 
-export type FenceAction = "off" | "on" | "reboot";
+export type FenceAction = FenceRecord["action"];
 
 export interface FenceOrder {
   readonly target: string;
@@ -28,20 +29,7 @@ export interface FenceOrder {
 }
 
 /** An entry of the fence history. */
-export interface FenceRecord {
-  readonly target: string;
-  readonly action: FenceAction;
-  readonly state: "pending" | "done" | "failed";
-  /** The devices of the level that succeeded or was tried last. */
-  readonly device?: string;
-  /** The node that called the device. */
-  readonly by?: string;
-  readonly epochMs: number;
-  readonly durationMs?: number;
-  /** The cause, or the reason for the failure. */
-  readonly text?: string;
-  readonly cause?: Cause;
-}
+export interface FenceRecord extends Infer<typeof fenceRecordSchema> {}
 
 /** One device of a fencing level. */
 export interface Task {
@@ -60,43 +48,16 @@ export interface StillAlive {
   readonly isStaying: boolean;
 }
 
-export interface PendingPowerOn {
-  readonly target: string;
-  readonly device: string;
-  /** When its fence began. */
-  readonly epochMs: number;
-  /** The remaining minimum off time. */
-  readonly waitMs: number;
-  readonly timeoutMs: number;
-}
+export type PendingPowerOn = FencesUnderWay["powerOns"][number];
 
 /** The cause of a pending or upcoming fence. */
-export interface AnnouncedFence {
-  readonly target: string;
-  readonly life: Incarnation;
-  readonly cause: Cause;
-  /** The action, if an operator requested it. */
-  readonly requested?: "off" | "reboot";
-}
+export type AnnouncedFence = FencesUnderWay["causes"][number];
 
 /** The coordinator's report to the members (peers.ts). */
-export interface FencesUnderWay {
-  readonly causes: readonly AnnouncedFence[];
-  /** Devices that are switching a node, for `forMs` at most. */
-  readonly uses: readonly { readonly target: string; readonly device: string; readonly forMs: number }[];
-  readonly powerOns: readonly PendingPowerOn[];
-}
+export interface FencesUnderWay extends Infer<typeof fencesUnderWaySchema> {}
 
 /** Messages between fencers. */
-export type FencerMessage =
-  /** From the coordinator: new records, or all of them in a new view. To it: a member's confirmations. */
-  | { readonly type: "fence-records"; readonly records: readonly FenceRecord[] }
-  /** Replaces the previous report. */
-  | ({ readonly type: "fences-under-way" } & FencesUnderWay)
-  /** The sender exits without stopping its services, and must be fenced. */
-  | { readonly type: "node-failing"; readonly cause: Cause }
-  /** Aborts the `device-call` with this id. */
-  | { readonly type: "device-abort"; readonly id: number; readonly why: string };
+export type FencerMessage = Infer<(typeof fencerMessageSchemas)[number]>;
 
 export type DeviceUse = Pick<DeviceCall, "device" | "target"> & { readonly forMs: number };
 

@@ -8,76 +8,24 @@ import type { EventCoding } from "../../kernel/event-codes.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation } from "../../kernel/membership/view.ts";
 import type { WatchdogDevice } from "../../kernel/watchdog/types.ts";
-import type { AgentCall, AgentOutcome, PluginAbort, PluginCall, PluginOutcome, ResourceIdentity } from "../calls.ts";
-import type { Diagnosis, Operation, Recheck } from "../operation.ts";
-import type { LeaseOrder, LeaseRequest, WatchdogDeviceEffect } from "./lease-contract.ts";
+import type { PluginAbort, PluginCall, PluginOutcome, ResourceIdentity } from "../calls.ts";
+import type { Diagnosis, Recheck } from "../operation.ts";
+import type { Infer } from "../wire/fields.ts";
+import type { daemonMessageSchemas, ownerMessageSchemas } from "../wire/link.ts";
+import type { WatchdogDeviceEffect } from "./lease-contract.ts";
 
 export { DEFAULT_REMOTE_PORT } from "../../model/cib/remote-nodes.ts";
 
 /** Numbers the links of one process. */
 export type LinkId = number;
 
-export type OwnerMessage =
-  /** The first message. A higher epoch than the daemon's takes the node over, and the same epoch resumes. */
-  | { readonly type: "attach"; readonly epoch: number; readonly owner: string; readonly pingIntervalMs: number }
-  /**
-   * Repeated after a reconnection until its outcome arrives. `operation`: the call changes the resource's state for it.
-   */
-  | {
-      readonly type: "call";
-      readonly call: AgentCall;
-      readonly operation?: Operation;
-      /** The cluster relies on the node's watchdog, so nothing may start there without a lease. */
-      readonly needsLease?: true;
-    }
-  | { readonly type: "abort"; readonly id: number; readonly why: string }
-  /** The operation's result is committed, so no later owner needs it. */
-  | { readonly type: "noted"; readonly resource: string; readonly transitionKey: string }
-  | { readonly type: "pong"; readonly pingIntervalMs: number }
-  /** The answer to `restarting`, and to `leaving` for a node in maintenance. */
-  | { readonly type: "keep-services" }
-  /** The connection has been stopped. */
-  | { readonly type: "detach" }
-  /** On a link of their own, from members that need not be the owner. */
-  | LeaseOrder;
+export type OwnerMessage = Infer<(typeof ownerMessageSchemas)[number]>;
 
-export interface RemoteAttribute {
-  readonly name: string;
-  readonly value: string | null;
-  readonly dampeningMs: number;
-}
+export type RemoteAttribute = Omit<Extract<DaemonMessage, { type: "attribute" }>, "type">;
 
-export interface Attached {
-  readonly type: "attached";
-  readonly incarnation: Incarnation;
-  /** MACHINE.BOOT, if known. */
-  readonly boot?: string;
-  readonly version?: string;
-  /** The resources that may be running there. */
-  readonly recorded: readonly ResourceIdentity[];
-  /** The operations of former owners whose results may not be committed. */
-  readonly unsettled: readonly Operation[];
-}
+export type Attached = Extract<DaemonMessage, { type: "attached" }>;
 
-export type DaemonMessage =
-  | Attached
-  /** The daemon obeys the owner of this epoch, and closes the link. */
-  | { readonly type: "superseded"; readonly epoch: number; readonly owner: string }
-  | { readonly type: "outcome"; readonly id: number; readonly outcome: AgentOutcome }
-  | ({ readonly type: "attribute" } & RemoteAttribute)
-  | Recheck
-  | Diagnosis
-  /** The call has not run, because it needs a lease. The owner repeats it after a ping. */
-  | { readonly type: "deferred"; readonly id: number }
-  | LeaseRequest
-  | { readonly type: "ping" }
-  /** The daemon was told to stop. It exits when the cluster has moved its services away and detached. */
-  | { readonly type: "leaving" }
-  /**
-   * The daemon has no call in progress. It exits when this is answered, and leaves its services to its next
-   * incarnation.
-   */
-  | { readonly type: "restarting" };
+export type DaemonMessage = Infer<(typeof daemonMessageSchemas)[number]>;
 
 // --- the member's end ---
 

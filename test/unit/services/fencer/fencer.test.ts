@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
+import { MESSAGE_LIMITS } from "../../../../runtime/kernel/limits.ts";
 import type { DeviceCall, DeviceOutcome } from "../../../../runtime/services/calls.ts";
 import {
   Fencer,
@@ -8,7 +9,6 @@ import {
   type FencerEffect,
   type FencerInput,
 } from "../../../../runtime/services/fencer/fencer.ts";
-import { MAX_FENCE_HISTORY } from "../../../../runtime/services/fencer/records.ts";
 import { POLL_FIRST_MS } from "../../../../runtime/services/fencer/switching.ts";
 
 function device(id: string, settings: Record<string, string> = {}, type = "systole:dummy"): string {
@@ -470,6 +470,6 @@ test("fences of another coordinator are recorded once, in chronological order", 
 
 test("the history is bounded", () => {
   const harness = new Harness(cib(""));
-  for (let i = 0; i < MAX_FENCE_HISTORY + 10; i++) harness.fence();
-  assert.equal(harness.fencer.history.length, MAX_FENCE_HISTORY);
+  for (let i = 0; i < MESSAGE_LIMITS.fenceRecords + 10; i++) harness.fence();
+  assert.equal(harness.fencer.history.length, MESSAGE_LIMITS.fenceRecords);
 });
