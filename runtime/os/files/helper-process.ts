@@ -1,11 +1,10 @@
 // The node's end of the file helper: starts it on demand, sends it calls, and ends it when it is idle.
 
-import { type ChildProcess, spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { EventEmitter } from "node:events";
-import { fileURLToPath } from "node:url";
 import { nowMs } from "../clock.ts";
 import { concurrencyLimit } from "../concurrency.ts";
-import { startUnprotected } from "../scheduling-priority.ts";
+import { startHelper } from "../processes/helpers.ts";
 import { type Arguments, type Call, type CallName, callHere, type Results } from "./calls.ts";
 import { type FileOutcome, type FromHelper, PROTOCOL } from "./helper-protocol.ts";
 
@@ -15,13 +14,7 @@ const IDLE_MS = 90_000;
 const RETRY_MS = 60_000;
 /** Enough for 15 file systems to hang at once. */
 const THREADS = 64;
-const NODE_FLAGS = ["--max-semi-space-size=1", "--v8-pool-size=1"];
 const ENDED = { code: "EIO", message: "the node's file helper has ended" };
-
-function entryPoint(): string[] {
-  if (!import.meta.url.endsWith(".ts")) return [fileURLToPath(new URL("./file-helper.mjs", import.meta.url))];
-  return ["--import", import.meta.resolve("tsx"), fileURLToPath(new URL("./helper-main.ts", import.meta.url))];
-}
 
 class HelperProcess {
   /** False if it has ended before it could take a call. */
@@ -35,15 +28,7 @@ class HelperProcess {
   #openFiles = 0;
 
   constructor() {
-    this.#process = startUnprotected(() =>
-      spawn(process.execPath, [...NODE_FLAGS, ...entryPoint(), PROTOCOL, `${process.pid}`], {
-        cwd: "/",
-        env: { UV_THREADPOOL_SIZE: `${THREADS}` },
-        stdio: ["ignore", "ignore", "ignore", "ipc"],
-        serialization: "advanced",
-        detached: true,
-      }),
-    );
+    this.#process = startHelper("file-helper", [PROTOCOL, `${process.pid}`], { UV_THREADPOOL_SIZE: `${THREADS}` });
     this.#idleTimer = setTimeout(() => this.#endIfIdle(), IDLE_MS).unref();
 
     this.started = new Promise((resolve) => {

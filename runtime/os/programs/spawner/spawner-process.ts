@@ -1,11 +1,11 @@
 // The node's end of one spawner process: sends it starts, tracks its children, and ends it when it is idle or stuck.
 
-import { type ChildProcess, spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { Socket } from "node:net";
-import { fileURLToPath } from "node:url";
 import { errorText } from "../../errors.ts";
+import { startHelper } from "../../processes/helpers.ts";
 import { allPids, processFacts } from "../../processes/proc.ts";
-import { grantedPriority, startUnprotected } from "../../scheduling-priority.ts";
+import { grantedPriority } from "../../scheduling-priority.ts";
 import { type Child, type ChildRequest, killGroup } from "../child.ts";
 import { discardOutput } from "../leftover-output.ts";
 import { type FromSpawner, PROTOCOL, type ToSpawner } from "./protocol.ts";
@@ -23,14 +23,6 @@ const IDLE_MS = 12_000;
  * A spawn takes milliseconds, unless the file system of its program hangs. Less than the default timeout of operations.
  */
 const STUCK_MS = 10_000;
-
-/** A small heap and few threads: it holds little, and each fork copies its page tables. */
-const NODE_FLAGS = ["--max-semi-space-size=1", "--v8-pool-size=1"];
-
-function entryPoint(): string[] {
-  if (!import.meta.url.endsWith(".ts")) return [fileURLToPath(new URL("./spawner.mjs", import.meta.url))];
-  return ["--import", import.meta.resolve("tsx"), fileURLToPath(new URL("./main.ts", import.meta.url))];
-}
 
 interface PendingStart {
   readonly request: ChildRequest;
@@ -55,17 +47,8 @@ export class SpawnerProcess implements Spawner {
 
   constructor(onEnd: OnSpawnerEnd, { idleMs = IDLE_MS, stuckMs = STUCK_MS } = {}) {
     this.#onEnd = onEnd;
-    const args = [...NODE_FLAGS, ...entryPoint(), PROTOCOL, `${process.pid}`, grantedPriority()?.cpu ?? "ordinary"];
     // It protects itself, and passes on to its children what it started with.
-    this.#process = startUnprotected(() =>
-      spawn(process.execPath, args, {
-        cwd: "/",
-        env: {},
-        stdio: ["ignore", "ignore", "ignore", "ipc"],
-        serialization: "advanced",
-        detached: true,
-      }),
-    );
+    this.#process = startHelper("spawner", [PROTOCOL, `${process.pid}`, grantedPriority()?.cpu ?? "ordinary"]);
     this.#process.on("message", (message: FromSpawner, pipe) => this.#receive(message, pipe));
     // After its last messages have been read.
     this.#process.once("exit", (code, signal) => setImmediate(() => this.#end(signal ?? `exit code ${code}`)));
