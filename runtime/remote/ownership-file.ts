@@ -1,9 +1,10 @@
 // Keeps the owner and its epoch on the disk, so that a former owner is still rejected after a restart of the daemon.
 
-import { open, readFile, rename } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import * as Type from "typebox";
 import { Check } from "typebox/schema";
+import { realFiles, saveJson, systemCause } from "../node/store/files.ts";
 import { concurrencyLimit } from "../os/concurrency.ts";
 import { errorText, systemCode } from "../os/errors.ts";
 import type { Ownership } from "../services/remote/contract.ts";
@@ -12,12 +13,10 @@ import { count, id } from "../services/wire/fields.ts";
 const ownershipSchema = Type.Object({ epoch: count, owner: id });
 
 export class OwnershipFile {
-  readonly #directory: string;
   readonly #path: string;
   readonly #inOrder = concurrencyLimit(1);
 
   constructor(stateDirectory: string) {
-    this.#directory = stateDirectory;
     this.#path = join(stateDirectory, "owner.json");
   }
 
@@ -36,19 +35,9 @@ export class OwnershipFile {
 
   /** Resolves with the problem, if any. Asynchronous, because a slow disk must not hold up the running calls. */
   save(ownership: Ownership): Promise<string | undefined> {
-    return this.#inOrder(() => this.#write(`${JSON.stringify(ownership)}\n`).then(() => undefined, errorText));
-  }
-
-  async #write(text: string): Promise<void> {
-    const temporary = `${this.#path}.new`;
-    const file = await open(temporary, "w", 0o600);
-    await file
-      .writeFile(text)
-      .then(() => file.sync())
-      .finally(() => file.close());
-    await rename(temporary, this.#path);
-
-    const directory = await open(this.#directory, "r");
-    await directory.sync().finally(() => directory.close());
+    return this.#inOrder(() => saveJson(realFiles, this.#path, ownership)).then(
+      () => undefined,
+      (error: unknown) => errorText(systemCause(error)),
+    );
   }
 }

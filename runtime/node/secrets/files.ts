@@ -9,14 +9,13 @@ import { tryParseJson } from "../../model/values/text.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
 import { type Secret, secretSchema } from "../../protocol/peer/secrets.ts";
-import { realFiles, type StoreFiles } from "../store/files.ts";
+import { realFiles, type StoreFiles, saveJson, TEMPORARY_SUFFIX } from "../store/files.ts";
 
 /** Relative to the state directory. */
 const DIRECTORY = "secrets";
 const FORMAT = "systole-secret";
 /** Format version. A file with any other is left alone. */
 const VERSION = 1;
-const TEMPORARY = ".new";
 
 const checkFile = Compile(
   Type.Object({
@@ -72,7 +71,7 @@ export class SecretFiles {
 
     for (const name of names) {
       const path = join(this.#directory, name);
-      const work = name.endsWith(TEMPORARY) ? this.#files.remove(path) : this.#read(path);
+      const work = name.endsWith(TEMPORARY_SUFFIX) ? this.#files.remove(path) : this.#read(path);
       await work.catch((error: unknown) => this.#warn(`${path} cannot be read (${causeOf(error)}).`));
     }
   }
@@ -135,20 +134,10 @@ export class SecretFiles {
 
   async #write(secret: Secret): Promise<void> {
     const path = this.#pathOf(secret.revision);
-    const text = JSON.stringify({ format: FORMAT, version: VERSION, secret, sha256: checksum(secret) });
+    const content = { format: FORMAT, version: VERSION, secret, sha256: checksum(secret) };
+
     await this.#files.makeDirectory(this.#directory);
-
-    const file = await this.#files.open(`${path}${TEMPORARY}`, true);
-    try {
-      await file.write(new TextEncoder().encode(`${text}\n`), 0);
-      await file.sync();
-      await this.#files.rename(`${path}${TEMPORARY}`, path);
-    } finally {
-      await file.close();
-      await this.#files.remove(`${path}${TEMPORARY}`);
-    }
-
-    await this.#files.syncDirectory(this.#directory);
+    await saveJson(this.#files, path, content).finally(() => this.#files.remove(path + TEMPORARY_SUFFIX));
   }
 
   async #change(action: string, work: () => Promise<void>): Promise<string | undefined> {

@@ -2,11 +2,12 @@
 // absolute.
 
 import { constants, promises as fs } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname } from "node:path";
 import { SystoleError, systemCode } from "../../os/errors.ts";
 
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
+export const TEMPORARY_SUFFIX = ".new";
 
 export interface StoreFile {
   /** Writes all bytes. */
@@ -113,6 +114,21 @@ export function diskError(path: string, error: unknown): SystoleError {
   return new SystoleError("disk-failed", text, cause);
 }
 
-export function inDirectory(directory: string, name: string): string {
-  return join(directory, name);
+/** The system's error behind a `diskError`, whose own message says that the node stops. */
+export function systemCause(error: unknown): unknown {
+  return error instanceof Error && error.cause !== undefined ? error.cause : error;
+}
+
+/** Replaces a file atomically and durably. A failure may leave the temporary file behind. */
+export async function saveJson(files: StoreFiles, path: string, content: object): Promise<void> {
+  const file = await files.open(path + TEMPORARY_SUFFIX, true);
+  try {
+    await file.write(new TextEncoder().encode(`${JSON.stringify(content)}\n`), 0);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+
+  await files.rename(path + TEMPORARY_SUFFIX, path);
+  await files.syncDirectory(dirname(path));
 }

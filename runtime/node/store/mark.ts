@@ -4,10 +4,12 @@
 // The mark is written after each sync, and is itself synced only when the log is idle, so it costs almost nothing.
 // After a power cut it may lag by a tenth of a second, but it never claims too much.
 
+import { join } from "node:path";
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
 import { closed } from "../../model/values/schema.ts";
-import { inDirectory, type StoreFiles } from "./files.ts";
+import { tryParseJson } from "../../model/values/text.ts";
+import type { StoreFiles } from "./files.ts";
 import { FIRST_SUM, type Frame, makeFrame, readFrames } from "./frames.ts";
 
 /** File name in the store's directory. */
@@ -37,14 +39,10 @@ export function makeMark(generation: number, end: number, sum: Uint8Array): Uint
 export async function readMark(directory: string, files: StoreFiles): Promise<Mark | undefined> {
   if (!(await files.list(directory)).includes(MARK)) return undefined;
   // Trailing bytes are left over from a longer, earlier mark.
-  const [frame] = readFrames(await files.read(inDirectory(directory, MARK))).frames;
+  const [frame] = readFrames(await files.read(join(directory, MARK))).frames;
   if (frame === undefined) return undefined;
-  try {
-    const mark: unknown = JSON.parse(Buffer.from(frame.payload).toString());
-    return markCheck.Check(mark) ? mark : undefined;
-  } catch {
-    return undefined;
-  }
+  const mark = tryParseJson(Buffer.from(frame.payload).toString());
+  return markCheck.Check(mark) ? mark : undefined;
 }
 
 /** Whether the log of the mark's generation reaches the mark. */

@@ -1,13 +1,14 @@
 // Store recovery at startup: reads the newest generation, replays its log, and detects a torn tail or damage.
 // The node can always start: either with all its data, or with a store that has no vote until it has caught up.
 
+import { join } from "node:path";
 import { DurableLog } from "../../kernel/cib/log.ts";
 import { applyPatchset } from "../../kernel/cib/patchset.ts";
 import { EMPTY_POSITION } from "../../kernel/cib/selection.ts";
 import { emptyCib } from "../../kernel/cib/version.ts";
 import type { StoreRecord } from "../../kernel/messages.ts";
 import { SystoleError } from "../../os/errors.ts";
-import { inDirectory, type StoreFiles } from "./files.ts";
+import type { StoreFiles } from "./files.ts";
 import { decodeHeader, decodeRecords, decodeSnapshot, type FileHeader, type LogBase, STORE_VERSION } from "./format.ts";
 import { FIRST_SUM, type Frame, readFrames } from "./frames.ts";
 import { hasMarked, type Mark, readMark } from "./mark.ts";
@@ -74,7 +75,7 @@ function endMissing({ generation }: Mark): string {
 
 async function recoverGeneration(directory: string, files: StoreFiles, generation: number): Promise<Generation> {
   const name = `snapshot-${generation}`;
-  const { frames, damaged } = readFrames(await files.read(inDirectory(directory, name)));
+  const { frames, damaged } = readFrames(await files.read(join(directory, name)));
   const header = headerOf(directory, name, frames[0]?.payload);
   const snapshot = frames[1] === undefined ? undefined : decodeSnapshot(frames[1].payload);
   if (damaged || header?.generation !== generation || snapshot === undefined) {
@@ -95,7 +96,7 @@ async function recoverWithoutSnapshot(
   let lost: number | undefined;
   for (const generation of [...logs].sort((a, b) => b - a)) {
     const name = `log-${generation}`;
-    const { frames } = readFrames(await files.read(inDirectory(directory, name)));
+    const { frames } = readFrames(await files.read(join(directory, name)));
     const header = headerOf(directory, name, frames[0]?.payload);
     if (header?.base === "snapshot") lost ??= generation;
     else if (header !== undefined) {
@@ -112,7 +113,7 @@ async function recoverWithoutSnapshot(
 function headerOf(directory: string, name: string, payload: Uint8Array | undefined): FileHeader | undefined {
   const header = payload === undefined ? undefined : decodeHeader(payload);
   if (header !== undefined && header.version > STORE_VERSION) {
-    const text = `${inDirectory(directory, name)} was written by a later release (version ${header.version}, this one knows ${STORE_VERSION}). Start that release, or give this node an empty stateDirectory.`;
+    const text = `${join(directory, name)} was written by a later release (version ${header.version}, this one knows ${STORE_VERSION}). Start that release, or give this node an empty stateDirectory.`;
     throw new SystoleError("store-version", text);
   }
   return header;
@@ -129,7 +130,7 @@ async function replay(
   const names = await files.list(directory);
   if (!names.includes(name)) return damagedStore(generation, `${name} is missing`);
 
-  const { frames, end, torn, damaged } = readFrames(await files.read(inDirectory(directory, name)));
+  const { frames, end, torn, damaged } = readFrames(await files.read(join(directory, name)));
   const [first, ...batches] = frames;
   const header = headerOf(directory, name, first?.payload);
   if (damaged || header?.generation !== generation || header.base !== base) {

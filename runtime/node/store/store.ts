@@ -6,6 +6,7 @@
 // valid.
 // Unreadable files are set aside. They are never deleted at once and never prevent a start (see recover.ts).
 
+import { join } from "node:path";
 import { formatXml } from "../../formats/xml.ts";
 import { assert } from "../../kernel/assert.ts";
 import { discardedBy } from "../../kernel/cib/discarded.ts";
@@ -23,7 +24,7 @@ import type {
 } from "../../kernel/messages.ts";
 import { isUnfenced } from "../../model/cib/unfenced-mode.ts";
 import { realTimers } from "../../os/timers.ts";
-import { diskError, inDirectory, realFiles, type StoreFile, type StoreFiles } from "./files.ts";
+import { diskError, realFiles, type StoreFile, type StoreFiles } from "./files.ts";
 import { encode, type LogBase, makeHeader, storeVersionOf } from "./format.ts";
 import { FIRST_SUM, makeFrame } from "./frames.ts";
 import { MARK, makeMark } from "./mark.ts";
@@ -259,7 +260,7 @@ class DirectoryStore implements Store {
   }
 
   #path(name: string): string {
-    return inDirectory(this.#directory, name);
+    return join(this.#directory, name);
   }
 
   #logName(): string {

@@ -15,7 +15,7 @@ import { containerBootId } from "../../os/boot-id.ts";
 import { epochMs, nowMs } from "../../os/clock.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
 import type { TicketSnapshot } from "../../services/tickets/snapshot.ts";
-import { realFiles, type StoreFiles } from "./files.ts";
+import { realFiles, type StoreFiles, saveJson, systemCause } from "./files.ts";
 
 const FILE = "tickets.json";
 
@@ -60,7 +60,7 @@ export class TicketFile {
     const { files, cluster, boot, warn } = this.#options;
     const text = await files.read(this.#path).then(
       (bytes) => new TextDecoder().decode(bytes),
-      (error: unknown) => (systemCode(causeOf(error)) === "ENOENT" ? undefined : ""),
+      (error: unknown) => (systemCode(systemCause(error)) === "ENOENT" ? undefined : ""),
     );
     if (text === undefined) return undefined;
 
@@ -113,31 +113,15 @@ export class TicketFile {
     } catch (error) {
       // The old file may have a grant that is revoked by now. A full disk still allows its removal.
       await files.remove(this.#path).catch(() => {});
-      const text = `The tickets cannot be saved in ${this.#path} (${errorText(causeOf(error))}). They are in effect, but may be lost when the node restarts. Repair the disk, and repeat the last change of a ticket.`;
+      const text = `The tickets cannot be saved in ${this.#path} (${errorText(systemCause(error))}). They are in effect, but may be lost when the node restarts. Repair the disk, and repeat the last change of a ticket.`;
       warn(text);
       return text;
     }
   }
 
   async #write({ records, atMs }: TicketSnapshot): Promise<void> {
-    const { files, cluster, boot, stateDirectory } = this.#options;
+    const { files, cluster, boot } = this.#options;
     const saved: Static<typeof fileSchema> = { cluster, boot, uptimeMs: atMs + suspendedMs(), records: [...records] };
-    const temporary = `${this.#path}.new`;
-
-    const file = await files.open(temporary, true);
-    try {
-      await file.write(new TextEncoder().encode(`${JSON.stringify(saved)}\n`), 0);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-
-    await files.rename(temporary, this.#path);
-    await files.syncDirectory(stateDirectory);
+    await saveJson(files, this.#path, saved);
   }
-}
-
-/** The system's error behind that of the store. */
-function causeOf(error: unknown): unknown {
-  return error instanceof Error && error.cause !== undefined ? error.cause : error;
 }
