@@ -82,9 +82,8 @@ export class HeldUpdates {
    * unanswered request may do.
    */
   supersede(node: string, name: string): void {
-    const held = this.#held.get(keyOf(node, name));
-    if (held?.waiters.length === 0) this.#held.delete(keyOf(node, name));
-    else if (held !== undefined && held.receipt === undefined) this.#transmit(held);
+    const key = keyOf(node, name);
+    if (this.#held.get(key)?.waiters.length === 0) this.#held.delete(key);
   }
 
   /** Sends the dampened updates again, without dampening. */
@@ -109,14 +108,12 @@ export class HeldUpdates {
     }
   }
 
-  /** Releases the updates without a receipt whose value the CIB shows. */
+  /** Releases the updates without a receipt whose value the CIB shows. Nobody waits for those. */
   committed(cib: Element): void {
     if (this.#coordinator === undefined) return;
-    for (const [key, { update, nodeId, receipt, waiters }] of this.#held) {
-      if (receipt !== undefined || (transientAttribute(cib, `${nodeId}`, update.name) ?? null) !== update.value)
-        continue;
-      this.#held.delete(key);
-      for (const { waiter } of waiters) this.#respond(waiter, undefined);
+    for (const [key, { update, nodeId, receipt }] of this.#held) {
+      if (receipt === undefined && (transientAttribute(cib, `${nodeId}`, update.name) ?? null) === update.value)
+        this.#held.delete(key);
     }
   }
 
