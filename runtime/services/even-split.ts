@@ -1,10 +1,11 @@
 // Finds the side of an even split that runs the services. It gets a head start: for the arbiter's vote, and in the
 // fence race (fencer/fence-race.ts).
 
-import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
+import type { Element } from "../kernel/cib/element.ts";
 import type { NodeId, View } from "../kernel/membership/view.ts";
 import { hasRunningMember } from "../kernel/quorum/effective.ts";
-import { nodeState } from "./attributes/edits.ts";
+import { nodeState } from "../model/cib/status-section.ts";
+import { historiesOf } from "../model/history/entries.ts";
 import { isActive, isPromotedOn } from "./controller/status/history.ts";
 
 type Side = readonly { readonly id: NodeId }[];
@@ -14,9 +15,8 @@ const weights = new WeakMap<Element, number>();
 
 /** A promoted instance counts twice, so it decides between two sides that run the same clone. */
 function weightOn(cib: Element, id: NodeId): number {
-  const resources = childNamed(childNamed(nodeState(cib, `${id}`), "lrm"), "lrm_resources");
   let total = 0;
-  for (const history of childrenNamed(resources, "lrm_resource")) {
+  for (const history of historiesOf(nodeState(cib, `${id}`))) {
     let weight = weights.get(history);
     if (weight === undefined) {
       weight = isActive(history) ? 1 + Number(isPromotedOn(cib, `${id}`, history.attributes["id"] ?? "")) : 0;

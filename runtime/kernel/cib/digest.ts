@@ -1,18 +1,10 @@
 // Merkle digest of an element tree. Elements are immutable, so digests are cached and only changed paths are rehashed.
 
+import { memoize } from "../objects.ts";
 import type { Element } from "./element.ts";
 
 /** One cache per hash function. */
-const tables = new WeakMap<(text: string) => string, WeakMap<Element, string>>();
-
-function tableOf(hash: (text: string) => string): WeakMap<Element, string> {
-  let table = tables.get(hash);
-  if (table === undefined) {
-    table = new WeakMap();
-    tables.set(hash, table);
-  }
-  return table;
-}
+const tableOf = memoize((_hash: (text: string) => string) => new WeakMap<Element, string>());
 
 /**
  * Creates the digest function from a collision-resistant hexadecimal hash. Attribute order is ignored; child order is

@@ -15,6 +15,7 @@ import {
   secretUsers,
   storedRecords,
 } from "../../model/records/cluster-secrets.ts";
+import { nodeName } from "../../model/values/wording.ts";
 import { epochMs } from "../../os/clock.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { SystoleError } from "../../os/errors.ts";
@@ -166,7 +167,9 @@ export class SecretOperations {
     const { rpc } = this.#deps.host;
     const staging = this.#requireMembers().map(async (id) => {
       const { problem } = (await rpc.call(id, "stage", { secret })) ?? { problem: "It did not respond." };
-      return problem === undefined ? [] : [`${this.#nameOf(id)} has not stored the value. ${problem}`];
+      return problem === undefined
+        ? []
+        : [`${nodeName(this.#deps.config.nodes, id)} has not stored the value. ${problem}`];
     });
 
     const problems = (await Promise.all(staging)).flat();
@@ -190,9 +193,5 @@ export class SecretOperations {
         holdings: responds(id) ? await host.rpc.call(id, "holdings", params) : undefined,
       })),
     );
-  }
-
-  #nameOf(node: number): string {
-    return this.#deps.config.nodes.find(({ id }) => id === node)?.name ?? `node ${node}`;
   }
 }

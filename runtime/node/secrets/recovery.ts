@@ -6,10 +6,10 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { Timers } from "../../kernel/driver.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import { nodeState } from "../../model/cib/status-section.ts";
 import { entriesOf, historiesOf } from "../../model/history/entries.ts";
 import { verdictOf } from "../../model/history/verdict.ts";
 import { SECRET_REQUEST } from "../../model/records/cluster-secrets.ts";
-import { nodeState } from "../../services/attributes/edits.ts";
 import type { CoordinatorRequest, RequestOutcome } from "../../services/messages.ts";
 
 /** Changes are collected for this long. It is also the pause before a refused cleanup is repeated. */

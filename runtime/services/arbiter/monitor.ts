@@ -12,6 +12,7 @@ import type { Machine, Tick } from "../../kernel/machine.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { ArbiterCall, ArbiterOutcome, ChangeOutcome, ChangeRequest, QuorumState } from "../../kernel/messages.ts";
 import { formatLineage, type Lineage, parseLineage } from "../../kernel/quorum/lineage.ts";
+import { nodeName } from "../../model/values/wording.ts";
 import type { PluginCall, PluginOutcome } from "../calls.ts";
 import type { WantedVoters } from "../controller/effects.ts";
 import { arbiterEdit, committedArbiter, committedVoters, formatVoters, votesBetween } from "../controller/voters.ts";
@@ -343,7 +344,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     this.#count += 1;
     const { runId, self, nodes } = this.#config;
     const id = `${runId}:arbiter:${this.#count}`;
-    const who = `coordinator ${nodes.find((node) => node.id === self)?.name ?? `node ${self}`}`;
+    const who = `coordinator ${nodeName(nodes, self)}`;
     this.#pending = { kind: "write", id, event: onCommit };
     this.#effects.push({ type: "change", request: { id, edits: [edit], base: versionOf(this.#cib), who, why } });
   }

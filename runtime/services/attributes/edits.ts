@@ -1,20 +1,14 @@
 // Reads and edits <transient_attributes> in the status section, with ids as Pacemaker's attribute manager forms them.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { nodeState, nodeStatePath, transientSets } from "../../model/cib/status-section.ts";
 import { clampScore, parseScore } from "../../model/values/score.ts";
 
-export function nodeStatePath(nodeId: string): CibPath {
-  return [{ name: "status" }, { name: "node_state", id: nodeId }];
-}
-
-export function nodeState(cib: Element, nodeId: string): Element | undefined {
-  return childNamed(childNamed(cib, "status"), "node_state", nodeId);
-}
+export { nodeState, nodeStatePath } from "../../model/cib/status-section.ts";
 
 export function transientPairs(cib: Element, nodeId: string): Element[] {
-  const attributes = childNamed(nodeState(cib, nodeId), "transient_attributes");
-  return childrenNamed(attributes, "instance_attributes").flatMap((set) => childrenNamed(set, "nvpair"));
+  return transientSets(nodeState(cib, nodeId)).flatMap((set) => childrenNamed(set, "nvpair"));
 }
 
 export function transientAttribute(cib: Element, nodeId: string, name: string): string | undefined {
@@ -28,8 +22,7 @@ export function incremented(current: string | undefined, increment: number): str
 
 /** Null removes the attribute. Returns undefined if there is nothing to remove. */
 export function attributeEdit(cib: Element, nodeId: string, name: string, value: string | null): CibEdit | undefined {
-  const attributes = childNamed(nodeState(cib, nodeId), "transient_attributes");
-  for (const set of childrenNamed(attributes, "instance_attributes")) {
+  for (const set of transientSets(nodeState(cib, nodeId))) {
     const found = childrenNamed(set, "nvpair").find((pair) => pair.attributes["name"] === name);
     if (found === undefined) continue;
     const path = pairPath(nodeId, set.attributes["id"] ?? "", found.attributes["id"] ?? "");

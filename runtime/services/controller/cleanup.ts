@@ -1,13 +1,16 @@
 // Resource cleanup: deletes the failures and the operation history of resources, so that they are probed again.
 // transition/probes.ts protects what runs meanwhile.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
+import { idOf } from "../../model/cib/elements.ts";
 import { implicitResource, recordedIds } from "../../model/cib/implicit-resources.ts";
 import { baseId, isResource } from "../../model/cib/resources.ts";
+import { configSection } from "../../model/cib/sections.ts";
+import { nodeState, nodeStates } from "../../model/cib/status-section.ts";
+import { historiesOf } from "../../model/history/entries.ts";
 import { compareText } from "../../model/values/text.ts";
-import { nodeState } from "../attributes/edits.ts";
 import type { RequestOutcome } from "../messages.ts";
 import { reportEdit, unobservedOn, withdrawalEdits } from "../start-records/reported.ts";
 import { type ControllerContext, type ExecutorNode, executorNodes } from "./effects.ts";
@@ -81,7 +84,7 @@ function cleanUpNode(
   const staying = new Set(isAway ? running : []);
   // A release also covers a record whose probe is still to come.
   const unobserved = release && !isAway ? unobservedOn(cib, id).map((resource) => resource.id) : [];
-  const forgotten = [...resourcesIn(cib, id), ...unobserved].filter(
+  const forgotten = [...historiesOf(nodeState(cib, id)).map(idOf), ...unobserved].filter(
     (resource) => isWanted(resource) && !staying.has(resource),
   );
 
@@ -112,12 +115,6 @@ function cleanUpNode(
   };
 }
 
-function resourcesIn(cib: Element, nodeId: string): string[] {
-  const lrm = childNamed(nodeState(cib, nodeId), "lrm");
-  const resources = childrenNamed(childNamed(lrm, "lrm_resources"), "lrm_resource");
-  return resources.map((resource) => resource.attributes["id"] ?? "");
-}
-
 /** The primitives of a resource, implicit ones included. An orphan stands for itself. */
 function primitivesOf(cib: Element, id: string): Set<string> {
   const found = new Set<string>();
@@ -128,10 +125,9 @@ function primitivesOf(cib: Element, id: string): Set<string> {
       else visit(child);
     }
   };
-  visit(childNamed(childNamed(cib, "configuration"), "resources"));
+  visit(configSection(cib, "resources"));
 
-  const states = childrenNamed(childNamed(cib, "status"), "node_state");
-  const recorded = states.flatMap((state) => resourcesIn(cib, state.attributes["id"] ?? ""));
+  const recorded = nodeStates(cib).flatMap(historiesOf).map(idOf);
   if (found.size === 0 && recorded.includes(id)) found.add(id);
   // A bundle may have had more replicas.
   for (const part of recorded) if (implicitResource(cib, part)?.bundle === id) found.add(part);

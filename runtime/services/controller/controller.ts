@@ -14,7 +14,7 @@ import { runsServices } from "../../kernel/quorum/unfenced.ts";
 import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
 import { lastWritten, momentAt } from "../../model/cib/moment.ts";
 import { type Properties, propertiesIn } from "../../model/cib/properties.ts";
-import { nodeState } from "../attributes/edits.ts";
+import { nodeState } from "../../model/cib/status-section.ts";
 import { fenceSetup } from "../fencer/devices.ts";
 import type { FenceRecord } from "../fencer/fencer.ts";
 import { unfencingTasks } from "../fencer/storage-fencing.ts";

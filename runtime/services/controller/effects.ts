@@ -6,6 +6,7 @@ import type { ChangeRequest, LogSnapshot } from "../../kernel/messages.ts";
 import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
+import { nodeName as memberName } from "../../model/values/wording.ts";
 import type { OperationDigest } from "../executor/history.ts";
 import type { FenceOrder, FenceRecord } from "../fencer/types.ts";
 import type {
@@ -125,8 +126,7 @@ export function executorNodes({ config, writer }: ControllerContext): ExecutorNo
 }
 
 export function nodeName(config: ControllerConfig, id: NodeKey): string {
-  if (typeof id === "string") return id;
-  return config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
+  return typeof id === "string" ? id : memberName(config.nodes, id);
 }
 
 export function configurationOf({ writer, epochMs, config }: ControllerContext): Configuration {

@@ -1,6 +1,7 @@
 // Formats the controller's log messages.
 
 import { OCF, ocfResultText, withoutDegradation } from "../../model/cib/ocf-codes.ts";
+import { counted, listed, plural } from "../../model/values/wording.ts";
 import { isFoundActive } from "../executor/history.ts";
 import { isSurvivedReload } from "../executor/run.ts";
 import type { OperationResult } from "../operation.ts";
@@ -105,15 +106,13 @@ export function formatLeft(name: string, running: readonly string[]): string {
 }
 
 function formatKept(running: readonly string[]): string {
-  const last = running.at(-1);
-  if (last === undefined) return "no service runs there";
-  const subject = running.length === 1 ? `${last} keeps` : `${running.slice(0, -1).join(", ")} and ${last} keep`;
-  return `${subject} running, unmanaged`;
+  if (running.length === 0) return "no service runs there";
+  return `${listed(running)} ${plural(running.length, "keeps", "keep")} running, unmanaged`;
 }
 
 /** The first line of a transition. Until its probes are in, its other actions are guesses, and are not counted. */
 export function formatTransition({ synapses }: TransitionGraph, number: number, reason: string): string {
   const probes = synapses.filter(({ action }) => isProbe(action)).length;
-  const [count, noun] = probes > 0 ? [probes, "probe"] : [synapses.length, "action"];
-  return `transition ${number}: ${count} ${noun}${count === 1 ? "" : "s"}${probes > 0 ? " first" : ""}, because ${reason}`;
+  const size = probes > 0 ? `${counted(probes, "probe")} first` : counted(synapses.length, "action");
+  return `transition ${number}: ${size}, because ${reason}`;
 }

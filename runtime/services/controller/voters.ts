@@ -9,10 +9,11 @@
 // joint state on its way from two votes and back: it needs a majority, and still cannot outvote a node of the pair.
 // docs/internals/roster.md has the argument.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit, CibPath, PathStep, QuorumState } from "../../kernel/messages.ts";
 import { memoize } from "../../kernel/objects.ts";
+import { configSection } from "../../model/cib/sections.ts";
 import { isUnfenced } from "../../model/cib/unfenced-mode.ts";
 import { foundingActivations } from "../../model/records/activation.ts";
 import { type ControllerConfig, type ControllerContext, nodeName } from "./effects.ts";
@@ -59,7 +60,7 @@ const textsIn = memoize((config: Element): Texts => {
 });
 
 function textsOf(cib: Element): Texts | undefined {
-  const config = childNamed(childNamed(cib, "configuration"), "crm_config");
+  const config = configSection(cib, "crm_config");
   return config && textsIn(config);
 }
 
@@ -98,7 +99,7 @@ export function arbiterEdit(cib: Element, register: string | undefined): CibEdit
   const pair = { name: "nvpair", id: `${SET}-arbiter` };
   const path = [...CRM_CONFIG, { name: "cluster_property_set", id: SET }, pair];
   if (register !== undefined) return { edit: "set", path, attributes: { name: ARBITER, value: register } };
-  const config = childNamed(childNamed(cib, "configuration"), "crm_config");
+  const config = configSection(cib, "crm_config");
   const present = config === undefined ? undefined : readPair(config, ARBITER);
   return present === undefined ? undefined : { edit: "delete", path: present.path };
 }

@@ -1,19 +1,12 @@
 // The parameter digest (op-digest) by which the scheduler detects configuration changes.
 
+import { memoize } from "../../kernel/objects.ts";
 import { digestText, filterForDigest } from "../../model/history/digest-text.ts";
 import type { Operation } from "../operation.ts";
 
 /** Cached, because each operation's digest is needed several times. */
 export function cachingDigest(md5Hex: (text: string) => string): (operation: Operation) => string {
-  const known = new WeakMap<Operation, string>();
-  return (operation) => {
-    let digest = known.get(operation);
-    if (digest === undefined) {
-      digest = digestOf(operation, md5Hex);
-      known.set(operation, digest);
-    }
-    return digest;
-  };
+  return memoize((operation) => digestOf(operation, md5Hex));
 }
 
 /** Must match the scheduler's computation. */

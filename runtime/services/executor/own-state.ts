@@ -11,10 +11,10 @@
 import { indexOfChild } from "../../kernel/cib/child-index.ts";
 import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import { nodeState } from "../../model/cib/status-section.ts";
 import { ENTRY } from "../../model/history/entries.ts";
 import { RELEASE } from "../../model/status/nodes.ts";
-import { nodeState } from "../attributes/edits.ts";
-import { isActive } from "../controller/status/history.ts";
+import { callIdOf, isActive } from "../controller/status/history.ts";
 import { BOOT, INCARNATION } from "../controller/status/node-states.ts";
 import { identityIn, recordElement, START_RECORD } from "../start-records/reported.ts";
 import { isPending, isRecurring, PENDING_CALL_ID } from "./history.ts";
@@ -143,10 +143,6 @@ function newestCallId(resources: Element | undefined): number {
     for (const entry of resource.children) newest = Math.max(newest, callIdOf(entry));
   }
   return newest;
-}
-
-function callIdOf(entry: Element): number {
-  return Number(entry.attributes["call-id"] ?? 0);
 }
 
 function replaced(parent: Element, child: Element, by: Element): Element {

@@ -1,6 +1,7 @@
 // Reads fence devices, their pcmk_* parameters and the fencing topology from the CIB (Pacemaker Explained, "Fencing").
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { append } from "../../kernel/objects.ts";
 import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
 import { lastWritten, type Moment } from "../../model/cib/moment.ts";
 import { parametersByNode, permanentAttributes } from "../../model/cib/node-attributes.ts";
@@ -110,7 +111,7 @@ function readBans(configuration: Element | undefined): Map<string, string[]> {
     if (rsc === undefined || node === undefined || parseScore(score ?? "0") !== parseScore("-INFINITY")) continue;
     // Node names in constraints are case-insensitive.
     const name = names.find((known) => sameText(known, node)) ?? node;
-    bans.set(rsc, [...(bans.get(rsc) ?? []), name]);
+    append(bans, rsc, name);
   }
   return bans;
 }

@@ -8,9 +8,9 @@ import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { nodeStatePath } from "../../model/cib/status-section.ts";
 import { remoteKeyRecords } from "../../model/records/cluster-secrets.ts";
 import { INCARNATION } from "../../model/status/nodes.ts";
-import { nodeStatePath } from "../attributes/edits.ts";
 import { activeResources } from "../controller/status/history.ts";
 import { ISSUED_EPOCH, issuedEpoch, remoteState } from "./node-state.ts";
 

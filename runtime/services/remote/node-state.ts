@@ -1,8 +1,8 @@
 // What the <node_state> of a remote or guest node records about its connection. Its id is the node's name.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import { nodeState } from "../attributes/edits.ts";
+import { nodeState, nodeStates } from "../../model/cib/status-section.ts";
 
 /** MEMBER.INCARNATION.EPOCH of the attached owner. */
 export const OWNER = "systole-owner";
@@ -26,8 +26,7 @@ export function remoteState(cib: Element, name: string): Element | undefined {
 }
 
 export function remoteStates(cib: Element): Element[] {
-  const states = childrenNamed(childNamed(cib, "status"), "node_state");
-  return states.filter(({ attributes }) => attributes["remote_node"] === "true");
+  return nodeStates(cib).filter(({ attributes }) => attributes["remote_node"] === "true");
 }
 
 /** The member that runs the node's operations. It may have left the cluster since. */

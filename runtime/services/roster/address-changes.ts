@@ -7,6 +7,7 @@
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { endpointsOf, entryOf, isSameLinks, type NodeList, transportAddress } from "../../model/node-list.ts";
 import { linksIn, type NodeLinks, outdatedEntries, type Roster } from "../../model/records/roster.ts";
+import { nodeName } from "../../model/values/wording.ts";
 import type { NodeFiles, Refusal, RosterCommand } from "./contract.ts";
 import { commanded } from "./node-changes.ts";
 
@@ -53,7 +54,7 @@ export function whyUnusable(roster: Roster, { node, links }: NodeLinks): string 
 
   const used = [...roster.nodes.map(({ id, links }) => ({ node: id, links })), ...(roster.pendingLinks ?? [])];
   const owner = used.find((other) => other.node !== node && endpointsOf(other).some((one) => wanted.includes(one)));
-  return owner && `${nameIn(roster, owner.node)} has this address already.`;
+  return owner && `${nodeName(roster.nodes, owner.node)} has this address already.`;
 }
 
 /** True if a member may depend on addresses of this node other than the roster's. */
@@ -142,8 +143,4 @@ function silentRoutes(roster: Roster, changes: readonly NodeLinks[], reports: Re
       }),
     ),
   );
-}
-
-function nameIn({ nodes }: Roster, id: NodeId): string {
-  return entryOf(nodes, id)?.name ?? `node ${id}`;
 }

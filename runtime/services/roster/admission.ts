@@ -1,11 +1,12 @@
 // Applies the roster to the controller: which nodes it manages, and the CIB entries of added and removed ones.
 
-import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { configuredNode } from "../../model/cib/sections.ts";
+import { nodeState, nodeStatePath } from "../../model/cib/status-section.ts";
 import { entryOf } from "../../model/node-list.ts";
 import { isVacant, type Roster, rosterOf } from "../../model/records/roster.ts";
-import { nodeState, nodeStatePath } from "../attributes/edits.ts";
 import { type ConfiguredNode, downEdits, missingNodes } from "../controller/status/node-states.ts";
 import { committedVoters } from "../controller/voters.ts";
 
@@ -41,7 +42,7 @@ export function isUnstarted(cib: Element, roster: Roster, id: NodeId): boolean {
 /** A restored configuration may bring the <node> back at any time. */
 function removalEdits(cib: Element, { id }: ConfiguredNode): CibEdit[] {
   const edits: CibEdit[] = [];
-  if (childNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node", `${id}`) !== undefined)
+  if (configuredNode(cib, `${id}`) !== undefined)
     edits.push({ edit: "delete", path: [{ name: "configuration" }, { name: "nodes" }, { name: "node", id: `${id}` }] });
   if (nodeState(cib, `${id}`) !== undefined) edits.push({ edit: "delete", path: nodeStatePath(`${id}`) });
   return edits;

@@ -4,10 +4,12 @@
 // Files change the roster only when all members agree on an entry that none has outdated, so an old file is never
 // mistaken for an edit.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { configuredNodes } from "../../model/cib/sections.ts";
+import { nodeState } from "../../model/cib/status-section.ts";
 import {
   caseTwinOf,
   collide,
@@ -22,7 +24,6 @@ import {
 } from "../../model/node-list.ts";
 import { linksIn, outdatedEntries, type Roster } from "../../model/records/roster.ts";
 import { sameText } from "../../model/values/text.ts";
-import { nodeState } from "../attributes/edits.ts";
 import { activeResources } from "../controller/status/history.ts";
 import { isDown } from "../controller/status/node-states.ts";
 import { committedArbiter, committedVoters } from "../controller/voters.ts";
@@ -46,7 +47,7 @@ export function firstRoster({ cib, files }: ClusterFacts): Roster {
   const lists = [...files.values()];
   const counts = (node: NodeEntry) => isListed(cib, node) || lists.every((list) => entryOf(list, node.id));
   const nodes = mergeLists(...lists.map((list) => list.filter(counts)));
-  const known = [...listedNodes(cib).map(({ attributes }) => Number(attributes["id"])), ...voterIds(cib)];
+  const known = [...configuredNodes(cib).map(({ attributes }) => Number(attributes["id"])), ...voterIds(cib)];
   const lastId = Math.max(...[...nodes.map(({ id }) => id), ...known].filter(isNodeId));
   return { version: 1, nodes, lastId, removed: [], unstarted: [], outdated: [] };
 }
@@ -226,16 +227,15 @@ function idFor(roster: Roster, name: string, cib: Element): NodeId {
   return Math.max(roster.lastId, ...voterIds(cib), ...listed.map(({ id }) => id).filter(isNodeId)) + 1;
 }
 
-function listedNodes(cib: Element): readonly Element[] {
-  return childrenNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node");
-}
-
 function listedNames(cib: Element): Pick<NodeEntry, "id" | "name">[] {
-  return listedNodes(cib).map(({ attributes }) => ({ id: Number(attributes["id"]), name: attributes["uname"] ?? "" }));
+  return configuredNodes(cib).map(({ attributes }) => ({
+    id: Number(attributes["id"]),
+    name: attributes["uname"] ?? "",
+  }));
 }
 
 function isListed(cib: Element, { id, name }: NodeEntry): boolean {
-  return listedNodes(cib).some(({ attributes }) => attributes["id"] === `${id}` || attributes["uname"] === name);
+  return configuredNodes(cib).some(({ attributes }) => attributes["id"] === `${id}` || attributes["uname"] === name);
 }
 
 function voterIds(cib: Element): NodeId[] {

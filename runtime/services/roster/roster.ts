@@ -9,6 +9,7 @@ import type { ChangeOutcome, ChangeRequest, QuorumState } from "../../kernel/mes
 import type { QuorumConfig } from "../../kernel/quorum/types.ts";
 import { entryOf, isSameList, type NodeList } from "../../model/node-list.ts";
 import { keyStateOf, type Roster, replacementOf, rosterOf } from "../../model/records/roster.ts";
+import { nodeName } from "../../model/values/wording.ts";
 import type { ClusterEvent, RequestOutcome } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
 import type {
@@ -185,7 +186,9 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       // A member of a primary view has the log itself.
     } else if (input.report === "removed") {
       if (input.version === undefined || !this.#mayBeAddedSince(input.version))
-        this.#selfTerminate(`${this.#nameOf(input.by)} says that this node was removed from the cluster, or replaced`);
+        this.#selfTerminate(
+          `${nodeName(this.#config.nodes, input.by)} says that this node was removed from the cluster, or replaced`,
+        );
     } else if (input.announcement.version >= Math.max(this.#roster?.version ?? 0, this.#announced?.version ?? 0)) {
       this.#announced = input.announcement;
     }
@@ -311,7 +314,8 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     this.#isDecided = true;
     const decisionInput = this.#decisionInput(view, host);
     const automatic = this.#changeRetryMs === undefined ? automaticChange(decisionInput) : undefined;
-    if (automatic !== undefined) this.#submit(automatic, `coordinator ${this.#nameOf(this.#config.self)}`);
+    if (automatic !== undefined)
+      this.#submit(automatic, `coordinator ${nodeName(this.#config.nodes, this.#config.self)}`);
 
     while (this.#change === undefined) {
       const pending = this.#pending.shift();
@@ -343,7 +347,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       twoNode,
       takesPeers,
       isKeyOverdue: this.#nowMs >= (this.#learnUntilMs ?? Number.POSITIVE_INFINITY),
-      nameOf: (id) => this.#nameOf(id),
+      nameOf: (id) => nodeName(this.#config.nodes, id),
       isFencing,
     };
   }
@@ -394,9 +398,5 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   #selfTerminate(cause: string): void {
     const how = `To add this machine again, delete its configuration, key and state directory, and run "systole cluster invite" on a node of the cluster`;
     this.#effects.push({ type: "self-terminate", code: "node-removed", text: `${cause}, so it stops. ${how}.` });
-  }
-
-  #nameOf(id: NodeId): string {
-    return this.#config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
   }
 }

@@ -5,7 +5,7 @@
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
-import { nodeState, nodeStatePath } from "../attributes/edits.ts";
+import { nodeState, nodeStatePath } from "../../model/cib/status-section.ts";
 import type { ResourceIdentity } from "../calls.ts";
 
 export const START_RECORD = "start_record";

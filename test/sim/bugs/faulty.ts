@@ -4,7 +4,7 @@ import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { coordinatorOf, type NodeId, type View } from "../../../runtime/kernel/membership/view.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
-import { nodeState, nodeStatePath } from "../../../runtime/services/attributes/edits.ts";
+import { nodeState, nodeStatePath } from "../../../runtime/model/cib/status-section.ts";
 import { type ConfiguredNode, DOWN } from "../../../runtime/services/controller/status/node-states.ts";
 
 /** Breaks a tie of seniority in favour of `self`. */

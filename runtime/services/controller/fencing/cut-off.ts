@@ -10,6 +10,7 @@ import type { Incarnation, NodeId, View } from "../../../kernel/membership/view.
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { type Configuration, configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten, type Moment } from "../../../model/cib/moment.ts";
+import { configSection } from "../../../model/cib/sections.ts";
 import { CUT_OFF, LAST_BOOT, nodeRecord, nodeRecordEdits } from "../../../model/records/node-records.ts";
 import { WATCHDOG } from "../../../model/watchdog.ts";
 import { readDevices } from "../../fencer/devices.ts";
@@ -20,7 +21,7 @@ import { type ConfiguredNode, statusBoot } from "../status/node-states.ts";
 const knownMarks = new WeakMap<Element, ReadonlyMap<string, string>>();
 
 function marksIn(cib: Element): ReadonlyMap<string, string> {
-  const nodes = childNamed(childNamed(cib, "configuration"), "nodes");
+  const nodes = configSection(cib, "nodes");
   if (nodes === undefined) return new Map();
   let marks = knownMarks.get(nodes);
   if (marks === undefined) {

@@ -2,10 +2,10 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { baseId } from "../../../model/cib/resources.ts";
+import { nodeState } from "../../../model/cib/status-section.ts";
 import { isLastFailure } from "../../../model/history/entries.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import { withoutOutput } from "../../../model/secrets.ts";
-import { nodeState } from "../../attributes/edits.ts";
 import { LOST } from "../../fencer/causes.ts";
 import type { FenceAction, FenceOrder } from "../../fencer/types.ts";
 import type { Cause, GraphAction } from "../../transition.ts";

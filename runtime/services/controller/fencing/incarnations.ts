@@ -7,7 +7,7 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
 import type { NodeIncarnation, QuorumState } from "../../../kernel/messages.ts";
-import { nodeState } from "../../attributes/edits.ts";
+import { nodeState } from "../../../model/cib/status-section.ts";
 import { BOOT, INCARNATION, isDown } from "../status/node-states.ts";
 
 export class OpenIncarnations {

@@ -1,8 +1,8 @@
 // Guards the transient attribute "maintenance", which `stop --keep-services` sets.
 
 import type { Element } from "../../../kernel/cib/element.ts";
+import { nodeState } from "../../../model/cib/status-section.ts";
 import { isTrue } from "../../../model/values/text.ts";
-import { nodeState } from "../../attributes/edits.ts";
 import type { RequestOutcome } from "../../messages.ts";
 import { activeResources } from "../status/history.ts";
 import { type ConfiguredNode, isDown } from "../status/node-states.ts";

@@ -1,8 +1,9 @@
 // Restarts the services after `systole cluster stop` once all nodes have rejoined, then removes the constraints that
 // pinned them to their nodes.
 
-import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
 import { momentAt } from "../../../model/cib/moment.ts";
+import { configSection } from "../../../model/cib/sections.ts";
 import { clearPlacementEdits, releaseEdits } from "../../../model/edits/cluster-stop.ts";
 import { pendingAttributes } from "../../../model/pending-attributes.ts";
 import { holdOf, isDueToStart } from "../../../model/records/cluster-stop.ts";
@@ -26,7 +27,7 @@ const withoutPins = new WeakSet<Element>();
 /** Removes the constraints that pinned services to their nodes, once a plan has nothing left to do. */
 export function unpinServices(context: ControllerContext): void {
   const { working } = context.writer;
-  const constraints = childNamed(childNamed(working, "configuration"), "constraints");
+  const constraints = configSection(working, "constraints");
   if (!context.primary || constraints === undefined || withoutPins.has(constraints) || holdOf(working) !== undefined)
     return;
   const edits = clearPlacementEdits(working);

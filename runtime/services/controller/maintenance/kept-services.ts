@@ -12,9 +12,10 @@ import { type Configuration, cachedPerConfiguration, configurationAt } from "../
 import { lastWritten } from "../../../model/cib/moment.ts";
 import { propertiesIn } from "../../../model/cib/properties.ts";
 import { baseId } from "../../../model/cib/resources.ts";
+import { configSection } from "../../../model/cib/sections.ts";
+import { nodeState } from "../../../model/cib/status-section.ts";
 import { KEPT_SERVICES, nodeRecord, nodeRecordEdits } from "../../../model/records/node-records.ts";
 import { sameText } from "../../../model/values/text.ts";
-import { nodeState } from "../../attributes/edits.ts";
 import { unobservedOn } from "../../start-records/reported.ts";
 import type { Synapse, TransitionGraph } from "../../transition.ts";
 import { type ControllerContext, configurationOf } from "../effects.ts";
@@ -129,7 +130,7 @@ const lineagesById = memoize((resources: Element) => new Map(lineagesIn(resource
 
 /** The ids of a primitive and of the groups and clones around it; none if it is not configured. */
 function lineage(cib: Element, instance: string): readonly string[] {
-  const resources = childNamed(childNamed(cib, "configuration"), "resources");
+  const resources = configSection(cib, "resources");
   if (resources === undefined) return [];
   return lineagesById(resources).get(baseId(instance)) ?? [];
 }

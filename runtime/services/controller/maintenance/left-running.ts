@@ -1,9 +1,10 @@
 // Prevents a second start of services left running on a node that left in maintenance. Its history stays in the status
 // although it is down.
 
-import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
 import { primitivesIn } from "../../../model/cib/resources.ts";
-import { nodeState } from "../../attributes/edits.ts";
+import { configSection } from "../../../model/cib/sections.ts";
+import { nodeState } from "../../../model/cib/status-section.ts";
 import type { GraphAction } from "../../transition.ts";
 import { activeResources, isPromotedOn } from "../status/history.ts";
 import { type ConfiguredNode, isDown } from "../status/node-states.ts";
@@ -30,6 +31,6 @@ export function formatLeftover(resource: string, node: string): string {
 
 function isCloned(cib: Element, id: string): boolean {
   const holds = (parent: Element): boolean => primitivesIn(parent).some(({ attributes }) => attributes["id"] === id);
-  const resources = childNamed(childNamed(cib, "configuration"), "resources")?.children ?? [];
+  const resources = configSection(cib, "resources")?.children ?? [];
   return resources.some((child) => ["clone", "master"].includes(child.name) && holds(child));
 }

@@ -5,12 +5,13 @@
 //
 // Both are written to the status, so that all who plan from the CIB agree.
 
-import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
 import { reverted } from "../../../kernel/cib/history.ts";
 import type { CibEdit, LogSnapshot } from "../../../kernel/messages.ts";
 import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { baseId, primitivesIn } from "../../../model/cib/resources.ts";
 import { configSection } from "../../../model/cib/sections.ts";
+import { nodeStatePath, nodeStates } from "../../../model/cib/status-section.ts";
 import {
   historiesOf,
   ORPHAN_ON_FAIL,
@@ -18,7 +19,6 @@ import {
   recordedResult,
   SUCCESSORS,
 } from "../../../model/history/entries.ts";
-import { nodeStatePath } from "../../attributes/edits.ts";
 import { remoteState } from "../../remote/node-state.ts";
 import { define, operationOf } from "../../scheduler/read.ts";
 import { type ControllerContext, configurationOf } from "../effects.ts";
@@ -44,7 +44,7 @@ type LastDefinitions = Map<string, LastDefinition | undefined>;
 /** Call before each plan, because a cleanup or a restart of its node replaces a history. */
 export function describeOrphans(context: ControllerContext): void {
   const { working } = context.writer;
-  const states = childrenNamed(childNamed(working, "status"), "node_state")
+  const states = nodeStates(working)
     .map((state) => ({ state, orphans: orphansOn(working, state) }))
     .filter(({ state, orphans }) => orphans.length > 0 || SUCCESSORS in state.attributes);
   const log = states.length === 0 ? undefined : context.config.storedLog?.();

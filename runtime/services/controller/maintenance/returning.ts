@@ -8,13 +8,14 @@
 import { childNamed, type Element, sameElement } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { given } from "../../../kernel/objects.ts";
+import { nodeState, nodeStatePath } from "../../../model/cib/status-section.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { type KeptState, keptStateOf } from "../../../model/records/kept-state.ts";
 import { KEPT_TICKETS } from "../../../model/records/kept-tickets.ts";
 import { KEPT_STATE, nodeRecord, nodeRecordEdits } from "../../../model/records/node-records.ts";
 import { PREFLIGHT_ATTRIBUTE } from "../../../model/records/preflight.ts";
 import { REPORT_PREFIX } from "../../../model/records/resource-report.ts";
-import { attributeEdit, nodeState, nodeStatePath, transientAttribute, transientPairs } from "../../attributes/edits.ts";
+import { attributeEdit, transientAttribute, transientPairs } from "../../attributes/edits.ts";
 import type { GraphAction } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";
 import { Related } from "../planning/related.ts";

@@ -6,8 +6,8 @@ import { nodeAttributes } from "../../../model/cib/node-attributes.ts";
 import { propertiesIn } from "../../../model/cib/properties.ts";
 import { remoteNodesIn } from "../../../model/cib/remote-nodes.ts";
 import { baseId, isResource, primitivesOf, readResource } from "../../../model/cib/resources.ts";
+import { nodeState } from "../../../model/cib/status-section.ts";
 import { isTrue, parseBoolean } from "../../../model/values/text.ts";
-import { nodeState } from "../../attributes/edits.ts";
 import { activeResources } from "../status/history.ts";
 
 const unmanagedIds = cachedPerConfiguration((configuration): ReadonlySet<string> => {

@@ -1,8 +1,10 @@
 // Cleans up resources that failed only because their plugin was missing, once the cluster approves that plugin or a new
 // version of it.
 
-import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
+import { idOf } from "../../../model/cib/elements.ts";
 import { OCF } from "../../../model/cib/ocf-codes.ts";
+import { historyPlaces } from "../../../model/cib/status-section.ts";
 import { recordedResult } from "../../../model/history/entries.ts";
 import { isPluginKind, KINDS } from "../../../model/plugin-kinds.ts";
 import { crmConfig, type LockedPlugin, readPluginLock } from "../../../model/records/plugin-lock.ts";
@@ -40,15 +42,9 @@ function keyOf({ kind, name }: LockedPlugin): string {
 
 function cleanUpMissing({ kind, name }: LockedPlugin, context: ControllerContext): void {
   if (!isPluginKind(kind)) return;
-  for (const state of childrenNamed(childNamed(context.writer.working, "status"), "node_state")) {
-    const histories = childrenNamed(childNamed(childNamed(state, "lrm"), "lrm_resources"), "lrm_resource");
-    for (const history of histories) {
-      const { id: resource } = history.attributes;
-      const { uname: node } = state.attributes;
-      if (resource === undefined || node === undefined) continue;
-      if (KINDS[kind].usedBy(history) === name && wasNeverInstalled(history))
-        cleanUp({ resource, node }, context, () => {});
-    }
+  for (const { nodeName: node, history } of historyPlaces(context.writer.working)) {
+    if (KINDS[kind].usedBy(history) === name && wasNeverInstalled(history))
+      cleanUp({ resource: idOf(history), node }, context, () => {});
   }
 }
 

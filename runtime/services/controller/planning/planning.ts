@@ -4,7 +4,7 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { Properties } from "../../../model/cib/properties.ts";
-import { nodeState } from "../../attributes/edits.ts";
+import { nodeState } from "../../../model/cib/status-section.ts";
 import type { DisturbingPlan, Plan } from "../../messages.ts";
 import { admittedNodes } from "../../roster/admission.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";

@@ -3,8 +3,8 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
+import { nodeStatePath } from "../../../model/cib/status-section.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
-import { nodeStatePath } from "../../attributes/edits.ts";
 import { isUnseen, remoteState } from "../../remote/node-state.ts";
 import type { GraphAction } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";

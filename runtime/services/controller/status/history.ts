@@ -1,9 +1,10 @@
 // Queries on the operation history in the status section.
 
-import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import { idOf } from "../../../model/cib/elements.ts";
 import { OCF, withoutDegradation } from "../../../model/cib/ocf-codes.ts";
-import { recordedResult, recordedStatus, STATUS } from "../../../model/history/entries.ts";
-import { nodeState, nodeStatePath } from "../../attributes/edits.ts";
+import { nodeState, nodeStatePath } from "../../../model/cib/status-section.ts";
+import { historiesOf, recordedResult, recordedStatus, STATUS } from "../../../model/history/entries.ts";
 import type { OperationResult } from "../../operation.ts";
 
 /** The exit codes of a monitor that could not run. Any other failure leaves it open whether the service runs. */
@@ -18,19 +19,17 @@ export function historyOf(cib: Element, nodeId: string, resource: string): Eleme
   return childNamed(childNamed(lrm, "lrm_resources"), "lrm_resource", resource);
 }
 
+export function callIdOf(entry: Element): number {
+  return Number(entry.attributes["call-id"] ?? 0);
+}
+
 export function lastCallId(cib: Element, nodeId: string, resource: string): number {
-  let last = 0;
-  for (const entry of historyOf(cib, nodeId, resource)?.children ?? []) {
-    last = Math.max(last, Number(entry.attributes["call-id"] ?? 0));
-  }
-  return last;
+  return Math.max(0, ...(historyOf(cib, nodeId, resource)?.children ?? []).map(callIdOf));
 }
 
 /** Excludes fence devices, which run nowhere. */
 export function activeResources(cib: Element, nodeId: string): string[] {
-  const lrm = childNamed(nodeState(cib, nodeId), "lrm");
-  const histories = childrenNamed(childNamed(lrm, "lrm_resources"), "lrm_resource");
-  return histories.filter(isActive).map((history) => history.attributes["id"] ?? "");
+  return historiesOf(nodeState(cib, nodeId)).filter(isActive).map(idOf);
 }
 
 export function isPromotedOn(cib: Element, nodeId: string, resource: string): boolean {
@@ -55,8 +54,7 @@ export function isHealthyOn(cib: Element, nodeId: string, resource: string): boo
 }
 
 function byCallId(history: Element | undefined): readonly Element[] {
-  const callId = (entry: Element) => Number(entry.attributes["call-id"] ?? 0);
-  return [...(history?.children ?? [])].sort((a, b) => callId(a) - callId(b));
+  return [...(history?.children ?? [])].sort((a, b) => callIdOf(a) - callIdOf(b));
 }
 
 /** Whether a service may be running: the latest conclusive operation decides. A fence device runs nowhere. */

@@ -3,17 +3,19 @@
 // A member is online. An absent node is down if it left cleanly or was fenced, and otherwise unclean until it is fenced
 // or returns.
 
-import { childNamed, childrenNamed, type Element, element, withAttributes } from "../../../kernel/cib/element.ts";
+import { childNamed, type Element, element, withAttributes } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
 import type { CibEdit, QuorumState } from "../../../kernel/messages.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten } from "../../../model/cib/moment.ts";
 import { nodeAttributes } from "../../../model/cib/node-attributes.ts";
+import { configuredNode, configuredNodes } from "../../../model/cib/sections.ts";
+import { nodeState, nodeStatePath } from "../../../model/cib/status-section.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { isLocked, SHUTDOWN_LOCK } from "../../../model/records/shutdown-lock.ts";
 import { INCARNATION } from "../../../model/status/nodes.ts";
 import { sameText } from "../../../model/values/text.ts";
-import { attributeEdit, nodeState, nodeStatePath, transientAttribute, transientPairs } from "../../attributes/edits.ts";
+import { attributeEdit, transientAttribute, transientPairs } from "../../attributes/edits.ts";
 import type { TransitionGraph } from "../../transition.ts";
 import { metaOf } from "../transition/operations.ts";
 import { activeResources, historyPath } from "./history.ts";
@@ -231,8 +233,7 @@ export function listedNode(cib: Element, name: string): ConfiguredNode | undefin
 }
 
 function listedAs(cib: Element, name: string): Element | undefined {
-  const listed = childNamed(childNamed(cib, "configuration"), "nodes");
-  return childrenNamed(listed, "node").find(({ attributes }) => attributes["uname"] === name);
+  return configuredNodes(cib).find(({ attributes }) => attributes["uname"] === name);
 }
 
 /**
@@ -240,10 +241,9 @@ function listedAs(cib: Element, name: string): Element | undefined {
  * fence or fence the wrong machine. An imported CIB may use other ids; its settings follow the name.
  */
 export function missingNodes(cib: Element, nodes: readonly ConfiguredNode[]): CibEdit[] {
-  const listed = childNamed(childNamed(cib, "configuration"), "nodes");
   const parent = [{ name: "configuration" }, { name: "nodes" }];
   const wrong = nodes.filter(({ id, name }) => {
-    const { uname = "", type } = childNamed(listed, "node", `${id}`)?.attributes ?? {};
+    const { uname = "", type } = configuredNode(cib, `${id}`)?.attributes ?? {};
     return !sameText(uname, name) || type === "remote";
   });
   const moved = wrong.flatMap(({ id, name }) => {
@@ -251,7 +251,7 @@ export function missingNodes(cib: Element, nodes: readonly ConfiguredNode[]): Ci
     return before === undefined || before === `${id}` ? [] : [before];
   });
   const puts = wrong.map(({ id, name }): CibEdit => {
-    const renamed = moved.includes(`${id}`) ? undefined : childNamed(listed, "node", `${id}`);
+    const renamed = moved.includes(`${id}`) ? undefined : configuredNode(cib, `${id}`);
     const before = listedAs(cib, name) ?? renamed ?? element("node");
     const type = before.attributes["type"] === "remote" ? undefined : before.attributes["type"];
     return { edit: "put", parent, element: withAttributes(before, { uname: name, type, id: `${id}` }) };

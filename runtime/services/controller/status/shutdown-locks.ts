@@ -15,10 +15,11 @@ import {
 import { stepOf } from "../../../kernel/cib/version.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
 import type { Configuration } from "../../../model/cib/configuration.ts";
+import { nodeState, nodeStates } from "../../../model/cib/status-section.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { isVacant, rosterOf } from "../../../model/records/roster.ts";
 import { isLocked, lockableServices, SHUTDOWN_LOCK } from "../../../model/records/shutdown-lock.ts";
-import { nodeState, transientAttribute } from "../../attributes/edits.ts";
+import { transientAttribute } from "../../attributes/edits.ts";
 import type { OperationResult } from "../../operation.ts";
 import { historyOf, historyPath, isActive } from "./history.ts";
 
@@ -83,7 +84,7 @@ export function withLocksOf(merged: Element, recorded: Element): Element {
 /** Removes the locks that no longer apply, so that they do not return with the property or with a deleted service. */
 export function staleLockEdits(cib: Element, configuration: Configuration): CibEdit[] {
   const lockable = lockableServices(configuration);
-  return childrenNamed(childNamed(cib, "status"), "node_state").flatMap((state) => {
+  return nodeStates(cib).flatMap((state) => {
     const { id: nodeId = "" } = state.attributes;
     const stale = historiesOf(state).filter((one) => isLocked(one) && !lockable.has(one.attributes["id"] ?? ""));
     return stale.flatMap((history) => releaseEdits(nodeId, history));

@@ -5,7 +5,7 @@
 // them. Unlike in Pacemaker, it also completes the notifications of what a fence has stopped or demoted.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import { nodeState } from "../../attributes/edits.ts";
+import { nodeState } from "../../../model/cib/status-section.ts";
 import { isNative } from "../../executor/ocf.ts";
 import type { NodeKey, Operation, OperationResult } from "../../operation.ts";
 import type { GraphAction } from "../../transition.ts";

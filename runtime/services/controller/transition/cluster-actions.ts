@@ -3,7 +3,8 @@
 
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { given } from "../../../kernel/objects.ts";
-import { attributeEdit, nodeStatePath } from "../../attributes/edits.ts";
+import { nodeStatePath } from "../../../model/cib/status-section.ts";
+import { attributeEdit } from "../../attributes/edits.ts";
 import type { GraphAction } from "../../transition.ts";
 import type { ControllerContext, ExecutorNode } from "../effects.ts";
 import { formatLeaving } from "../messages.ts";

@@ -6,6 +6,7 @@
 // deleted service holds back every activation, because any resource may have replaced it.
 
 import type { Element } from "../../../kernel/cib/element.ts";
+import { append } from "../../../kernel/objects.ts";
 import { propertiesIn } from "../../../model/cib/properties.ts";
 import { isSeen, remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { DELETED_PROBE } from "../../calls.ts";
@@ -21,12 +22,6 @@ import type { TransitionRun } from "./run.ts";
 
 /** Actions that a later probe result may make needless. */
 const DISTURBING: ReadonlySet<string> = new Set(["stop", "demote", "migrate_to", "notify"]);
-
-function addTo<Key>(lists: Map<Key, number[]>, key: Key, id: number): void {
-  const ids = lists.get(key);
-  if (ids === undefined) lists.set(key, [id]);
-  else ids.push(id);
-}
 
 export function isFirstConnection({ operation, primitive }: GraphAction, context: ControllerContext): boolean {
   if (operation !== "start" || primitive === undefined || !isConnection(primitive)) return false;
@@ -79,9 +74,9 @@ export class Probes {
       if (isFirstConnection(action, context)) this.#firstConnections.push(action.id);
       if (!isProbe(action)) continue;
       if (inputs.some((id) => run.action(id)?.operation === "stonith")) this.#afterUnfencing.add(action.id);
-      addTo(this.#ids, related.setOf(action.primitive?.id ?? ""), action.id);
-      addTo(this.#byNode, action.nodeId, action.id);
-      if (action.routerNode !== undefined) addTo(this.#onRemotes, action.primitive?.id ?? "", action.id);
+      append(this.#ids, related.setOf(action.primitive?.id ?? ""), action.id);
+      append(this.#byNode, action.nodeId, action.id);
+      if (action.routerNode !== undefined) append(this.#onRemotes, action.primitive?.id ?? "", action.id);
       if (isByUtilization) this.#ofCapacity.add(action.id);
       if (metaOf(action, DELETED_PROBE) !== undefined) this.#ofDeleted.push(action.id);
     }

@@ -3,6 +3,7 @@
 // An action is ready when all its inputs are confirmed; pseudo actions are confirmed at once. Ready actions are ordered
 // by priority, then id.
 
+import { append } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
 import { fenceActionOf } from "../fencing/fence-order.ts";
@@ -41,12 +42,6 @@ function changesNothing({ kind, operation }: GraphAction): boolean {
   return kind === "pseudo" || operation === "notify";
 }
 
-function addTo<Key>(lists: Map<Key, Step[]>, key: Key, step: Step): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [step]);
-  else list.push(step);
-}
-
 export class TransitionRun {
   readonly graph: TransitionGraph;
   readonly number: number;
@@ -79,7 +74,7 @@ export class TransitionRun {
         // Inputs that are not in the graph count as confirmed.
         if (!this.#steps.has(input)) continue;
         step.missing += 1;
-        addTo(this.#dependents, input, step);
+        append(this.#dependents, input, step);
       }
     }
     for (const step of this.#steps.values()) if (step.missing === 0) this.#makeReady(step);
@@ -152,7 +147,7 @@ export class TransitionRun {
 
   *candidatesOf(resource: string): Generator<GraphAction> {
     if (this.#ofResources.size === 0) {
-      for (const step of this.#steps.values()) addTo(this.#ofResources, step.synapse.action.primitive?.id, step);
+      for (const step of this.#steps.values()) append(this.#ofResources, step.synapse.action.primitive?.id, step);
     }
     for (const step of this.#ofResources.get(resource) ?? []) if (step.isReady) yield step.synapse.action;
   }
