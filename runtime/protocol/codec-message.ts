@@ -8,12 +8,13 @@
 // data, and if its JSON is too long. A receiver accepts both for any message.
 
 import { constants, deflateRawSync, inflateRawSync } from "node:zlib";
+import { sanitizeMessage } from "../kernel/cib/content.ts";
 import { DOCUMENT_LIMITS, MESSAGE_LIMITS } from "../kernel/limits.ts";
+import { isRecord } from "../kernel/objects.ts";
 import type { Message } from "../services/messages.ts";
 import { serviceMessageSchemas } from "../services/wire/members.ts";
 import { decodeCbor, encodeCbor } from "./cbor.ts";
 import { type Codec, createCodec, type Decoded, type Rejection } from "./codec.ts";
-import { withTruncatedTexts } from "./peer/free-text.ts";
 import { kernelMessageSchemas } from "./peer/kernel.ts";
 import { type RpcMessage, rpcMessageSchemas } from "./peer/rpc.ts";
 
@@ -134,4 +135,23 @@ function decompress(bytes: Uint8Array): Uint8Array | Rejection["code"] {
 
 function unusable(code: Rejection["code"]): { readonly rejection: Rejection } {
   return { rejection: { code, text: `it cannot be decoded (${code})` } };
+}
+
+const FREE_TEXT: ReadonlySet<string> = new Set(["reason", "text", "who", "why"]);
+/** Their members are named by the user. */
+const USER_DATA: ReadonlySet<string> = new Set(["parameters", "meta"]);
+
+/**
+ * Reasons quote programs, names and values of any length, and a receiver drops the whole message for one that is too
+ * long. Not for the kernel's messages: they carry the CIB, and are sanitized where they are made.
+ */
+function withTruncatedTexts(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withTruncatedTexts);
+  if (!isRecord(value) || value instanceof Uint8Array) return value;
+
+  const truncated = (name: string, member: unknown): unknown => {
+    if (typeof member === "string") return FREE_TEXT.has(name) ? sanitizeMessage(member) : member;
+    return USER_DATA.has(name) ? member : withTruncatedTexts(member);
+  };
+  return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, truncated(name, member)]));
 }

@@ -11,15 +11,20 @@ import { assert } from "../assert.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome, KernelMessage, LogSnapshot, QuorumState } from "../messages.ts";
 import { given } from "../objects.ts";
-import { findConflicts, formatOwnConflict, formatPeerConflict } from "../quorum/node-list-conflicts.ts";
+import {
+  findConflicts,
+  formatNodeList,
+  formatOwnConflict,
+  formatPeerConflict,
+  parseNodeList,
+} from "../quorum/node-list-conflicts.ts";
 import type { QuorumReason } from "../quorum/recovery.ts";
 import type { QuorumNode, QuorumVerdict } from "../quorum/types.ts";
 import { recordFenced } from "./carried.ts";
 import { sanitizeElement } from "./content.ts";
 import { discardedBy, formatDiscarded } from "./discarded.ts";
-import { childNamed, type Element, withChildren } from "./element.ts";
+import { childNamed, type Element, withAttributes, withChildren } from "./element.ts";
 import { catchUpFor, extendLog, incarnationsOf, type LogState, type LogWrite } from "./log.ts";
-import { withNodeList, withoutNodeList } from "./node-list.ts";
 import { formatMismatch, type Offer, Offering, type OfferingDeps } from "./offering.ts";
 import { EMPTY_POSITION, evaluateStates, type MemberState, shareConfiguration } from "./selection.ts";
 import { composeCib, statusOf, versionOf } from "./version.ts";
@@ -366,4 +371,24 @@ export function initialQuorumState(view: View, coordinator: NodeId): QuorumState
     reason: "Joining the cluster. Services keep running.",
     missing: [],
   };
+}
+
+/** The attribute of a member's <node_state> that carries its node list. */
+const NODES = "systole-nodes";
+
+function withNodeList(own: Element, nodes: readonly QuorumNode[]): Element {
+  const listed = nodes.filter(({ place }) => place !== undefined);
+  return listed.length === 0 ? own : withAttributes(own, { [NODES]: formatNodeList(listed) });
+}
+
+/** The inverse. Without a list, only the sender's own id and name are known. */
+function withoutNodeList(received: Element | undefined): {
+  readonly nodeState: Element | undefined;
+  readonly nodes: readonly Pick<QuorumNode, "id" | "name">[];
+} {
+  if (received === undefined) return { nodeState: undefined, nodes: [] };
+  const { id, uname, [NODES]: list } = received.attributes;
+  if (list !== undefined)
+    return { nodeState: withAttributes(received, { [NODES]: undefined }), nodes: parseNodeList(list) };
+  return { nodeState: received, nodes: uname === undefined ? [] : [{ id: Number(id), name: uname }] };
 }

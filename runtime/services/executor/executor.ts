@@ -17,9 +17,9 @@ import { identityIn } from "../start-records/reported.ts";
 import { BusyResources } from "./busy.ts";
 import type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";
 import { endsRecurring, expectedRc, forgetOperation, isRecorded, recordResult, withNotes } from "./history.ts";
-import { lrmOf } from "./lrm.ts";
 import type { ExitStatus } from "./ocf.ts";
 import { probeAsStarted } from "./outdated.ts";
+import { lrmOf } from "./own-state.ts";
 import { Requests } from "./requests.ts";
 import {
   ABORT_GRACE_MS,

@@ -14,11 +14,10 @@ import { parseIntervalMs } from "../../model/values/duration.ts";
 import { readHostMap } from "../../model/values/host-map.ts";
 import { parseScore } from "../../model/values/score.ts";
 import { compareText, sameText } from "../../model/values/text.ts";
-import { WATCHDOG } from "../../model/watchdog.ts";
+import { IMPLICIT_WATCHDOG, longestWaitMs, PACEMAKER_WATCHDOG, WATCHDOG, watchdogUse } from "../../model/watchdog.ts";
 import type { OffTiming } from "../calls.ts";
 import type { FenceDevice } from "./device.ts";
 import type { FenceAction } from "./types.ts";
-import { withWatchdogs } from "./watchdog-devices.ts";
 
 export type { FenceDevice } from "./device.ts";
 export type { FenceAction } from "./types.ts";
@@ -245,4 +244,34 @@ export function fenceSetup(cib: Element, moment: Moment = lastWritten(cib)): str
   const properties = [...propertiesIn(configuration).values].filter(([name]) => /^(stonith|fencing)-/.test(name));
   const devices = readDevices(cib, moment).map((device) => ({ ...device, byNode: [...(device.byNode ?? [])] }));
   return JSON.stringify([devices, childNamed(configuration.element, "fencing-topology") ?? null, properties]);
+}
+
+/** The fence timeout as a multiple of stonith-watchdog-timeout, because each new view restarts the wait. */
+const WATCHDOG_TIMEOUT_FACTOR = 4;
+
+/**
+ * Presents watchdog self-fencing as a fence device. Any node may wait for any other's watchdog. As in Pacemaker, the
+ * property alone enables it.
+ */
+function withWatchdogs(devices: readonly FenceDevice[], cib: Element, moment: Moment): FenceDevice[] {
+  const use = watchdogUse(cib, moment);
+  if (use === undefined) return [...devices];
+  const timeout = `${WATCHDOG_TIMEOUT_FACTOR * longestWaitMs(cib, use)}ms`;
+  const waits = {
+    pcmk_off_timeout: timeout,
+    pcmk_reboot_timeout: timeout,
+    pcmk_off_retries: "1",
+    pcmk_reboot_retries: "1",
+  };
+  const nothing = { parameters: {}, settings: {}, priority: 0, bannedFrom: [], cutsOff: false };
+  const implicit = { id: IMPLICIT_WATCHDOG, type: WATCHDOG, ...nothing };
+  const named = devices.map((one) =>
+    one.type === PACEMAKER_WATCHDOG ? { ...one, type: WATCHDOG, parameters: {} } : one,
+  );
+  const all: readonly FenceDevice[] = named.some(({ type }) => type === WATCHDOG) ? named : [...named, implicit];
+  return all.map((device) => {
+    if (device.type !== WATCHDOG) return device;
+    const { byNode: _byNode, ...common } = device;
+    return { ...common, settings: { ...waits, ...device.settings }, bannedFrom: [] };
+  });
 }

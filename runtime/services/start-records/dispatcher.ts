@@ -12,10 +12,9 @@ import { UNSTARTABLE } from "../../model/records/resource-report.ts";
 import { type AgentCall, type AgentOutcome, DELETED_PROBE } from "../calls.ts";
 import { isNative, isPermanentError } from "../executor/ocf.ts";
 import { parametersAsStarted } from "../executor/outdated.ts";
-import { cloneMetaOf, metaFor } from "./clone-meta.ts";
 import type { Attempt, Invocation, Steps } from "./invocation.ts";
 import { hasFound, readingOf, withOutcome, withoutBlindStop, withoutRefusal } from "./readings.ts";
-import { identityOf, recordedType, type StartRecord, type StartRecords } from "./records.ts";
+import { cloneMetaOf, identityOf, metaFor, recordedType, type StartRecord, type StartRecords } from "./records.ts";
 
 /** One call of the executor. */
 export interface Dispatch {

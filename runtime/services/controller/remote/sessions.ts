@@ -12,7 +12,7 @@ import { emptyRemoteNodes } from "../../../model/records/cluster-stop.ts";
 import { LEFT_RUNNING, RELEASE } from "../../../model/status/nodes.ts";
 import { attributeEdit, transientAttribute } from "../../attributes/edits.ts";
 import { isFailure, isRecurring } from "../../executor/history.ts";
-import type { OperationResult } from "../../operation.ts";
+import type { ExecutorOrder, NodeKey, OperationResult } from "../../operation.ts";
 import type { RemoteReport, Session } from "../../remote/messages.ts";
 import {
   failedStartAttribute,
@@ -393,4 +393,23 @@ function recordStop(name: string, epoch: number, context: ControllerContext): vo
 
 function epochSeconds({ epochMs }: ControllerContext): string {
   return `${Math.floor(epochMs / 1000)}`;
+}
+
+/** Undefined unless the node is connected, and its owner is still a member. */
+export function sessionEpoch(name: string, { writer, incarnationOf }: ControllerContext): number | undefined {
+  const owner = ownerOf(writer.working, name);
+  if (owner === undefined || incarnationOf(owner.member) !== owner.incarnation) return undefined;
+  return isConnected(remoteState(writer.working, name)) ? owner.epoch : undefined;
+}
+
+/** The executor of a remote node is reached through the member that owns it. */
+export function sendOrder(to: NodeKey, order: ExecutorOrder, { writer, emit }: ControllerContext): void {
+  if (typeof to !== "string") {
+    emit({ type: "send", to, message: order });
+    return;
+  }
+
+  const owner = ownerOf(writer.working, to);
+  if (owner !== undefined)
+    emit({ type: "send", to: owner.member, message: { type: "remote-order", remote: to, epoch: owner.epoch, order } });
 }
