@@ -1,4 +1,4 @@
-// docs/errors.md and docs/control-api.md match the source. `npm run golden -- --rewrite` regenerates them.
+// The generated reference pages match the source. `npm run golden -- --rewrite` regenerates them.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -7,11 +7,13 @@ import { test } from "node:test";
 import { ERROR_CODES } from "../../runtime/os/errors.ts";
 import { controlApiPage } from "./control-api-page.ts";
 import { errorsPage } from "./errors-page.ts";
+import { explainPage } from "./explain-page.ts";
 import { ROOT, readPage } from "./pages.ts";
 
 for (const [path, generate] of Object.entries({
   "docs/errors.md": errorsPage,
   "docs/control-api.md": controlApiPage,
+  "docs/explain-json.md": explainPage,
 })) {
   test(`${path} is up to date`, () => {
     const file = join(ROOT, path);

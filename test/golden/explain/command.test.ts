@@ -6,12 +6,12 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Compile } from "typebox/schema";
-import { REASON_CODES, WAIT_CODES } from "../../../runtime/cli/explain/codes.ts";
-import { ExplainSchema } from "../../../runtime/cli/explain/schema.ts";
 import { formatXml } from "../../../runtime/formats/xml.ts";
 import { applyPatchset } from "../../../runtime/kernel/cib/patchset.ts";
 import { FakeNode } from "../../unit/cli/fake-node.ts";
 import { cibFromLines } from "../scheduler/cib-text.ts";
+import { REASON_CODES, WAIT_CODES } from "./codes.ts";
+import { ExplainSchema } from "./schema.ts";
 
 const CIB = cibFromLines(`nodes n1 n2
 property stonith-enabled=false

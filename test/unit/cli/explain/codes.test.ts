@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { REASON_CODES, WAIT_CODES } from "../../../../runtime/cli/explain/codes.ts";
+import { REASON_CODES, WAIT_CODES } from "../../../golden/explain/codes.ts";
 
 const EXPLAIN = join(import.meta.dirname, "../../../../runtime/services/scheduler/explain");
 

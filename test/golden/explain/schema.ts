@@ -1,18 +1,18 @@
-// The stable schema of `systole explain --json`. The members are documented in runtime/services/scheduler/explain, and
-// the codes in codes.ts.
+// The stable schema of `systole explain --json`. Tests check the output against it, and docs/explain-json.md is
+// generated from it and from codes.ts.
 
 import Type, { type Static } from "typebox";
-import { closed } from "../../model/values/schema.ts";
-import { editSchema, patchsetSchema } from "../../protocol/peer/kernel.ts";
-import type { Proven, Same } from "../../protocol/peer/type-equality.ts";
-import { EFFECTS } from "../../services/scheduler/explain.ts";
-import type { Reason } from "../../services/scheduler/mod.ts";
-import type { ExplainData } from "./explain.ts";
+import type { ExplainData } from "../../../runtime/cli/explain/explain.ts";
+import { closed } from "../../../runtime/model/values/schema.ts";
+import { editSchema, patchsetSchema } from "../../../runtime/protocol/peer/kernel.ts";
+import type { Proven, Same } from "../../../runtime/protocol/peer/type-equality.ts";
+import { EFFECTS } from "../../../runtime/services/scheduler/explain.ts";
+import type { Reason } from "../../../runtime/services/scheduler/mod.ts";
 
 const strings = Type.Array(Type.String());
 
 const reasonFields = {
-  code: Type.String({ description: "One of the codes of codes.ts." }),
+  code: Type.String({ description: "One of the [reason codes](#reason-codes)." }),
   text: Type.String({ description: 'A human-readable clause that follows "because".' }),
   constraint: Type.Optional(Type.String({ description: "Id of the constraint that says so." })),
   element: Type.Optional(Type.String({ description: "Id of another element of the CIB that says so." })),
@@ -26,12 +26,8 @@ const reasonFields = {
   expiresInSeconds: Type.Optional(Type.Integer({ description: "When the reason ends by itself, or begins." })),
   action: Type.Optional(Type.String({ description: "Key of the action that it comes from." })),
 };
-const reasonSchema = Type.Unsafe<Reason>(
-  Type.Cyclic(
-    { Reason: closed({ ...reasonFields, because: Type.Optional(Type.Array(Type.Ref("Reason"))) }) },
-    "Reason",
-  ),
-);
+const nestedReasonSchema = closed({ ...reasonFields, because: Type.Optional(Type.Array(Type.Ref("Reason"))) });
+const reasonSchema = Type.Unsafe<Reason>(Type.Cyclic({ Reason: nestedReasonSchema }, "Reason"));
 const flatReasonSchema = Type.Object(reasonFields);
 
 const waitSchema = closed({
@@ -39,7 +35,7 @@ const waitSchema = closed({
   operationKey: Type.String(),
   resource: Type.Optional(Type.String()),
   node: Type.Optional(Type.String()),
-  code: Type.String({ description: "One of the codes of waiting in codes.ts." }),
+  code: Type.String({ description: "One of the [wait codes](#wait-codes)." }),
   constraint: Type.Optional(Type.String()),
 });
 
@@ -124,6 +120,21 @@ export const ExplainSchema = closed({
   resources: Type.Array(resourceSchema),
   afterMaintenance: Type.Array(effectSchema, { description: "What waits for the end of a maintenance." }),
 });
+
+/** The objects of the output, by their names in the manual. */
+export const EXPLAIN_OBJECTS = {
+  Explanation: ExplainSchema,
+  Resource: resourceSchema,
+  Node: nodeSchema,
+  Goal: goalSchema,
+  Change: changeSchema,
+  Part: partSchema,
+  Effect: effectSchema,
+  Action: actionSchema,
+  Wait: waitSchema,
+  NodeView: nodeViewSchema,
+  Reason: nestedReasonSchema,
+};
 
 /** Compile-time proof that the schema matches the output. */
 export type ExplainProofs = [
