@@ -1,17 +1,11 @@
 // Formats the controller's log messages.
 
-import type { Element } from "../../kernel/cib/element.ts";
-import type { View } from "../../kernel/membership/view.ts";
 import { OCF, ocfResultText, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import { counted, listed, plural } from "../../model/values/wording.ts";
 import { isFoundActive } from "../executor/history.ts";
 import { isSurvivedReload } from "../executor/run.ts";
-import type { UntimedEvent } from "../node-events.ts";
 import type { OperationResult } from "../operation.ts";
 import type { GraphAction, TransitionGraph } from "../transition.ts";
-import { formatRebootNeeded } from "./fencing/cut-off.ts";
-import { activeResources } from "./status/history.ts";
-import type { ConfiguredNode, NodeStateUpdate } from "./status/node-states.ts";
 import { isProbe } from "./transition/operations.ts";
 
 const VERBS: Readonly<Record<string, string>> = {
@@ -121,25 +115,4 @@ export function formatTransition({ synapses }: TransitionGraph, number: number, 
   const probes = synapses.filter(({ action }) => isProbe(action)).length;
   const size = probes > 0 ? `${counted(probes, "probe")} first` : counted(synapses.length, "action");
   return `transition ${number}: ${size}, because ${reason}`;
-}
-
-export function nodeStateEvent(
-  { id, name }: ConfiguredNode,
-  became: NonNullable<NodeStateUpdate["became"]>,
-  view: View,
-  cib: Element,
-  fencingEnabled: boolean,
-): UntimedEvent {
-  const cause = view.departures.find((departure) => departure.id === id)?.cause;
-  const next = fencingEnabled ? "so it has to be fenced first" : "and fencing is disabled";
-  const texts = {
-    online: `${name} is a member of the cluster`,
-    restarted: `${name} has restarted; its resources are checked again`,
-    unclean:
-      formatRebootNeeded(cib, id, name) ??
-      `${name} is lost (${cause ?? "it stopped responding"}). Its resources may still run there, ${next}`,
-    down: formatLeft(name, activeResources(cib, `${id}`)),
-  };
-  const severity = became === "unclean" ? "error" : became === "restarted" ? "warning" : "info";
-  return { kind: "view", code: `node-${became}`, text: texts[became], severity, node: name };
 }

@@ -1,0 +1,30 @@
+// The event for a change of a member's state.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import type { View } from "../../../kernel/membership/view.ts";
+import type { UntimedEvent } from "../../node-events.ts";
+import { formatRebootNeeded } from "../fencing/cut-off.ts";
+import { formatLeft } from "../messages.ts";
+import { activeResources } from "./history.ts";
+import type { ConfiguredNode, NodeStateUpdate } from "./node-states.ts";
+
+export function nodeStateEvent(
+  { id, name }: ConfiguredNode,
+  became: NonNullable<NodeStateUpdate["became"]>,
+  view: View,
+  cib: Element,
+  fencingEnabled: boolean,
+): UntimedEvent {
+  const cause = view.departures.find((departure) => departure.id === id)?.cause;
+  const next = fencingEnabled ? "so it has to be fenced first" : "and fencing is disabled";
+  const texts = {
+    online: `${name} is a member of the cluster`,
+    restarted: `${name} has restarted; its resources are checked again`,
+    unclean:
+      formatRebootNeeded(cib, id, name) ??
+      `${name} is lost (${cause ?? "it stopped responding"}). Its resources may still run there, ${next}`,
+    down: formatLeft(name, activeResources(cib, `${id}`)),
+  };
+  const severity = became === "unclean" ? "error" : became === "restarted" ? "warning" : "info";
+  return { kind: "view", code: `node-${became}`, text: texts[became], severity, node: name };
+}
