@@ -2,7 +2,6 @@
 // slower, and proves that the schemas accept what nodes really send.
 
 import type { Datagram } from "../../runtime/kernel/membership/datagram.ts";
-import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import { createDatagramCodec } from "../../runtime/protocol/codec-datagram.ts";
 import { createMessageCodec, isRpcMessage } from "../../runtime/protocol/codec-message.ts";
 import type { Message } from "../../runtime/services/messages.ts";
@@ -25,7 +24,7 @@ export class Wire implements MessageCodec {
   }
 
   wrap(message: Message): Uint8Array {
-    return this.#messages.encode(message, FEATURE_LEVEL);
+    return this.#messages.encode(message);
   }
 
   unwrap(bytes: Uint8Array): Message {
