@@ -6,7 +6,7 @@ import { baseId } from "../model/cib/resources.ts";
 import { didYouMean } from "../model/nearest.ts";
 import { quorumReason } from "../model/status/format.ts";
 import { isRemote } from "../model/status/kinds.ts";
-import { failedFences } from "../model/status/risks.ts";
+import { failedFences } from "../model/status/problems/nodes.ts";
 import type { ClusterStatus, ResourceStatus } from "../model/status/schema.ts";
 import { SystoleError } from "../os/errors.ts";
 import { md5Hex } from "../os/md5.ts";

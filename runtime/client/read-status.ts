@@ -13,13 +13,15 @@ const ASSESSMENT_POLL_MS = 250;
 /** Has no events: `subscribe` delivers those. */
 export async function readStatus(connection: Connection, timeoutMs = QUERY_TIMEOUT_MS): Promise<ClusterStatus> {
   try {
-    return await connection.call("overview", {}, { timeoutMs });
+    const status = await connection.call("overview", {}, { timeoutMs });
+    if (status.reportedProblems !== undefined || status.problems.length + status.leftBehind.length === 0) return status;
   } catch (error) {
     if (!hasCode(error, "node-too-old")) throw error;
-    // After a package upgrade, the node of the previous release is still running.
-    const { statusOfReport } = await import("./status-of-report.ts");
-    return statusOfReport(await connection.call("status", {}, { timeoutMs }));
   }
+
+  // After a package upgrade, an older node is still running. Its overview has problems and overrides only as text.
+  const { statusOfReport } = await import("./status-of-report.ts");
+  return statusOfReport(await connection.call("status", {}, { timeoutMs }));
 }
 
 /**

@@ -6,17 +6,19 @@ type Clean = (text: string) => string;
 
 /** Members that hold sentences, or lists of them. Names and codes stay whole, even where a password equals one. */
 const FREE_TEXT = /^(?:text|reason|what|why|error|lastDrop|problems?|\w+Problems?)$/;
+/** The same within a problem. Elsewhere, `cause` is a code. */
+const PROBLEM_TEXT = new RegExp(`${FREE_TEXT.source}|^(?:title|message|cause|fix)$`);
 
 /** A copy of an answer with its sentences redacted. A CIB in it has its own redaction, and is passed on as it is. */
-export function withRedactedTexts<Answer extends object>(response: Answer, clean: Clean): Answer {
+export function withRedactedTexts<Answer extends object>(response: Answer, clean: Clean, texts = FREE_TEXT): Answer {
   const copy = { ...response };
   for (const [name, value] of Object.entries(response))
-    if (name !== "cib") Reflect.set(copy, name, redacted(value, FREE_TEXT.test(name), clean));
+    if (name !== "cib") Reflect.set(copy, name, redacted(value, texts.test(name), clean));
   return copy;
 }
 
 function redacted(value: unknown, isFreeText: boolean, clean: Clean): unknown {
   if (typeof value === "string") return isFreeText ? clean(value) : value;
   if (Array.isArray(value)) return value.map((item) => redacted(item, isFreeText, clean));
-  return isRecord(value) ? withRedactedTexts(value, clean) : value;
+  return isRecord(value) ? withRedactedTexts(value, clean, isFreeText ? PROBLEM_TEXT : FREE_TEXT) : value;
 }

@@ -4,13 +4,17 @@ import { given } from "../kernel/objects.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
 import { momentAt } from "../model/cib/moment.ts";
 import { sharedAddresses } from "../model/cib/virtual-ips.ts";
-import { failedFences } from "../model/status/risks.ts";
+import { failedFences } from "../model/status/problems/nodes.ts";
+import type { Problem } from "../model/status/problems/problem.ts";
+import { problem } from "../model/status/problems/table.ts";
 import type { ClusterStatus, InFlight, PluginsStatus, StatusEvent, TransitionStatus } from "../model/status/schema.ts";
 import { type StatusExtras, statusSteps } from "../model/status.ts";
 import { runToCompletion, type Steps } from "../model/steps.ts";
+import { nodeName } from "../model/values/wording.ts";
 import { localZone } from "../os/time-zone.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";
 import { sharedPlugs, unfenceableNodes } from "../services/fence-coverage.ts";
+import { isQuotedByText } from "./older-texts.ts";
 import { awaitedAtStart } from "./start-wait.ts";
 
 /** A link counts as lost when it has been silent this much longer than another link to the same peer. */
@@ -33,7 +37,7 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
     localNode: report.node.name,
     nodes: report.nodes,
     acceptsLoss: report.acceptsLoss,
-    ...arbiterOf(report),
+    arbiter: arbiterStatus(report),
     events,
     fencingHistory: report.fencingHistory,
     ...given({ changedAt: report.changedAt }),
@@ -41,9 +45,10 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
     inFlight: [...report.operations, ...report.inFlight.filter((call) => call.overdue).map(overdueCall)],
     plugins: pluginsOf(report),
     problems: [
-      ...problemsOf(report),
-      ...sharedPlugs(report.cib, moment, names),
-      ...sharedAddresses(configurationAt(report.cib, moment)),
+      ...daemonProblems(report),
+      ...report.transport.peers.flatMap((peer) => peerProblems(report, peer)),
+      ...sharedPlugs(report.cib, moment, names).map((text) => problem("plug-shared", text)),
+      ...sharedAddresses(configurationAt(report.cib, moment)).map((text) => problem("address-shared", text)),
       ...pluginProblems(report),
     ],
   };
@@ -73,20 +78,12 @@ function transitionOf({ moves = [], ...rest }: NonNullable<StatusReport["transit
   return { ...rest, moves: [...moves] };
 }
 
-function arbiterOf({ arbiter, nodes }: StatusReport): Pick<StatusExtras, "arbiter"> {
-  if (arbiter === undefined) return {};
+function arbiterStatus({ arbiter, nodes }: StatusReport): StatusExtras["arbiter"] {
+  if (arbiter === undefined) return undefined;
+
   const { votes, reachable, given: last, text } = arbiter;
-  const nameOf = (id: number): string => nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
-  return {
-    arbiter: {
-      votes,
-      text,
-      ...given({
-        reachable,
-        given: last && { nodes: last.members.map(nameOf), primaryNumber: last.primaryNumber },
-      }),
-    },
-  };
+  const vote = last && { nodes: last.members.map((id) => nodeName(nodes, id)), primaryNumber: last.primaryNumber };
+  return { votes, text, ...given({ reachable, given: vote }) };
 }
 
 /** The services report pending operations; only the plugin host knows of a call that hangs. */
@@ -107,59 +104,39 @@ export function isLinkLost(report: StatusReport, peer: Peer, link: number): bool
 }
 
 /** While one link works, nothing else shows that another is lost. Losing the second would cause a failover. */
-function lostLinks(report: StatusReport, peer: Peer): string[] {
-  return peer.links.flatMap((link, index) => {
-    // A local link that is down is reported once, not for each peer.
-    if (report.transport.downLinks?.includes(report.transport.links[index] ?? "")) return [];
-    if (!isLinkLost(report, peer, index)) return [];
-    const since = link.silenceMs === undefined ? "yet" : `for ${Math.round(link.silenceMs / 1_000)} s`;
-    return [
-      `No packets from ${peer.name} at ${link.address} ${since}, so redundancy is reduced. Check the cable, interface and firewall of that network.`,
-    ];
-  });
+function peerProblems(report: StatusReport, peer: Peer): Problem[] {
+  const { name, lastDrop, isTooOld } = peer;
+  const { links, downLinks = [] } = report.transport;
+  // A local link that is down is reported once, not for each peer.
+  const lost = peer.links.filter((_, link) => !downLinks.includes(links[link] ?? "") && isLinkLost(report, peer, link));
+  return [
+    ...(lastDrop === undefined ? [] : [problem(isTooOld ? "node-too-old" : "packets-dropped", name, lastDrop)]),
+    ...lost.map(({ address, silenceMs }) => problem("link-lost", name, address, silenceMs)),
+  ];
 }
 
 /** Reported for as long as they last, except those that an alert problem already mentions. */
-function pluginProblems({ node, plugins, alertProblems = [] }: StatusReport): string[] {
-  const isReported = (problem = ""): boolean => problem !== "" && alertProblems.some((one) => one.includes(problem));
-  const refused = plugins.used.filter(({ state, problem }) => state === "refused" && !isReported(problem));
-  const names = refused.map(({ plugin }) => plugin).join(", ");
-  if (plugins.confinement === "refused") {
-    const without = refused.length === 0 ? "" : ` ${names} cannot be used here.`;
-    return [
-      `${node.name} starts no plugin: ${plugins.held}.${without} Install Systole with its optional package deno, or remove requireSandbox from the node's configuration.`,
-    ];
-  }
-  const problems = refused.map(({ plugin, problem }) => `${plugin} cannot be used on ${node.name}: ${problem ?? ""}`);
-  if (plugins.confinement === "sandboxed") return problems;
-  const open = `Plugins are not sandboxed on ${node.name}: there is no Deno for this platform. They run in ${plugins.held} with all rights of the node. Install Systole with its optional package deno, or set "sandbox": { "requireSandbox": true } to run none.`;
-  return [open, ...problems];
+function pluginProblems({ node, plugins, alertProblems = [] }: StatusReport): Problem[] {
+  const refused = plugins.used.filter((use) => use.state === "refused" && !isQuotedByText(alertProblems, use.problem));
+  const names = refused.map(({ plugin }) => plugin);
+  if (plugins.confinement === "refused") return [problem("sandbox-required", node.name, plugins.held, names)];
+
+  return [
+    ...(plugins.confinement === "sandboxed" ? [] : [problem("sandbox-missing", node.name, plugins.held)]),
+    ...refused.map((use) => problem("plugin-refused", node.name, use.plugin, use.problem ?? "")),
+  ];
 }
 
-function problemsOf(report: StatusReport): string[] {
-  const problems: string[] = [];
-  if (report.standing === undefined) problems.push("This node has not joined the cluster yet.");
-  if (report.heldSinceMs !== undefined) {
-    problems.push(
-      "This node's clock has jumped (it was suspended or stopped), so it does nothing until the others confirm it.",
-    );
-  }
-  if (report.stopping) problems.push("This node is stopping.");
-  problems.push(...(report.alertProblems ?? []), ...(report.fencingProblems ?? []));
-  for (const { name, error } of report.disabledObservers ?? []) {
-    problems.push(
-      `The observer "${name}" is disabled on ${report.node.name} after an internal error: ${error}. It restarts by itself, and failover is not affected. Report this bug, with the file from "systole report".`,
-    );
-  }
-  if (report.precedenceProblem !== undefined) problems.push(report.precedenceProblem);
-  for (const link of report.transport.downLinks ?? []) {
-    problems.push(
-      `The link ${link} is down: ${report.node.name} cannot listen there, perhaps because it lacks that address. It is used as soon as it works. "ip address" shows the addresses.`,
-    );
-  }
-  for (const peer of report.transport.peers) {
-    if (peer.lastDrop !== undefined) problems.push(`From ${peer.name}: ${peer.lastDrop}`);
-    problems.push(...lostLinks(report, peer));
-  }
-  return problems;
+function daemonProblems(report: StatusReport): Problem[] {
+  const { node, transport, alertProblems, fencingProblems, disabledObservers = [], precedenceProblem } = report;
+  return [
+    ...(report.standing === undefined ? [problem("not-joined")] : []),
+    ...(report.heldSinceMs === undefined ? [] : [problem("clock-jumped")]),
+    ...(report.stopping ? [problem("node-stopping")] : []),
+    ...[...new Set(alertProblems)].map((text) => problem("alert-failing", text)),
+    ...[...new Set(fencingProblems)].map((text) => problem("fencing-impaired", text)),
+    ...disabledObservers.map(({ name, error }) => problem("observer-disabled", node.name, name, error)),
+    ...(precedenceProblem === undefined ? [] : [problem("priority-missing", precedenceProblem)]),
+    ...(transport.downLinks ?? []).map((link) => problem("link-down", node.name, link)),
+  ];
 }

@@ -6,7 +6,7 @@ import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { isPartialView } from "./acl/partial.ts";
 import { configurationAt } from "./cib/configuration.ts";
-import { lastWritten, momentAt } from "./cib/moment.ts";
+import { lastWritten, type Moment, momentAt } from "./cib/moment.ts";
 import { propertiesIn } from "./cib/properties.ts";
 import { remoteNodesIn } from "./cib/remote-nodes.ts";
 import { baseId } from "./cib/resources.ts";
@@ -21,10 +21,12 @@ import type { ResourceOnNode } from "./status/history.ts";
 import { ineffectiveSettings } from "./status/ineffective.ts";
 import { leftBehind } from "./status/left-behind.ts";
 import { type NodeFacts, RELEASE, readNodes } from "./status/nodes.ts";
+import { diskProblems } from "./status/problems/nodes.ts";
+import type { Problem } from "./status/problems/problem.ts";
+import { problem, problemLine, unfenceableMessage } from "./status/problems/table.ts";
 import { withRemoteStates } from "./status/remote-nodes.ts";
 import { withReports } from "./status/reports.ts";
 import { resourceTree } from "./status/resources.ts";
-import { lowDiskMessage, unfenceableMessage } from "./status/risks.ts";
 import type {
   ClusterStatus,
   Failure,
@@ -61,7 +63,7 @@ export interface StatusExtras {
   readonly transition?: TransitionStatus;
   readonly inFlight?: readonly InFlight[];
   readonly plugins?: PluginsStatus;
-  readonly problems?: readonly string[];
+  readonly problems?: readonly Problem[];
   /** Why no device can fence a node, by its name. */
   readonly unfenceable?: ReadonlyMap<string, { readonly text: string; readonly advice: FenceAdvice }>;
   /** When elements of the configuration were last changed, by id. */
@@ -79,10 +81,8 @@ export function* statusSteps(
   quorumState: QuorumState | undefined,
   extras: StatusExtras,
 ): Steps<ClusterStatus> {
-  const ineffective = yield* ineffectiveSettings(childNamed(cib, "configuration") ?? cib);
-  const cycles = yield* cycleWarnings(childNamed(cib, "configuration") ?? cib);
-
   const moment = extras.epochMs === undefined ? lastWritten(cib) : momentAt(extras.epochMs, extras.zoneMinutes);
+  const ofSettings = yield* settingProblems(cib, moment, extras.plugins);
   const configuration = configurationAt(cib, moment);
   const properties = propertiesIn(configuration);
   const fencing = properties.fencingEnabled;
@@ -113,6 +113,9 @@ export function* statusSteps(
   const tree = (yield* resourceTree(configured.tree, shown, remotes)).filter(
     ({ orphan }) => !(orphan && remoteContext.isPartial),
   );
+  const ofRoster = pendingRosterChanges(cib).map((text) => problem("roster-pending", text));
+  const ofDaemon = [...ofRoster, ...(extras.problems ?? [])];
+
   return {
     cluster: properties.clusterName ?? extras.cluster ?? "",
     epochMs: extras.epochMs ?? 0,
@@ -142,19 +145,29 @@ export function* statusSteps(
       ...given({ sinceEpochMs: extras.changedAt?.[one.element ?? ""] }),
     })),
     problems: [
-      ...ineffective,
-      ...unusedSettings(configuration),
-      ...shutdownLockTexts(cib, configuration, moment.nowEpochSeconds),
-      ...cycles,
-      ...statefulWarnings(cib),
-      ...cloneMetaProblems(configuration, cloneNeeds(extras.plugins)),
+      ...ofSettings.map(problemLine),
       // Without any fence device, the cluster as a whole is reported.
       ...(devices > 0 ? statuses.flatMap(unfenceableMessage) : []),
-      ...statuses.flatMap(lowDiskMessage),
-      ...pendingRosterChanges(cib),
-      ...(extras.problems ?? []),
+      ...[...statuses.flatMap(diskProblems), ...ofDaemon].map(problemLine),
     ],
+    reportedProblems: [...ofSettings, ...ofDaemon],
   };
+}
+
+function* settingProblems(cib: Element, moment: Moment, plugins: PluginsStatus | undefined): Steps<Problem[]> {
+  const written = childNamed(cib, "configuration") ?? cib;
+  const ineffective = new Set(yield* ineffectiveSettings(written));
+  const cycles = yield* cycleWarnings(written);
+
+  const configuration = configurationAt(cib, moment);
+  return [
+    ...[...ineffective].map((text) => problem("setting-ineffective", text)),
+    ...unusedSettings(configuration).map((text) => problem("setting-unused", text)),
+    ...shutdownLockTexts(cib, configuration, moment.nowEpochSeconds).map((text) => problem("shutdown-lock", text)),
+    ...cycles.map((text) => problem("order-cycle", text)),
+    ...statefulWarnings(cib).map((text) => problem("unfenced-stateful", text)),
+    ...cloneMetaProblems(configuration, cloneNeeds(plugins)).map((text) => problem("clone-meta-missing", text)),
+  ];
 }
 
 function cloneNeeds(plugins: PluginsStatus | undefined): ReadonlyMap<string, CloneMeta> {
@@ -319,17 +332,9 @@ function nodeStatuses(
       context.fencing && (node.state === "online" || node.state === "shutting-down")
         ? stopFailed.get(node.name)
         : undefined;
-    if (failed !== undefined) {
-      return {
-        id: node.id,
-        name: node.name,
-        kind,
-        state: "unclean",
-        reason: `${failed} could not be stopped there`,
-        ...flags,
-      };
-    }
-    return { id: node.id, name: node.name, kind, state: node.state, ...given({ reason: node.reason }), ...flags };
+    const state = failed === undefined ? node.state : "unclean";
+    const reason = failed === undefined ? node.reason : `${failed} could not be stopped there`;
+    return { id: node.id, name: node.name, kind, state, ...given({ reason }), ...flags };
   });
 }
 

@@ -122,9 +122,7 @@ function halfApplied(error: unknown, pins: readonly PendingPin[]): unknown {
 
   const { originalCode, message, category, details, data } = error;
   const names = pins.map(({ plugin }) => plugin.name).join(", ");
-  // The plugins were changed, so the cause must not deny it. Only its text says so, and it may come from a node of any
-  // release. No decision depends on this match.
-  const cause = message.replace(/^Refused, nothing was changed: | ?Nothing was changed\./g, "");
-  const text = `The cluster has the pinned plugins now (${names}), but applying the rest of the file failed. ${cause} Apply the file again to finish.`;
+  // The cause may say that nothing was changed, which holds only for the second step.
+  const text = `Step 1 of 2 is done: the cluster has the pinned plugins now (${names}). Apply the file again to finish. Step 2, the rest of the file, ended with: ${message}`;
   return new SystoleError({ relayed: originalCode }, text, { category, details, data });
 }

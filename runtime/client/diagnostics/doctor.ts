@@ -4,8 +4,9 @@
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { findingsOf } from "../../model/status/check.ts";
-import type { Problem, ProblemCode } from "../../model/status/problems/problem.ts";
+import type { Problem } from "../../model/status/problems/problem.ts";
 import { problemsOf } from "../../model/status/problems/problems.ts";
+import type { ProblemCode } from "../../model/status/problems/table.ts";
 import type { Readiness } from "../../model/status/readiness-schema.ts";
 import { settingsWithoutEffect } from "../../model/status/unused.ts";
 import { loadConfig } from "../../node/config/config.ts";
@@ -23,8 +24,8 @@ import { CHECKUP_TIMEOUT_MS } from "../timeouts.ts";
 import { clockFaults } from "../what-if/clocks.ts";
 import { mixedBuilds } from "./mixed-builds.ts";
 
-const ABSENCES: ReadonlySet<ProblemCode> = new Set(["node-offline", "node-left-running"]);
-const OUTAGES: ReadonlySet<ProblemCode> = new Set([
+const ABSENCES: ReadonlySet<string> = new Set<ProblemCode>(["node-offline", "node-left-running"]);
+const OUTAGES: ReadonlySet<string> = new Set<ProblemCode>([
   "resource-failed",
   "resource-stopped",
   "resources-waiting",

@@ -9,7 +9,7 @@ import { type EditResult, findAnyNode, findResource, withCautions } from "../../
 import { manageEdits, startEdits, stopEdits } from "../../model/edits/resource.ts";
 import { restartEdits } from "../../model/edits/restart.ts";
 import { editEach, selectResources } from "../../model/edits/selection.ts";
-import { named } from "../../model/status/problems/problem.ts";
+import { named } from "../../model/status/format.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { orThrow, refused } from "../../os/errors.ts";
 import { resolveSelector, type Selector, toSelection } from "../arguments.ts";

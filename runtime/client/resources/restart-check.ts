@@ -2,13 +2,12 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isRestartDue } from "../../model/edits/restart.ts";
-import { hasFailedReload } from "../../model/history/failed-reload.ts";
-import { UNSTARTABLE } from "../../model/records/resource-report.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import { Related } from "../../services/controller/planning/related.ts";
 import type { Check } from "../change/change.ts";
 import { type Unmanaged, unmanagedIn } from "../change/deferred-restarts.ts";
+import { hasFailedReloadByText, unstartableByText } from "../older-texts.ts";
 import { Snapshot } from "../wait/snapshot.ts";
 
 type IsMeant = (instance: { readonly node: string }) => boolean;
@@ -51,15 +50,15 @@ function refuseDeferred(now: Element, after: Snapshot, ids: readonly string[], i
 
 function refuseUnstartable(after: Snapshot, id: string, isMeant: IsMeant): void {
   for (const { node, degraded = "" } of after.running(id).filter(isMeant)) {
-    const [, reason] = degraded.split(UNSTARTABLE);
+    const reason = unstartableByText(degraded);
     if (reason !== undefined)
-      throw refused("unstartable", `Not restarted: ${id} could not start again on ${node}: ${reason.trim()}`);
+      throw refused("unstartable", `Not restarted: ${id} could not start again on ${node}: ${reason}`);
   }
 }
 
 /** A configuration that failed to reload usually fails to start, too. */
 function refuseFailedReload(after: Snapshot, id: string, isMeant: IsMeant): void {
-  const nodes = after.running(id).filter(isMeant).filter(hasFailedReload);
+  const nodes = after.running(id).filter(isMeant).filter(hasFailedReloadByText);
   if (nodes.length === 0) return;
   const text = `Not restarted: the last reload of ${id} failed on ${nodes.map(({ node }) => node).join(" and ")}, so it may not start again. "systole status" shows the error. Correct it, then reload.`;
   throw new SystoleError("reload-failed", text, { data: { option: "ignoreFailedReload" } });

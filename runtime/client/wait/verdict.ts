@@ -4,7 +4,7 @@ import { childNamed, type Element, sameElement } from "../../kernel/cib/element.
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
 import { outermostResources } from "../../model/edits/selection.ts";
 import { pendingAttributes } from "../../model/pending-attributes.ts";
-import { failedFences } from "../../model/status/risks.ts";
+import { failedFences } from "../../model/status/problems/nodes.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";

@@ -11,7 +11,7 @@ import { usableLevels } from "../../services/fence-coverage.ts";
 import { mayCall } from "../../services/fencer/callers.ts";
 import { type FenceDevice, readDevices, readStoppedDevices } from "../../services/fencer/devices.ts";
 import { mustReadOn } from "../../services/fencer/storage-fencing.ts";
-import { formatFalseOff } from "../../services/fencer/trust.ts";
+import { distrustByText } from "../older-texts.ts";
 import { type LostNode, membersOf, type NamedNode, type QuorumInput, type Survivors } from "./survivors.ts";
 import type { FencingCode, FencingOutlook, Finding } from "./types.ts";
 
@@ -134,9 +134,8 @@ function checkDevice(
   const { report, board, observations = [] } = input;
   const { id } = device;
 
-  const falseOffs = [...report.nodes, target].map(({ name }) => `${formatFalseOff(id, name)}.`);
   const problems = [report, ...observations].flatMap(({ fencingProblems = [] }) => fencingProblems);
-  const distrust = falseOffs.find((text) => problems.includes(text));
+  const distrust = distrustByText(problems, id);
   if (distrust !== undefined) return { failure: distrust };
 
   if (device.type === WATCHDOG && promiseByName(report.cib, target.name)?.disk === undefined) return {};

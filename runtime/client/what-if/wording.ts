@@ -1,14 +1,13 @@
 // The sentences of a what-if report, shared by the command and the console.
 
+import { abridged, listed } from "../../model/values/wording.ts";
 import type { ServiceChange } from "./changes.ts";
 import { type Effect, type EffectKind, type Estimate, isOutage, type NodeLoss } from "./types.ts";
 
 const MAX_NAMES = 3;
 
 export function someNames(names: readonly string[]): string {
-  if (names.length > MAX_NAMES + 1)
-    return `${names.slice(0, MAX_NAMES).join(", ")} and ${names.length - MAX_NAMES} more`;
-  return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
+  return names.length > MAX_NAMES + 1 ? abridged(names, MAX_NAMES) : listed(names);
 }
 
 export function estimate(durationMs: number, isLowerBound: boolean): Estimate {
@@ -99,5 +98,5 @@ export function reportSummary(losses: readonly Pick<NodeLoss, "node" | "verdict"
 
 function anyOf(nodes: readonly string[]): string {
   if (nodes.length > MAX_NAMES + 1) return `any of ${nodes.length} nodes: ${someNames(nodes)}`;
-  return someNames(nodes).replace(" and ", " or ");
+  return nodes.length < 2 ? nodes.join("") : `${nodes.slice(0, -1).join(", ")} or ${nodes.at(-1)}`;
 }

@@ -1,9 +1,8 @@
 // `systole status --check`: the problems as findings, and the counts, for monitoring systems.
 
-import { commandLine } from "../command-line.ts";
 import { isLeaf, isRemote, promotablePrimitives } from "./kinds.ts";
-import { type Problem, sentence } from "./problems/problem.ts";
 import { problemsOf } from "./problems/problems.ts";
+import { problemLine } from "./problems/table.ts";
 import type { ClusterStatus, NodeStatus, ResourceStatus } from "./schema.ts";
 
 /** Indexed by the exit codes of monitoring plugins. */
@@ -17,14 +16,7 @@ export interface Finding {
 
 /** Most severe first. */
 export function findingsOf(status: ClusterStatus): Finding[] {
-  return problemsOf(status).map((problem) => ({ level: problem.level, text: problem.message ?? lineOf(problem) }));
-}
-
-/** A fail count lasts until its cleanup, so whoever gets the alert must learn of that. */
-function lineOf({ title, cause, resource, needsCleanup }: Problem): string {
-  const text = cause === undefined ? title : `${title}. ${cause}`;
-  if (!needsCleanup || resource === undefined) return text;
-  return `${sentence(text)} After the fix: ${commandLine("resource", "cleanup", resource)}`;
+  return problemsOf(status).map((problem) => ({ level: problem.level, text: problemLine(problem) }));
 }
 
 /** A node that could host a replica. */

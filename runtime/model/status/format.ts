@@ -6,7 +6,7 @@ import { commandLine } from "../command-line.ts";
 import { formatRoughDuration } from "../values/duration.ts";
 import { formatInstant } from "../values/iso8601.ts";
 import { INFINITY } from "../values/score.ts";
-import { counted } from "../values/wording.ts";
+import { abridged, counted } from "../values/wording.ts";
 import { isLeaf } from "./kinds.ts";
 import { isDegraded } from "./reports.ts";
 import type {
@@ -40,6 +40,18 @@ export interface StatusLabel extends StyledText {
 }
 
 export const NO_FENCE_DEVICE = "Nothing starts without a fence device. Add one: systole fence-device create";
+
+const MAX_NAMED = 5;
+
+/** "a, b, c, d, e and 7 more" */
+export function named(names: readonly string[]): string {
+  return abridged(names, MAX_NAMED);
+}
+
+/** Adds the final period if it is missing. */
+export function sentence(text: string): string {
+  return /[.!?]$/.test(text) ? text : `${text}.`;
+}
 
 /** HH:MM:SS in UTC. */
 export function clockTime(epochMs: number): string {

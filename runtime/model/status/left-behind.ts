@@ -66,13 +66,10 @@ function clusterMaintenance({ name, value, ...source }: Option): Override[] {
 function nodeLeftovers(node: Element, input: RuleInput): Override[] {
   const uname = node.attributes["uname"] ?? node.attributes["id"] ?? "";
   return optionsOf(node, "instance_attributes", input).flatMap(({ name, value, ...source }): Override[] => {
-    if (!isTrue(value)) return [];
-    if (name === "standby") {
-      return [{ kind: "standby", text: `${uname} is in standby`, command: commandLine("online", uname), ...source }];
-    }
-    if (name !== "maintenance") return [];
-    const command = commandLine("maintenance", "off", "--node", uname);
-    return [{ kind: "maintenance", text: `${uname} is in maintenance`, command, ...source }];
+    if (!isTrue(value) || (name !== "standby" && name !== "maintenance")) return [];
+    const command =
+      name === "standby" ? commandLine("online", uname) : commandLine("maintenance", "off", "--node", uname);
+    return [{ kind: name, text: `${uname} is in ${name}`, command, node: uname, ...source }];
   });
 }
 

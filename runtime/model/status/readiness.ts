@@ -3,8 +3,7 @@
 
 import { append } from "../../kernel/objects.ts";
 import { formatRoughDuration } from "../values/duration.ts";
-import type { StyledText } from "./format.ts";
-import { named } from "./problems/problem.ts";
+import { named, type StyledText } from "./format.ts";
 import type { Readiness } from "./readiness-schema.ts";
 
 const MAX_LOSSES_SHOWN = 4;

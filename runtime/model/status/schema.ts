@@ -2,16 +2,11 @@
 // nothing is stored in this form.
 
 import Type, { type Static } from "typebox";
+import { ProblemSchema } from "./problems/problem.ts";
 import { ReadinessSchema } from "./readiness-schema.ts";
 
 /** `unclean`: unreachable, but possibly still running resources until it is fenced. */
-const NodeStateSchema = Type.Union([
-  Type.Literal("online"),
-  Type.Literal("pending"),
-  Type.Literal("shutting-down"),
-  Type.Literal("offline"),
-  Type.Literal("unclean"),
-]);
+const NodeStateSchema = Type.Enum(["online", "pending", "shutting-down", "offline", "unclean"]);
 export type NodeState = Static<typeof NodeStateSchema>;
 
 const FenceAdviceSchema = Type.Object(
@@ -53,7 +48,7 @@ export type ConnectionStatus = Static<typeof ConnectionSchema>;
 const NodeStatusSchema = Type.Object({
   id: Type.String({ description: "A member's number, or the name of a remote or guest node." }),
   name: Type.String(),
-  kind: Type.Union([Type.Literal("member"), Type.Literal("remote"), Type.Literal("guest"), Type.Literal("ping")]),
+  kind: Type.Enum(["member", "remote", "guest", "ping"]),
   state: NodeStateSchema,
   reason: Type.Optional(Type.String({ description: "An explanation, if the state is neither online nor offline." })),
   connection: Type.Optional(ConnectionSchema),
@@ -89,12 +84,7 @@ export type NodeStatus = Static<typeof NodeStatusSchema>;
 /** The state of one instance of a primitive on one node. */
 const ActivitySchema = Type.Object({
   node: Type.String(),
-  role: Type.Union([
-    Type.Literal("Stopped"),
-    Type.Literal("Started"),
-    Type.Literal("Unpromoted"),
-    Type.Literal("Promoted"),
-  ]),
+  role: Type.Enum(["Stopped", "Started", "Unpromoted", "Promoted"]),
   instance: Type.Optional(Type.String({ description: "Instance id with its number, for unique clones." })),
   pending: Type.Optional(Type.String({ description: "starting, stopping, promoting, demoting, moving." })),
   failed: Type.Boolean(),
@@ -118,46 +108,29 @@ const ActivitySchema = Type.Object({
 });
 export type Activity = Static<typeof ActivitySchema>;
 
-export interface ResourceStatus {
-  readonly id: string;
-  readonly kind: "primitive" | "group" | "clone" | "promotable" | "bundle";
-  /** CLASS:PROVIDER:TYPE of a primitive. */
-  readonly agent?: string;
-  /** target-role is Stopped, on the resource or an ancestor. */
-  readonly disabled: boolean;
-  readonly managed: boolean;
-  readonly maintenance: boolean;
-  /** Running, but no longer in the configuration. */
-  readonly orphan: boolean;
-  readonly failed: boolean;
-  /** Of a primitive: where it is active or failed; sorted by node. Empty = stopped everywhere. */
-  readonly activities: readonly Activity[];
-  /** Of a primitive without activities: the first node that has yet to probe it. It may be running there. */
-  readonly unprobedOn?: string;
-  /** Of a primitive in a promotable clone: target-role or promoted-max forbids its promotion. */
-  readonly keptUnpromoted?: boolean;
-  readonly members: readonly ResourceStatus[];
-}
-
 const ResourceBaseSchema = Type.Object({
   id: Type.String(),
-  kind: Type.Union([
-    Type.Literal("primitive"),
-    Type.Literal("group"),
-    Type.Literal("clone"),
-    Type.Literal("promotable"),
-    Type.Literal("bundle"),
-  ]),
+  kind: Type.Enum(["primitive", "group", "clone", "promotable", "bundle"]),
+  /** CLASS:PROVIDER:TYPE of a primitive. */
   agent: Type.Optional(Type.String()),
+  /** target-role is Stopped, on the resource or an ancestor. */
   disabled: Type.Boolean(),
   managed: Type.Boolean(),
   maintenance: Type.Boolean(),
+  /** Running, but no longer in the configuration. */
   orphan: Type.Boolean(),
   failed: Type.Boolean(),
-  activities: Type.Array(ActivitySchema),
+  /** Where a primitive is active or failed, sorted by node. Empty if it is stopped everywhere. */
+  activities: Type.Immutable(Type.Array(ActivitySchema)),
+  /** The first node that has yet to probe a primitive without activities. It may be running there. */
   unprobedOn: Type.Optional(Type.String()),
+  /** target-role or promoted-max forbids the promotion of this primitive of a promotable clone. */
   keptUnpromoted: Type.Optional(Type.Boolean()),
 });
+
+export interface ResourceStatus extends Readonly<Static<typeof ResourceBaseSchema>> {
+  readonly members: readonly ResourceStatus[];
+}
 
 const ResourceStatusSchema = Type.Cyclic(
   {
@@ -194,7 +167,7 @@ export type FailedOperation = Static<typeof FailedOperationSchema>;
 const FencingRecordSchema = Type.Object({
   target: Type.String(),
   action: Type.String({ description: "off, on or reboot." }),
-  state: Type.Union([Type.Literal("pending"), Type.Literal("done"), Type.Literal("failed")]),
+  state: Type.Enum(["pending", "done", "failed"]),
   device: Type.Optional(Type.String()),
   by: Type.Optional(Type.String({ description: "Node that performed it." })),
   epochMs: Type.Number(),
@@ -214,7 +187,7 @@ const EventSchema = Type.Object({
   kind: Type.String(),
   code: Type.String(),
   text: Type.String(),
-  severity: Type.Union([Type.Literal("info"), Type.Literal("warning"), Type.Literal("error")]),
+  severity: Type.Enum(["info", "warning", "error"]),
   node: Type.Optional(Type.String()),
   resource: Type.Optional(Type.String()),
   durationMs: Type.Optional(Type.Number()),
@@ -242,8 +215,8 @@ export const DropInSchema = Type.Object({
 export type DropIn = Static<typeof DropInSchema>;
 
 /** The state and sandboxing of the local node's plugins. */
-const PluginsSchema = Type.Object({
-  confinement: Type.Union([Type.Literal("sandboxed"), Type.Literal("not sandboxed"), Type.Literal("refused")], {
+export const PluginsSchema = Type.Object({
+  confinement: Type.Enum(["sandboxed", "not sandboxed", "refused"], {
     description: "refused: none is started, because no sandbox is available and requireSandbox is set.",
   }),
   held: Type.String({ description: "How their processes are confined, or why there are none." }),
@@ -254,7 +227,7 @@ const PluginsSchema = Type.Object({
   used: Type.Array(
     Type.Object({
       plugin: Type.String({ description: "ocf:systole:NAME, stonith:systole:NAME." }),
-      state: Type.Union([Type.Literal("running"), Type.Literal("starting"), Type.Literal("refused")]),
+      state: Type.Enum(["running", "starting", "refused"]),
       problem: Type.Optional(Type.String()),
       cloneMeta: Type.Optional(Type.Record(Type.String(), Type.String())),
     }),
@@ -293,16 +266,9 @@ export const MoveSchema = Type.Object({
   resource: Type.String(),
   from: Type.String(),
   to: Type.String(),
-  step: Type.Union(
-    [
-      Type.Literal("waiting"),
-      Type.Literal("stopping"),
-      Type.Literal("stopped"),
-      Type.Literal("starting"),
-      Type.Literal("migrating"),
-    ],
-    { description: "migrating: a live migration." },
-  ),
+  step: Type.Enum(["waiting", "stopping", "stopped", "starting", "migrating"], {
+    description: "migrating: a live migration.",
+  }),
 });
 export type ResourceMove = Static<typeof MoveSchema>;
 
@@ -317,14 +283,10 @@ export type TransitionStatus = Static<typeof TransitionSchema>;
 
 /** A temporary override that is still in effect. */
 const LeftBehindSchema = Type.Object({
-  kind: Type.Union([
-    Type.Literal("move"),
-    Type.Literal("standby"),
-    Type.Literal("maintenance"),
-    Type.Literal("stopped"),
-  ]),
+  kind: Type.Enum(["move", "standby", "maintenance", "stopped"]),
   text: Type.String({ description: "Human-readable text." }),
   command: Type.String({ description: "The command that ends it." }),
+  node: Type.Optional(Type.String({ description: "The node that is in standby or maintenance." })),
   element: Type.Optional(Type.String({ description: "Id of the element of the CIB that sets it." })),
   sinceEpochMs: Type.Optional(Type.Number({ description: "Absent when the history does not go back so far." })),
 });
@@ -357,6 +319,11 @@ const StatusBaseSchema = Type.Object({
   problems: Type.Array(Type.String(), {
     description: "Problems that keep parts of the configuration from taking effect.",
   }),
+  reportedProblems: Type.Optional(
+    Type.Array(ProblemSchema, {
+      description: "The `problems` that no other member has as data. Since feature level 7.",
+    }),
+  ),
 });
 
 export const ClusterStatusSchema = Type.Object({

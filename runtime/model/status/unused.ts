@@ -9,7 +9,7 @@ import { commandLine } from "../command-line.ts";
 import { dormantSettings } from "../records/activation.ts";
 import { INERT_OPERATION_META, INERT_PROPERTIES, INERT_RESOURCE_META, inertPart } from "../validate/inert-options.ts";
 import { compareText, isTrue } from "../values/text.ts";
-import { named } from "./problems/problem.ts";
+import { named } from "./format.ts";
 
 type Option = readonly [name: string, value: string];
 

@@ -78,6 +78,7 @@ export interface PeerReport {
   readonly received: number;
   readonly dropped: Readonly<Record<string, number>>;
   readonly lastDrop: string | undefined;
+  readonly isTooOld?: boolean;
 }
 
 /** Traffic statistics since the start. */

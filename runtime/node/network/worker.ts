@@ -249,11 +249,11 @@ class NetworkThread {
   }
 
   #report(): TransportReport {
-    const { peers } = this.#counters.report(nowMs());
-    return {
-      peers: peers.map((peer) => ({ ...peer, lastDrop: this.#olderPeers.problem(peer.name) ?? peer.lastDrop })),
-      downLinks: this.#routes.downLinks(),
-    };
+    const peers = this.#counters.report(nowMs()).peers.map((peer) => {
+      const lastDrop = this.#olderPeers.problem(peer.name);
+      return lastDrop === undefined ? peer : { ...peer, lastDrop, isTooOld: true };
+    });
+    return { peers, downLinks: this.#routes.downLinks() };
   }
 
   #configureWatchdog({ terms, timeoutMs }: WatchdogOrder): void {

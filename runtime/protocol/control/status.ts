@@ -4,7 +4,7 @@ import type { Static } from "typebox";
 import * as Type from "typebox";
 import { KINDS, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
 import { ReadinessSchema } from "../../model/status/readiness-schema.ts";
-import { DropInSchema, MoveSchema, type PluginsStatus } from "../../model/status/schema.ts";
+import { MoveSchema, PluginsSchema } from "../../model/status/schema.ts";
 import { closed } from "../../model/values/schema.ts";
 import type { CallInFlight } from "../../plugin-host/contracts.ts";
 import { count, elementSchema, incarnation, nodeId, quorumStateSchema } from "../peer/kernel.ts";
@@ -25,6 +25,8 @@ const peerSchema = closed({
   dropped: Type.Record(Type.String(), count),
   /** Explanation of the last drop, with advice. */
   lastDrop: Type.Optional(Type.String()),
+  /** The peer runs a release that cannot join. */
+  isTooOld: Type.Optional(Type.Boolean()),
 });
 
 /** A pending plugin call. */
@@ -43,22 +45,6 @@ const inFlightSchema = closed({
 });
 
 const texts = Type.Array(Type.String());
-
-/** Sandbox and state of a node's plugins; see runtime/model/status/schema.ts. */
-const pluginsStatusSchema = closed({
-  confinement: Type.Union([Type.Literal("sandboxed"), Type.Literal("not sandboxed"), Type.Literal("refused")]),
-  held: Type.String(),
-  fullTrust: Type.Optional(texts),
-  dropIns: Type.Optional(Type.Array(DropInSchema)),
-  used: Type.Array(
-    closed({
-      plugin: Type.String(),
-      state: Type.Union([Type.Literal("running"), Type.Literal("starting"), Type.Literal("refused")]),
-      problem: Type.Optional(Type.String()),
-      cloneMeta: Type.Optional(Type.Record(Type.String(), Type.String())),
-    }),
-  ),
-});
 
 /** The arbiter as this node sees it (services/arbiter). */
 const arbiterStatusSchema = closed({
@@ -104,7 +90,7 @@ export const statusSchema = closed({
   }),
   /** Pending plugin calls on this node. */
   inFlight: Type.Array(inFlightSchema),
-  plugins: pluginsStatusSchema,
+  plugins: PluginsSchema,
   /** Descriptions and ages of what this node is doing, or waiting for as the coordinator. */
   operations: Type.Array(closed({ what: Type.String(), sinceMs: milliseconds })),
   /**
@@ -146,7 +132,4 @@ export const statusSchema = closed({
 });
 
 /** Compile-time proof that the schemas match the types. */
-export type ApiProofs = [
-  Proven<Same<Static<typeof inFlightSchema>, CallInFlight>>,
-  Proven<Same<Static<typeof pluginsStatusSchema>, PluginsStatus>>,
-];
+export type ApiProofs = [Proven<Same<Static<typeof inFlightSchema>, CallInFlight>>];

@@ -1,14 +1,21 @@
-// Persistent plugin problems of a node in the status.
+// The problems of a node in the status.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { renderStatus } from "../../../runtime/cli/render/status.ts";
+import { connectApi } from "../../../runtime/client/connection.ts";
+import { distrustByText, hasFailedReloadByText } from "../../../runtime/client/older-texts.ts";
+import { readStatus } from "../../../runtime/client/read-status.ts";
+import { withRedactedTexts } from "../../../runtime/client/redacted.ts";
 import { ORDINARY_START_MS } from "../../../runtime/client/start-wait.ts";
 import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
 import { START_OVERRIDE_COMMAND } from "../../../runtime/kernel/quorum/recovery.ts";
+import { withFailedReload } from "../../../runtime/model/history/failed-reload.ts";
 import { findingsOf } from "../../../runtime/model/status/check.ts";
 import type { StatusReport } from "../../../runtime/protocol/control/schema.ts";
+import { formatFalseOff } from "../../../runtime/services/fencer/trust.ts";
+import { FakeNode } from "../cli/fake-node.ts";
 
 function report(plugins: StatusReport["plugins"], alertProblems: readonly string[] = []): StatusReport {
   return {
@@ -124,4 +131,72 @@ test("the disaster recovery steps are shown only after a long wait, or on reques
   assert.match(text(1_000, 0, true), /accept-loss/);
   assert.match(text(ORDINARY_START_MS, 0), /accept-loss/);
   assert.match(text(1_000, 1), /accept-loss/, "a running cluster has lost its quorum");
+});
+
+const PEER = { id: 2, name: "n2", links: [], sent: 0, received: 0, dropped: {} };
+const LINKS = [
+  { address: "a", silenceMs: 0 },
+  { address: "b", silenceMs: 9_000 },
+];
+const TROUBLED: StatusReport = {
+  ...report({ confinement: "not sandboxed", held: "Node", used: [] }, ["The password hunter2 is wrong."]),
+  disabledObservers: [{ name: "metrics", error: "hunter2 is not a function" }],
+  transport: {
+    name: "udp",
+    links: [],
+    peers: [
+      { ...PEER, links: LINKS, lastDrop: "Another key." },
+      { ...PEER, lastDrop: "Upgrade.", isTooOld: true },
+    ],
+  },
+};
+
+test("each message of a node has a code, and is one warning of the check", () => {
+  const status = statusOfReport(TROUBLED);
+  assert.deepEqual(
+    status.reportedProblems?.map(({ code }) => code),
+    [
+      "not-joined",
+      "alert-failing",
+      "observer-disabled",
+      "packets-dropped",
+      "link-lost",
+      "node-too-old",
+      "sandbox-missing",
+    ],
+  );
+  assert.deepEqual(
+    findingsOf(status)
+      .filter(({ level }) => level === 1)
+      .map(({ text }) => text),
+    status.problems,
+  );
+});
+
+test("redaction covers the facts of a problem and its wording, but not its code", () => {
+  const redact = (text: string) => text.replace(/hunter2|link-lost/g, "***");
+  for (const status of [
+    statusOfReport(withRedactedTexts(TROUBLED, redact)),
+    withRedactedTexts(statusOfReport(TROUBLED), redact),
+  ]) {
+    assert.doesNotMatch(JSON.stringify(status), /hunter2/);
+    assert.match(JSON.stringify(status), /link-lost/);
+  }
+});
+
+test("the problems of an earlier release get their codes from its report", async (t) => {
+  const node = await FakeNode.start();
+  t.after(() => node.stop());
+  const connection = await connectApi(node.socket);
+  t.after(() => connection.close());
+
+  const { reportedProblems, ...overview } = statusOfReport(TROUBLED);
+  t.mock.method(connection, "call", async (method: string) => (method === "overview" ? overview : TROUBLED));
+  assert.deepEqual((await readStatus(connection)).reportedProblems, reportedProblems);
+});
+
+test("the facts that this release still sends as text are recognised", () => {
+  const distrust = `${formatFalseOff("pdu", "n2")}.`;
+  assert.deepEqual([distrustByText([distrust], "pdu"), distrustByText([distrust], "pd")], [distrust, undefined]);
+  assert.equal(hasFailedReloadByText(withFailedReload(undefined, "syntax error")), true);
 });

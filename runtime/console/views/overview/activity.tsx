@@ -97,9 +97,10 @@ function Events({ status: { localNode, epochMs } }: { status: ClusterStatus }) {
 function latest(events: readonly StatusEvent[]): [string, StatusEvent][] {
   const kept: StatusEvent[] = [];
   for (const event of events.toSorted((a, b) => a.epochMs - b.epochMs)) {
-    const text = event.text.replace(" (this node)", "");
-    const isRepeated = kept.some((one) => one.text === text && event.epochMs - one.epochMs <= SAME_EVENT_MS);
-    if (!isRepeated) kept.push({ ...event, text });
+    const isRepeated = kept.some(
+      ({ text, epochMs }) => text === event.text && event.epochMs - epochMs <= SAME_EVENT_MS,
+    );
+    if (!isRepeated) kept.push(event);
   }
   return kept
     .slice(-MAX_EVENTS)

@@ -1,18 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { findingsOf } from "../../../../runtime/model/status/check.ts";
-import { failedFences, lowDiskMessage, unfenceableMessage } from "../../../../runtime/model/status/risks.ts";
 import type { ClusterStatus } from "../../../../runtime/model/status/schema.ts";
 import { snapshotOf } from "../../../../runtime/web/snapshot.ts";
 import { NO_QUORUM, nodes, on, parent, primitive, QUORATE, statusWith } from "./statuses.ts";
 
-/** With the messages that a node adds to its status. */
-function examine(changes: Partial<ClusterStatus>) {
-  const base = statusWith(changes);
-  const risks = base.nodes.flatMap((node) => [...unfenceableMessage(node), ...lowDiskMessage(node)]);
-  const status = { ...base, problems: [...base.problems, ...risks, ...failedFences(base)] };
-  return snapshotOf(status);
-}
+const examine = (changes: Partial<ClusterStatus>) => snapshotOf(statusWith(changes));
 
 const STOPPED_DEVICE = {
   unfenceable: "Its device power is stopped. Start it.",
@@ -48,7 +41,7 @@ const CASES: Readonly<Record<string, [Partial<ClusterStatus>, codes: string[]]>>
   standby: [
     {
       nodes: nodes({ n2: { standby: true } }),
-      leftBehind: [{ kind: "standby", text: "n2 is in standby", command: "" }],
+      leftBehind: [{ kind: "standby", text: "n2 is in standby", node: "n2", command: "" }],
     },
     [],
   ],
@@ -63,7 +56,7 @@ const CASES: Readonly<Record<string, [Partial<ClusterStatus>, codes: string[]]>>
     { nodes: nodes({ n2: { state: "pending", restartedUnclean: true } }) },
     ["node-unclean"],
   ],
-  "an earlier release's unfenceable node": [{ nodes: nodes({ n2: { unfenceable: "Add a device." } }) }, ["other"]],
+  "an earlier release's message": [{ problems: ["No device can fence n2."] }, ["other"]],
   "an outage in the unfenced mode, without a majority": [
     { quorum: { ...NO_QUORUM, unfenced: true }, resources: stopped(1) },
     ["resource-stopped", "not-primary"],
@@ -92,8 +85,11 @@ const CASES: Readonly<Record<string, [Partial<ClusterStatus>, codes: string[]]>>
   ],
   "a pending probe": [{ resources: [primitive("web", [], { unprobedOn: "n2" })] }, ["resources-unprobed"]],
   "a degraded instance": [{ resources: [primitive("db", [on("n1", { degraded: "lag" })])] }, ["resource-degraded"]],
-  "an arbiter without a vote": [{ quorum: { ...QUORATE, arbiter: { votes: false, text: "no vote" } } }, ["other"]],
-  "a full disk": [{ nodes: nodes({ n3: { diskFreeBelowMiB: 50 } }) }, ["other"]],
+  "an arbiter without a vote": [
+    { quorum: { ...QUORATE, arbiter: { votes: false, text: "no vote" } } },
+    ["arbiter-unavailable"],
+  ],
+  "a full disk": [{ nodes: nodes({ n3: { diskFreeBelowMiB: 50 } }) }, ["disk-low"]],
 };
 
 for (const [name, [changes, codes]] of Object.entries(CASES)) {

@@ -27,11 +27,11 @@ function formatError({ result, status, entry }: Failure): string {
   return exitReason === "" ? kind : `${exitReason} (${kind})`;
 }
 
-export function failureReason(node: Node, failure: Failure): Reason {
+export function failureReason(node: Node, failure: Failure, article = "its"): Reason {
   const { operation, intervalMs, entry } = failure;
   const every = intervalMs > 0 ? ` (every ${formatRoughDuration(intervalMs / 1000)})` : "";
   const what = operation === "monitor" && intervalMs === 0 ? "probe" : `${operation}${every}`;
-  const text = `its ${what} failed on ${node.name}: ${formatError(failure)}`;
+  const text = `${article} ${what} failed on ${node.name}: ${formatError(failure)}`;
   return cause("failed", text, { node, element: entry.attributes["id"] });
 }
 

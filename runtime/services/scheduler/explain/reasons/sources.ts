@@ -166,8 +166,10 @@ function bannedDependent({ decisions, node, score }: Context, dependent: Instanc
     );
     if (ban === undefined) continue;
 
-    const reason = termReason({ decisions, instance, node }, ban);
-    const text = `${instance.id} has to be with it and may not run on ${node.name}: ${reason.text.replace(/^its /, "the ")}`;
+    const question = { decisions, instance, node };
+    const reason =
+      ban.why.kind === "excluding-failure" ? exclusionReason(ban.why.fact, question, "the") : termReason(question, ban);
+    const text = `${instance.id} has to be with it and may not run on ${node.name}: ${reason.text}`;
     // No change can remedy a node's kind, which the code must go on telling.
     return { ...reason, code: reason.code === "remote-node" ? reason.code : "dependent", text, resource: instance.id };
   }
@@ -185,9 +187,13 @@ const INHERENT: ReadonlySet<Kind> = new Set([
   "opt-in",
 ]);
 
-function exclusionReason({ node: failedOn, excludes, failed }: Fact, { node, instance }: Context): Reason {
+function exclusionReason(
+  { node: failedOn, excludes, failed }: Fact,
+  { node, instance }: Question,
+  article?: string,
+): Reason {
   const failure = excludes?.failure ?? failed?.failure;
-  const reason = failure && failureReason(failedOn, failure);
+  const reason = failure && failureReason(failedOn, failure, article);
   const where = excludes?.scope === "node" ? "there" : "anywhere";
   const end = instance.primitive.reconnectMs > 0 ? "its reconnect_interval has passed" : "a cleanup";
   const text = `${reason?.text ?? `it failed on ${failedOn.name}`}; it is not tried ${where} again before ${end}`;
