@@ -1,9 +1,10 @@
 // Finds the unmanaged services that keep running when their node or the whole cluster stops.
 
-import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
+import type { Element } from "../kernel/cib/element.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
 import { momentAt } from "../model/cib/moment.ts";
 import { baseId } from "../model/cib/resources.ts";
+import { nodeStates } from "../model/cib/status-section.ts";
 import { localZone } from "../os/time-zone.ts";
 import { unmanagedServices } from "../services/controller/maintenance/unmanaged.ts";
 import { activeResources } from "../services/controller/status/history.ts";
@@ -33,7 +34,7 @@ export function activeServices(cib: Element): LeftRunning[] {
 }
 
 function servicesByNode(cib: Element, servicesOn: (nodeId: string) => string[]): LeftRunning[] {
-  return childrenNamed(childNamed(cib, "status"), "node_state").flatMap((state) => {
+  return nodeStates(cib).flatMap((state) => {
     const { id = "", uname: node = id } = state.attributes;
     const resources = [...new Set(servicesOn(id).map(baseId))].sort();
     return resources.length === 0 ? [] : [{ node, offline: isDown(state), resources }];

@@ -4,31 +4,33 @@
 import type { Element } from "../kernel/cib/element.ts";
 import { MIN_MEMBER_LEVEL } from "../kernel/release.ts";
 import type { Problem } from "../model/validate.ts";
+import { nodeName, plural } from "../model/values/wording.ts";
 import { WATCHDOG } from "../model/watchdog.ts";
 import { SystoleError } from "../os/errors.ts";
 import type { Connection } from "./connection.ts";
-import { QUERY_TIMEOUT_MS } from "./timeouts.ts";
+import { queryReport } from "./session.ts";
 
-const FIRST_LEVEL = 1;
-
-/** The names of the members with feature level 1. */
-export function levelOneMembers(connection: Connection): Promise<string[]> {
-  return membersBelow(connection, FIRST_LEVEL + 1);
-}
+/** The first level at which a node can stop with the whole cluster, or keep its services running. */
+export const STOP_LEVEL = 2;
 
 /** The names of the members with a lower feature level. */
 export async function membersBelow(connection: Connection, level = MIN_MEMBER_LEVEL): Promise<string[]> {
-  const { node, nodes, standing } = await connection.call("status", {}, { timeoutMs: QUERY_TIMEOUT_MS });
+  const { node, nodes, standing } = await queryReport(connection);
   const old = (standing?.view.members ?? [node]).filter(({ featureLevel }) => featureLevel < level);
-  return old.map(({ id }) => nodes.find((one) => one.id === id)?.name ?? `node ${id}`);
+  return old.map(({ id }) => nodeName(nodes, id));
 }
 
 /** @throws SystoleError `node-too-old` if there are such nodes. `what` follows "cannot". */
 export function refuseOlderNodes(names: readonly string[], what: string, remedy: string): void {
   if (names.length === 0) return;
-  const subject = `${names.join(", ")} ${names.length === 1 ? "runs" : "run"}`;
+  const subject = `${names.join(", ")} ${plural(names.length, "runs", "run")}`;
   const text = `${subject} an older release of Systole, which cannot ${what}. Nothing was changed. ${remedy}`;
   throw new SystoleError("node-too-old", text);
+}
+
+/** @throws SystoleError `node-too-old` if a member is below the level. `what` follows "cannot". */
+export async function requireUpgraded(connection: Connection, what: string, level?: number): Promise<void> {
+  refuseOlderNodes(await membersBelow(connection, level), what, "Upgrade all nodes first.");
 }
 
 /**

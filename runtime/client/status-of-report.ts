@@ -1,6 +1,7 @@
 // Derives the cluster status from a node's report.
 
 import { given } from "../kernel/objects.ts";
+import { hasRunningMember } from "../kernel/quorum/effective.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
 import { momentAt } from "../model/cib/moment.ts";
 import { sharedAddresses } from "../model/cib/virtual-ips.ts";
@@ -14,9 +15,10 @@ import { nodeName } from "../model/values/wording.ts";
 import { localZone } from "../os/time-zone.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";
 import { sharedPlugs, unfenceableNodes } from "../services/fence-coverage.ts";
-import { isQuotedByText } from "./older-texts.ts";
-import { awaitedAtStart } from "./start-wait.ts";
+import { advisesRecoveryByText, isQuotedByText } from "./older-texts.ts";
 
+/** Servers that are powered on together come up within this time of each other. It affects only the status text. */
+export const ORDINARY_START_MS = 5 * 60_000;
 /** A link counts as lost when it has been silent this much longer than another link to the same peer. */
 export const LOST_LINK_MS = 5_000;
 
@@ -139,4 +141,18 @@ function daemonProblems(report: StatusReport): Problem[] {
     ...(precedenceProblem === undefined ? [] : [problem("priority-missing", precedenceProblem)]),
     ...(transport.downLinks ?? []).map((link) => problem("link-down", node.name, link)),
   ];
+}
+
+/**
+ * Detects that a node is in the normal wait for its peers after a start. Its quorum reason then ends with disaster
+ * recovery steps, which the status should not show at every boot.
+ * The names of the missing voters; undefined when the wait is abnormally long, or an operator has begun a recovery.
+ */
+function awaitedAtStart({ standing, node, nodes, epochMs, fencingHistory }: StatusReport): string[] | undefined {
+  if (standing === undefined || standing.primary || hasRunningMember(standing.view)) return undefined;
+  const advisesRecovery = standing.advisesRecovery ?? advisesRecoveryByText(standing.reason);
+  if (!advisesRecovery || fencingHistory.length > 0) return undefined;
+  if (epochMs - node.startedEpochMs >= ORDINARY_START_MS) return undefined;
+  const absent = nodes.filter(({ id, votes }) => votes > 0 && !standing.view.members.some((one) => one.id === id));
+  return absent.length === 0 ? undefined : absent.map(({ name }) => name);
 }

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { PreflightResult } from "../../../sdk/mod.ts";
 import { ocfResultText } from "../../model/cib/ocf-codes.ts";
 import type { Report as MonitorReport } from "../../model/records/resource-report.ts";
+import { plural } from "../../model/values/wording.ts";
 import type { PluginEvent, PluginLogLine } from "../../plugin-host/contracts.ts";
 import { type CapabilityCall, formatValue, type StandaloneAgent } from "../../plugin-host/sandboxing.ts";
 import type { AgentOutcome, DeviceOutcome } from "../../services/calls.ts";
@@ -170,9 +171,7 @@ export class TracePrinter {
 
   #printRepeats(call: Call | undefined): void {
     if (call?.repeated !== undefined)
-      this.#print([
-        span(`  (${call.repeated} more ${call.repeated === 1 ? "call" : "calls"} with the same result)`, "dim"),
-      ]);
+      this.#print([span(`  (${call.repeated} more ${plural(call.repeated, "call")} with the same result)`, "dim")]);
   }
 
   #print(spans: readonly Span[]): void {

@@ -2,6 +2,7 @@
 
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { plural } from "../../model/values/wording.ts";
 import { errorText, refused, SystoleError } from "../../os/errors.ts";
 import type { PluginDescription } from "../../plugin-host/contracts.ts";
 import { describeFile } from "../commands/plugin/file.ts";
@@ -34,7 +35,7 @@ export async function writeDocs(io: CliIo, { out, check, json }: DocsFlags, spec
     if (stale.length > 0)
       throw refused(
         "docs-stale",
-        `${stale.join(" and ")} ${stale.length === 1 ? "is" : "are"} missing or outdated. Write the pages with "systole docs ${spec}${out === undefined ? "" : ` --out ${out}`}".`,
+        `${stale.join(" and ")} ${plural(stale.length, "is", "are")} missing or outdated. Write the pages with "systole docs ${spec}${out === undefined ? "" : ` --out ${out}`}".`,
       );
   } else {
     try {

@@ -1,11 +1,12 @@
 // Finds restarts that the cluster would defer because the service is unmanaged. They are refused or announced, never
 // silent.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { agentOf, baseId, primitivesOf, readParameters, readResource } from "../../model/cib/resources.ts";
+import { nodeStates } from "../../model/cib/status-section.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { digestText } from "../../model/history/digest-text.ts";
 import { historiesOf, isLastOperation, recordedResult } from "../../model/history/entries.ts";
@@ -87,7 +88,7 @@ function runsAsConfigured(cib: Element, primitive: string, moment: Moment): bool
     if (recordedResult(last) === (last?.attributes["operation"] === "stop" ? OCF.ok : OCF.notRunning)) return true;
     return agentOf({ config: history }) === definition?.agent && last?.attributes["op-digest"] === definition.digest;
   };
-  return childrenNamed(childNamed(cib, "status"), "node_state")
+  return nodeStates(cib)
     .flatMap(historiesOf)
     .filter(({ attributes }) => baseId(attributes["id"] ?? "") === primitive)
     .every(isCurrent);

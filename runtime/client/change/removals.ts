@@ -2,9 +2,10 @@
 // unclone, or any removal on an offline node. The service would run twice, or be stopped later although it is still
 // configured.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { agentOf, baseId } from "../../model/cib/resources.ts";
+import { nodeStates } from "../../model/cib/status-section.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import { refused } from "../../os/errors.ts";
@@ -63,7 +64,7 @@ function renamedIds(before: Element, after: Element): Set<string> {
     return `${definition?.agent} ${definition?.digest}`;
   };
   const added = new Set([...next.keys()].filter((id) => !old.has(id)).map((id) => keyOf(after, id)));
-  const histories = childrenNamed(childNamed(before, "status"), "node_state").flatMap(historiesOf);
+  const histories = nodeStates(before).flatMap(historiesOf);
   const idOf = ({ attributes }: Element): string => baseId(attributes["id"] ?? "");
   const isAdded = (config: Element): boolean =>
     config.children.some(({ attributes }) => added.has(`${agentOf({ config })} ${attributes["op-digest"]}`)) ||

@@ -3,7 +3,6 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
 import { changesOnlyDrbdFences } from "../../model/records/drbd-fences.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
@@ -107,14 +106,10 @@ async function promotedWithVeto(session: AgentCaller, resources: readonly Resour
     if (healthy.length === 0 || !agent?.startsWith("ocf:systole:")) continue;
     const description = await describeAgent(session, agent);
     // An agent that this node cannot load may have a veto where it runs.
-    const verbs = VETOES.filter((verb) => description?.verbs.includes(verb) ?? isRelayed(session, verb));
+    const verbs = VETOES.filter((verb) => description?.verbs.includes(verb) ?? true);
     if (verbs.length > 0) found.push(...healthy.map(({ node }) => ({ resource: id, node, verbs })));
   }
   return found;
-}
-
-function isRelayed({ hello }: AgentCaller, verb: string): boolean {
-  return verb === "veto" || (hello.featureLevel ?? 0) >= FEATURES.stopVeto;
 }
 
 function switchoverQuestion(switchover: Switchover, { isPreview }: VetoOptions): Question {

@@ -2,6 +2,7 @@
 // on both.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { nodeStates } from "../../model/cib/status-section.ts";
 import { statesIn } from "../../model/records/ticket-record.ts";
 import type { Problem } from "../../model/validate/problem.ts";
 import { isTrue } from "../../model/values/text.ts";
@@ -29,7 +30,7 @@ export interface CarriedState {
 const OF_MANAGER = /^(#|systole-|(shutdown|terminate|probe_complete)$)/;
 
 export function transientAttributes(cib: Element): CarriedAttribute[] {
-  return childrenNamed(childNamed(cib, "status"), "node_state").flatMap((state) => {
+  return nodeStates(cib).flatMap((state) => {
     const node = state.attributes["uname"] ?? state.attributes["id"] ?? "";
     const sets = childrenNamed(childNamed(state, "transient_attributes"), "instance_attributes");
     return sets

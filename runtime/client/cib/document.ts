@@ -4,14 +4,15 @@ import { diffElements } from "../../kernel/cib/diff.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import { isSameConfiguration } from "../../kernel/cib/precondition.ts";
-import { configurationOf } from "../../kernel/cib/rebase.ts";
+import { configurationOf, rebase, withConfiguration } from "../../kernel/cib/rebase.ts";
 import { formatVersion, versionOf, withToolFeatureSet, withVersion } from "../../kernel/cib/version.ts";
 import type { CibVersion } from "../../kernel/messages.ts";
 import { configuredNode } from "../../model/cib/sections.ts";
 import { plan } from "../../model/edits/plan.ts";
 import { didYouMean } from "../../model/nearest.ts";
+import { keepAgentValues } from "../../model/records/agent-values.ts";
 import { keepDrbdFences } from "../../model/records/drbd-fences.ts";
-import { keepSafetyState } from "../../model/records/safety-state.ts";
+import { differsOnlyInRecords, type KeptState, keepSafetyState } from "../../model/records/safety-state.ts";
 import { SECTIONS } from "../../model/validate/grammar.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
@@ -23,7 +24,7 @@ import type { Connection } from "../connection.ts";
 import { queryCib, queryReport, type Session } from "../session.ts";
 import { watch } from "../watch.ts";
 import { uncarriedProblems } from "./carried-state.ts";
-import { withLaterAgentWrites } from "./outdated.ts";
+import { readUndisturbedBase } from "./history.ts";
 
 /** The view is judged again within moments. If it takes longer, something else is missing. */
 const RECOVERY_TIMEOUT_MS = 2_000;
@@ -146,3 +147,26 @@ export const documentOperations = ({ bind }: Binder) => ({
   replace: bind(replaceConfiguration),
   acceptLoss: bind(acceptLoss),
 });
+
+/**
+ * Brings a document that an operator has edited up to date with what agents have written since it was read.
+ * Undefined if another operator has changed the configuration since, or an agent a setting that the document changes
+ * too. `kept` names the values of agents that differ in the document, where the history cannot tell whether the
+ * operator has edited them.
+ */
+async function withLaterAgentWrites(
+  connection: Connection,
+  document: Element,
+  running: Element,
+): Promise<KeptState | undefined> {
+  const found = await readUndisturbedBase(connection, versionOf(document), running);
+  if (found === undefined) return undefined;
+  const isExact = isSameConfiguration(versionOf(document), versionOf(found));
+  if (isExact && differsOnlyInRecords(found, running)) return { cib: document, kept: [] };
+
+  const { cib: wanted, kept } = keepAgentValues(document, running, isExact ? found : document);
+  const base = keepAgentValues(found, running, found).cib;
+  const rebased = rebase({ base, wanted, head: running }, []);
+  if ("conflict" in rebased) return undefined;
+  return { cib: withConfiguration(document, rebased.configuration), kept: isExact ? [] : kept };
+}

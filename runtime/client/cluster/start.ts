@@ -8,6 +8,7 @@ import { attributesSetBy } from "../../model/pending-attributes.ts";
 import { holdOf, missingRemoteNodes, nodesBefore, ranBefore } from "../../model/records/cluster-stop.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
+import { plural } from "../../model/values/wording.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { byPrimitive } from "../../services/scheduler/mod.ts";
@@ -78,12 +79,12 @@ async function awaitNodes(session: Session, skipped: readonly string[], options:
     if (missing.length === 0) return;
     names = missing.map(({ name }) => name);
     const all = [...nodes.filter(({ id }) => skipped.includes(id)), ...missing].map(({ name }) => name).join(",");
-    const text = `Waiting for ${names.join(", ")}. Start ${names.length === 1 ? "this node" : "these nodes"}, or continue without: systole cluster start --without ${all}`;
+    const text = `Waiting for ${names.join(", ")}. Start ${plural(names.length, "this node", "these nodes")}, or continue without: systole cluster start --without ${all}`;
     if (text !== reported) onProgress?.({ kind: "waiting", text });
     reported = text;
   }
   throw new SystoleError(
     "nodes-missing",
-    `Nothing was started: ${names.join(", ")} ${names.length === 1 ? "is" : "are"} offline.`,
+    `Nothing was started: ${names.join(", ")} ${plural(names.length, "is", "are")} offline.`,
   );
 }

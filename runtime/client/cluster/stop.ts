@@ -12,7 +12,7 @@ import { Change } from "../change/change.ts";
 import { scheduleNow } from "../change/plan.ts";
 import type { ApplyOptions } from "../change/types.ts";
 import { isLeftOn, type LeftRunning, leftRunning, leftRunningText } from "../left-running.ts";
-import { levelOneMembers, refuseOlderNodes } from "../older-nodes.ts";
+import { requireUpgraded, STOP_LEVEL } from "../older-nodes.ts";
 import { readStatus } from "../read-status.ts";
 import { queryCib, type Session } from "../session.ts";
 import { isRunning } from "../wait/snapshot.ts";
@@ -49,7 +49,7 @@ export async function stopCluster(session: Session, options: StopOptions = {}): 
       "With --keep-nodes no node comes back, so --start-again would start nothing. Leave out one of the two.";
     throw new SystoleError("usage", `${text} Nothing was changed.`);
   }
-  refuseOlderNodes(await levelOneMembers(session), "stop the whole cluster", "Upgrade all nodes first.");
+  await requireUpgraded(session, "stop the whole cluster", STOP_LEVEL);
 
   const { cib } = await queryCib(session);
   const left = leftRunning(cib);

@@ -6,7 +6,7 @@ import { addTokenEdits, isNamedBy, revokeEdits, type TokenRecord, webTokens } fr
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import { Change } from "../change/change.ts";
 import type { Connection } from "../connection.ts";
-import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
+import { membersBelow, requireUpgraded } from "../older-nodes.ts";
 import type { Session } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 
@@ -20,7 +20,7 @@ export function readWebTokens(connection: Connection, timeoutMs = QUERY_TIMEOUT_
  * The history shows its summary to read-only users, so that has no id. @throws SystoleError `node-too-old`, `no-quorum`
  */
 export async function addWebToken(session: Session, token: TokenRecord): Promise<void> {
-  refuseOlderNodes(await membersBelow(session), "share tokens", "Upgrade all nodes.");
+  await requireUpgraded(session, "share tokens");
   const summary = `${token.name} has a new token for the web console, as ${token.role}.`;
   await new Change(session, { edit: (cib) => plan(addTokenEdits(cib, token), summary) }).apply();
 }

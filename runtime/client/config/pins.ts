@@ -5,11 +5,10 @@
 import { dirname, isAbsolute, resolve } from "node:path";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { ConfigFileError, type Pin } from "../../model/as-code/document.ts";
 import { type LockedPlugin, permissionChanges, readPluginLock } from "../../model/records/plugin-lock.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
-import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
+import { requireUpgraded } from "../older-nodes.ts";
 import type { SignedBundle } from "../plugins/bundle.ts";
 import type { Plugin } from "../plugins/catalogue.ts";
 import { grantsWithout, withheldOf } from "../plugins/grants.ts";
@@ -94,16 +93,6 @@ function locatedError(error: unknown, place: string): unknown {
   return new SystoleError({ relayed: originalCode }, `${place}: ${message}`, { category, details });
 }
 
-/** Older nodes cannot say when they have switched to a version, nor check a configuration against one. */
-async function requireCurrentNodes(session: Session): Promise<void> {
-  const remedy = 'Finish the upgrade first, or use "systole plugin add" and "update".';
-  refuseOlderNodes(
-    await membersBelow(session, FEATURES.pluginLifecycle),
-    "install a plugin with a configuration",
-    remedy,
-  );
-}
-
 async function changeOfGrants(
   session: Session,
   { without }: Pin,
@@ -116,7 +105,7 @@ async function changeOfGrants(
   if (current.grants && permissionChanges(current.grants, grants).every(({ change }) => change === "kept"))
     return undefined;
 
-  await requireCurrentNodes(session);
+  await requireUpgraded(session, "install a plugin with a configuration");
   const plugin = await describeVersion(session, name, current.sha512);
   if (plugin === undefined)
     throw refused("plugin-missing", 'The node cannot load it. "systole plugin verify" says why.');
@@ -124,7 +113,7 @@ async function changeOfGrants(
 }
 
 async function changeOfCode(session: Session, pin: Pin, cib: Element, file: string): Promise<PendingPin> {
-  await requireCurrentNodes(session);
+  await requireUpgraded(session, "install a plugin with a configuration");
   const signed = await fetchPinned(pin, file);
   const offer = await offerBundle(session, signed);
   const { plugin } = offer;

@@ -1,7 +1,7 @@
 // Predicts what follows if an operator fences a node.
 
 import { findAnyNode } from "../../model/edits/plan.ts";
-import { leftRunningText } from "../../model/status/format.ts";
+import { leftRunningText, named } from "../../model/status/format.ts";
 import { orThrow } from "../../os/errors.ts";
 import type { Harm } from "../change/approval.ts";
 import type { Connection } from "../connection.ts";
@@ -62,8 +62,5 @@ export async function planFence(connection: Connection, name: string): Promise<F
 
 function outages(effects: readonly Effect[]): Finding[] {
   const ids = effects.filter(isOutage).map(({ resource }) => resource);
-  const more = ids.length > 5 ? ` and ${ids.length - 5} more` : "";
-  return ids.length === 0
-    ? []
-    : [{ code: "not-running", text: `Not recovered: ${ids.slice(0, 5).join(", ")}${more}.` }];
+  return ids.length === 0 ? [] : [{ code: "not-running", text: `Not recovered: ${named(ids)}.` }];
 }

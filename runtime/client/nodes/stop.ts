@@ -15,7 +15,7 @@ import type { ApplyOptions, PreviewOptions, WaitOptions } from "../change/types.
 import { checkVetoes } from "../change/veto.ts";
 import { mayRebalance, STICKINESS } from "../cluster/stickiness.ts";
 import { leftRunning } from "../left-running.ts";
-import { levelOneMembers, refuseOlderNodes } from "../older-nodes.ts";
+import { membersBelow, refuseOlderNodes, STOP_LEVEL } from "../older-nodes.ts";
 import { queryCib, queryReport, type Session } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";
@@ -97,7 +97,7 @@ function reportIfAvailable(session: Session): Promise<StatusReport | undefined> 
 /** Sets maintenance as a transient attribute, so that it ends when the node returns. */
 async function unmanageServices(session: Session, { force = false, onProgress }: StopNodeOptions): Promise<void> {
   const { node } = session.hello;
-  const older = (await levelOneMembers(session)).filter((name) => name === node);
+  const older = (await membersBelow(session, STOP_LEVEL)).filter((name) => name === node);
   refuseOlderNodes(
     older,
     "stop while its services keep running",

@@ -1,7 +1,6 @@
 // Lists and runs the custom actions that agents offer to operators.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { findStatus } from "../../model/edits/move.ts";
 import { findAnyNode, findResource, resourcePlaces } from "../../model/edits/plan.ts";
 import { didYouMean } from "../../model/nearest.ts";
@@ -12,7 +11,6 @@ import { orThrow, refused, SystoleError } from "../../os/errors.ts";
 import { MAX_AGENT_REQUEST_MS } from "../../protocol/peer/agent-requests.ts";
 import { callAgent, describeAgent } from "../agent-requests.ts";
 import type { Connection } from "../connection.ts";
-import { refuseOlderNodes } from "../older-nodes.ts";
 import { queryCib, type Session } from "../session.ts";
 
 export interface AgentAction {
@@ -90,16 +88,13 @@ function timeoutOf(timeout: string): number {
 /** The actions of a primitive, or of all primitives in a clone or group. Only plugins have any. */
 async function offeredBy(connection: Connection, cib: Element, id: string): Promise<AgentAction[]> {
   const place = orThrow(findResource(cib, id));
-  const { node, featureLevel = 1 } = connection.hello;
-  const old = featureLevel < FEATURES.agentRequests ? [node] : [];
-  refuseOlderNodes(old, "run the actions of an agent", "Upgrade and restart the node, or use another one.");
   const offered: AgentAction[] = [];
   const status = findStatus(clusterStatus(cib).resources, place.element.attributes["id"] ?? id);
   for (const { id: resource, agent } of status === undefined ? [] : withMembers(status)) {
     if (!agent?.startsWith("ocf:systole:")) continue;
     const description = await describeAgent(connection, agent);
     if (description === undefined) {
-      const text = `${node} cannot load ${agent}, so its actions are unknown. "systole plugin list" shows why.`;
+      const text = `${connection.hello.node} cannot load ${agent}, so its actions are unknown. "systole plugin list" shows why.`;
       throw refused("plugin-invalid", text);
     }
     offered.push(...(description.actions ?? []).map((action) => ({ resource, ...action })));

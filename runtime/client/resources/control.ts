@@ -4,6 +4,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { implicitResource } from "../../model/cib/implicit-resources.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { nodeStates } from "../../model/cib/status-section.ts";
 import { activeHosts, findStatus } from "../../model/edits/move.ts";
 import { type EditResult, findAnyNode, findResource, withCautions } from "../../model/edits/plan.ts";
 import { manageEdits, startEdits, stopEdits } from "../../model/edits/resource.ts";
@@ -12,15 +13,23 @@ import { editEach, selectResources } from "../../model/edits/selection.ts";
 import { named } from "../../model/status/format.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { orThrow, refused } from "../../os/errors.ts";
+import { unobservedOn } from "../../services/start-records/reported.ts";
 import { resolveSelector, type Selector, toSelection } from "../arguments.ts";
 import type { Binder } from "../binding/binder.ts";
 import { Change } from "../change/change.ts";
-import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
+import type { Connection } from "../connection.ts";
+import { requireUpgraded } from "../older-nodes.ts";
 import { queryCib, type Session, sendRequest } from "../session.ts";
-import { awaitProbes } from "../wait/probes.ts";
+import { watch } from "../watch.ts";
 import type { RollingRestart } from "./rolling-restart.ts";
 import { isActive } from "./state.ts";
 
+/**
+ * Half the default timeout of a probe: one that hangs, as for the service that is being repaired, must not hold the
+ * operator up.
+ */
+const PROBE_WAIT_MS = 10_000;
+const PROBE_THROTTLE_MS = 50;
 export function startResources(session: Session, selector: Selector): Change {
   return setTargetRole(session, selector, startEdits, "running");
 }
@@ -129,7 +138,7 @@ export async function cleanupResources(
  * again. `nodeName` limits that to one node. Returns a summary.
  */
 export async function releaseResource(session: Session, id: string, nodeName?: string): Promise<string> {
-  refuseOlderNodes(await membersBelow(session), "release a resource", "Upgrade all nodes first.");
+  await requireUpgraded(session, "release a resource");
 
   const { cib } = await queryCib(session);
   const node = nodeName === undefined ? undefined : orThrow(findAnyNode(cib, nodeName)).name;
@@ -156,3 +165,27 @@ export const controlOperations = ({ checked, optional, text, flag, signal, optio
   cleanup: checked(cleanupResources, "cleanup(selector, signal)", optional(selector), optional(signal)),
   release: checked(releaseResource, "release(id, node)", text, optional(text)),
 });
+
+/**
+ * Waits for the probes that follow a cleanup. Until they have run, a running service has no history, and the next
+ * command could not tell where it runs.
+ * Resolves to the probes that are still due at the timeout, as "web on n1". Those that were already due in `before` do
+ * not count.
+ */
+async function awaitProbes(connection: Connection, before: Element, signal?: AbortSignal): Promise<string[]> {
+  const earlier = new Set(dueProbes(before));
+
+  let due: string[] = [];
+  for await (const _ of watch(connection, { timeoutMs: PROBE_WAIT_MS, throttleMs: PROBE_THROTTLE_MS, signal })) {
+    const { cib } = await queryCib(connection);
+    due = dueProbes(cib).filter((probe) => !earlier.has(probe));
+    if (due.length === 0) break;
+  }
+  return due;
+}
+
+function dueProbes(cib: Element): string[] {
+  return nodeStates(cib).flatMap(({ attributes }) =>
+    unobservedOn(cib, attributes["id"] ?? "").map(({ id }) => `${id} on ${attributes["uname"]}`),
+  );
+}

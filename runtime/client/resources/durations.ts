@@ -1,7 +1,8 @@
 // Compares the recorded durations of a primitive's operations with their timeouts.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import { nodeStates } from "../../model/cib/status-section.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
 import type { OperationDetails } from "./details.ts";
@@ -53,7 +54,7 @@ function keyOf({ resource, operation, node }: Run): string {
 
 function runsInStatus(cib: Element, ids: ReadonlySet<string>): Run[] {
   const runs = new Map<string, Run>();
-  for (const state of childrenNamed(childNamed(cib, "status"), "node_state")) {
+  for (const state of nodeStates(cib)) {
     const node = state.attributes["uname"] ?? "";
     for (const history of historiesOf(state)) {
       const resource = baseId(history.attributes["id"] ?? "");

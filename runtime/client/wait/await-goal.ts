@@ -3,6 +3,7 @@
 import { SystoleError } from "../../os/errors.ts";
 import type { CibPair, WaitOptions } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
+import { pendingParams } from "../session.ts";
 import { statusOfReport } from "../status-of-report.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";
@@ -43,8 +44,7 @@ export async function awaitGoal(
 
 async function observe(connection: Connection, verdict: Verdict, goal: Goal): Promise<Result> {
   try {
-    // A node that states no feature level rejects the parameter.
-    const params = goal.kind === "shut-down" || connection.hello.featureLevel === undefined ? {} : { pending: true };
+    const params = goal.kind === "shut-down" ? {} : pendingParams(connection);
     const report = await connection.call("status", params, { timeoutMs: QUERY_TIMEOUT_MS });
     return verdict.observe(new Snapshot(report.cib, statusOfReport(report)), performance.now(), report.pending);
   } catch (error) {

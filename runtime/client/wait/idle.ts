@@ -7,6 +7,7 @@ import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { schedule } from "../../services/scheduler/mod.ts";
 import type { Connection } from "../connection.ts";
+import { pendingParams } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";
 import { isWork, STABLE_MS } from "./verdict.ts";
@@ -37,8 +38,7 @@ export function pendingWork({ cib, epochMs, standing, pending, fencingHistory }:
 
 /** Resolves to what is still pending at the timeout; to nothing once the cluster is idle. */
 export async function awaitIdle(connection: Connection, timeoutMs: number): Promise<string[]> {
-  // A node that states no feature level rejects the parameter.
-  const params = connection.hello.featureLevel === undefined ? {} : { pending: true };
+  const params = pendingParams(connection);
   let work: string[] = [];
   let quietMs = CONFIRMATION_MS;
   let dueAtMs: number | undefined;

@@ -1,6 +1,6 @@
 // A snapshot of the cluster for waiting: what runs where, and what the scheduler would do next.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { type ImplicitResource, implicitResource } from "../../model/cib/implicit-resources.ts";
@@ -14,6 +14,7 @@ import {
   primitivesOf,
   readResource,
 } from "../../model/cib/resources.ts";
+import { nodeStates } from "../../model/cib/status-section.ts";
 import { hostOf } from "../../model/edits/move.ts";
 import { findResource } from "../../model/edits/plan.ts";
 import { historiesOf, recordedResult } from "../../model/history/entries.ts";
@@ -86,7 +87,7 @@ export class Snapshot {
 
   /** The transition keys of the successful starts and promotions that are the last operation of an instance. */
   activations(primitive: string): string[] {
-    return childrenNamed(childNamed(this.cib, "status"), "node_state")
+    return nodeStates(this.cib)
       .flatMap(historiesOf)
       .filter(({ attributes }) => this.#isInstance(attributes["id"] ?? "", primitive))
       .flatMap(({ children }) => children)

@@ -1,9 +1,10 @@
 // Looks up how long detection, fencing and operations have taken in this cluster.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import { nodeStates } from "../../model/cib/status-section.ts";
 import { historiesOf, recordedResult } from "../../model/history/entries.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
 import { WATCHDOG, watchdogUse } from "../../model/watchdog.ts";
@@ -45,7 +46,7 @@ export class Durations {
       else if (code === "fenced" && durationMs > 0) this.#add(`${code} ${node}`, durationMs);
       else if (resource !== undefined) this.#add(`${code} ${baseId(resource)}`, durationMs);
     }
-    for (const state of childrenNamed(childNamed(report.cib, "status"), "node_state")) {
+    for (const state of nodeStates(report.cib)) {
       for (const history of historiesOf(state)) this.#addHistory(history);
     }
   }

@@ -4,6 +4,7 @@
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { isConnected } from "../../model/cib/remote-nodes.ts";
 import { UNFENCED_REMEDY } from "../../model/two-nodes.ts";
+import { plural } from "../../model/values/wording.ts";
 import { promiseByName, WATCHDOG } from "../../model/watchdog.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import { rateReading } from "../../protocol/peer/power-status.ts";
@@ -68,7 +69,7 @@ export function deviceProspect(input: FenceInput, target: LostNode, survivors: S
   const devices = level.map(({ id }) => id);
   const how = level.every(({ type }) => type === WATCHDOG)
     ? "its watchdog"
-    : `the ${devices.length === 1 ? "device" : "devices"} ${devices.join(" and ")}`;
+    : `the ${plural(devices.length, "device")} ${devices.join(" and ")}`;
   const skipped = failures.slice(0, at).map((failure) => ({
     code: "level-failing",
     text: `${failure} The fence takes longer, because it falls back to a later level.`,

@@ -9,7 +9,7 @@ import { BLOT } from "../../model/secrets.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
 import type { Steps } from "../../model/steps.ts";
 import { localZone } from "../../os/time-zone.ts";
-import { scheduleCluster } from "../../services/scheduler/mod.ts";
+import { type InstanceExplanation, mergedReasons, type Reason, scheduleCluster } from "../../services/scheduler/mod.ts";
 import { readCluster } from "../../services/scheduler/read.ts";
 import {
   isStalledBy,
@@ -24,7 +24,6 @@ import { Durations } from "./durations.ts";
 import { playFailover, type Situation, scheduleOptions } from "./failover.ts";
 import { type FenceInput, fenceProspect } from "./fencing.ts";
 import { withoutIdleHistory } from "./lean-cib.ts";
-import { outageReasons } from "./reasons.ts";
 import { connectedRemotes, fencedRemotes } from "./remote-nodes.ts";
 import { readServices, type Service } from "./services.ts";
 import { startDoubts, startWarnings, unreadyReason } from "./starts.ts";
@@ -42,6 +41,8 @@ import {
 } from "./types.ts";
 import { effectText, estimate, lossSummary, reportSummary, someNames } from "./wording.ts";
 
+const MAX_REASONS = 6;
+const ABSENCE: ReadonlySet<string> = new Set(["node-offline", "node-unclean"]);
 export interface Snapshot extends Omit<FenceInput, "moment"> {
   /** Oldest first. */
   readonly events: readonly StatusEvent[];
@@ -271,4 +272,32 @@ function attributesUsedIn(part: Element | undefined): string[] {
   if (part === undefined) return [];
   const own = ["attribute", "score-attribute", "node-attribute"].flatMap((name) => part.attributes[name] ?? []);
   return [...own, ...part.children.flatMap(attributesUsedIn)];
+}
+
+/**
+ * Selects from the scheduler's explanation why a service does not come back.
+ * `instances`: those of one service. The loss itself is no news, so it is left out.
+ */
+function outageReasons(instances: readonly InstanceExplanation[], lost: string): Finding[] {
+  const relevant = (reasons: readonly Reason[]): Reason[] =>
+    mergedReasons(reasons.filter(({ code, node }) => node !== lost || !ABSENCE.has(code)));
+  const sentence = ({ text, because = [] }: Reason): string => {
+    const causes = relevant(because).map(sentence);
+    return causes.length === 0 ? text : `${text}: ${someNames(causes)}`;
+  };
+  const placed = instances.filter(({ node }) => node !== undefined);
+  const all = (placed.length > 0 ? placed : instances).flatMap(obstacles);
+  const findings = new Map(relevant(all).map((reason) => [sentence(reason), reason.code]));
+  const list = [...findings].map(([text, code]) => ({ code, text }));
+  if (list.length === 0) return [{ code: "no-node", text: "no other node may run it" }];
+  if (list.length <= MAX_REASONS) return list;
+  return [...list.slice(0, MAX_REASONS - 1), { code: "more", text: `${list.length - MAX_REASONS + 1} more reasons` }];
+}
+
+function obstacles({ role, because, actions }: InstanceExplanation): readonly Reason[] {
+  const blocked = actions.filter(({ state }) => state === "blocked");
+  const awaited = blocked.find(({ operation }) => operation === "start" || operation === "promote") ?? blocked[0];
+  if (awaited !== undefined) return awaited.because;
+  const ofPromotion = because.filter(({ code }) => code.includes("promot") && code !== "promotion-score");
+  return role === "Unpromoted" && ofPromotion.length > 0 ? ofPromotion : because;
 }

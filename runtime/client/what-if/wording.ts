@@ -1,6 +1,6 @@
 // The sentences of a what-if report, shared by the command and the console.
 
-import { abridged, listed } from "../../model/values/wording.ts";
+import { abridged, listed, plural } from "../../model/values/wording.ts";
 import type { ServiceChange } from "./changes.ts";
 import { type Effect, type EffectKind, type Estimate, isOutage, type NodeLoss } from "./types.ts";
 
@@ -43,7 +43,7 @@ export function lossSummary(
     const own = quorum.code === "kept" ? fencingCause(fencing.code) : QUORUM_CAUSES[quorum.code];
     const cause = blockage === undefined ? own : `The ${blockage}`;
     if (outages.length === 0) return `${cause}, so no service could be started or recovered afterwards.`;
-    return `${cause}, so ${names} ${outages.length === 1 ? "is" : "are"} down.`;
+    return `${cause}, so ${names} ${plural(outages.length, "is", "are")} down.`;
   }
   const [first] = outages;
   if (first === undefined) return recoverySummary(effects);

@@ -2,15 +2,14 @@
 // scheduler's plan.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Session } from "../../client/session.ts";
+import { pendingParams, type Session } from "../../client/session.ts";
+import { MIN_MEMBER_LEVEL } from "../../kernel/release.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 
 export type ControllerState = "S_IDLE" | "S_TRANSITION_ENGINE" | "S_NOT_DC" | "S_ELECTION";
 
 /** A result and the promotion score that its agent has set reach the CIB in separate writes. */
 const STABLE_MS = 200;
-/** From this level on, `pending.complete` shows that a member has responded. */
-const LEVEL_OF_PENDING = 5;
 
 /**
  * Undefined unless the node responds now. Membership is not enough: DRBD's handler takes a response as proof that its
@@ -21,9 +20,7 @@ export async function controllerState(
   name: string,
   signal: AbortSignal,
 ): Promise<ControllerState | undefined> {
-  // A node that states no feature level rejects the parameter.
-  const look = () =>
-    session.call("status", session.hello.featureLevel === undefined ? {} : { pending: true }, { signal });
+  const look = () => session.call("status", pendingParams(session), { signal });
   const report = await look();
   const id = report.nodes.find((node) => node.name === name)?.id;
   if (!(await responds(session, report, name, signal))) return undefined;
@@ -43,7 +40,7 @@ async function responds(session: Session, report: StatusReport, name: string, si
     standing?.view.members.find(({ id }) => id === nodes.find((node) => node.name === name)?.id);
   const member = memberOf(report);
   if (member === undefined) return false;
-  if (report.pending?.complete === true && member.featureLevel >= LEVEL_OF_PENDING) return true;
+  if (report.pending?.complete === true && member.featureLevel >= MIN_MEMBER_LEVEL) return true;
   // Some member is silent or ahead. A search for events names the silent ones, and skips those that have left
   // meanwhile.
   const question = { sinceEpochMs: report.epochMs, untilEpochMs: report.epochMs, limit: 1 };

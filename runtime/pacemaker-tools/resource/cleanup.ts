@@ -1,7 +1,7 @@
 // crm_resource --cleanup and --refresh. The cluster's cleanup request always probes again, so --cleanup sends it only
 // for what has failed.
 
-import { membersBelow, refuseOlderNodes } from "../../client/older-nodes.ts";
+import { requireUpgraded } from "../../client/older-nodes.ts";
 import { skippedByText } from "../../client/older-texts.ts";
 import { requestOutcome, type Session, sendRequest } from "../../client/session.ts";
 import { findNode } from "../../formats/status/conditions.ts";
@@ -19,7 +19,6 @@ import { type Failure, failedOperations, failureAttributes, operationKey } from 
 import { obstaclesOf } from "./queries.ts";
 import { clusterOf, primitivesOf, requireResource } from "./state.ts";
 
-const LEVEL_OF_OPERATION = 5;
 /** Within what the node accepts from one connection. */
 const CONCURRENT_REQUESTS = 8;
 
@@ -74,10 +73,8 @@ export function failedTargets(cib: Element, scope: CleanupScope): Target[] {
 
 /** Concurrently, so that no resource starts on the first node that is cleared only to move to the next. */
 async function send(call: ResourceCall, session: Session, targets: readonly Target[]): Promise<void> {
-  if (targets.some(({ operation }) => operation !== undefined)) {
-    const older = await membersBelow(session, LEVEL_OF_OPERATION);
-    refuseOlderNodes(older, "keep the fail counts of other operations", "Leave out --operation.");
-  }
+  if (targets.some(({ operation }) => operation !== undefined))
+    await requireUpgraded(session, "keep the fail counts of other operations");
 
   for (let at = 0; at < targets.length; at += CONCURRENT_REQUESTS) {
     const batch = targets.slice(at, at + CONCURRENT_REQUESTS);

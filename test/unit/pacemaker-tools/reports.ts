@@ -6,7 +6,7 @@ import type { StatusReport } from "../../../runtime/protocol/control/schema.ts";
 export function reportOf(members: readonly number[], primary: boolean, more: Partial<StatusReport> = {}): StatusReport {
   const view = {
     id: { number: 26, proposer: 1 },
-    members: members.map((id) => ({ id, incarnation: 1, featureLevel: 5, primaryNumber: 1, seniority: 1 })),
+    members: members.map((id) => ({ id, incarnation: 1, featureLevel: 6, primaryNumber: 1, seniority: 1 })),
     departures: [],
   };
   const links = [
@@ -16,7 +16,7 @@ export function reportOf(members: readonly number[], primary: boolean, more: Par
   const counts = { primaryNumber: 1, votes: members.length, expectedVotes: 2 };
   return {
     cluster: "test",
-    node: { id: 1, name: "n1", incarnation: 1, pid: 1, startedEpochMs: 0, version: "0", featureLevel: 5 },
+    node: { id: 1, name: "n1", incarnation: 1, pid: 1, startedEpochMs: 0, version: "0", featureLevel: 6 },
     epochMs: 100_000,
     nodes: [1, 2].map((id) => ({ id, name: `n${id}`, votes: 1 })),
     standing: {

@@ -3,6 +3,7 @@
 import { backup, type RestoreOptions, restore } from "../../../client/backup.ts";
 import { formatVersion } from "../../../kernel/cib/version.ts";
 import { formatInstant } from "../../../model/values/iso8601.ts";
+import { counted } from "../../../model/values/wording.ts";
 import type { CliIo } from "../../io.ts";
 import { printResult, type SessionOptions, withClient } from "../../session.ts";
 
@@ -46,5 +47,5 @@ export async function runRestore(io: CliIo, options: RestoreFlags, file: string,
 }
 
 function formatChanges(count: number): string {
-  return `${count} ${count === 1 ? "change" : "changes"} of its history`;
+  return `${counted(count, "change")} of its history`;
 }

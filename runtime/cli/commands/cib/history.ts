@@ -4,6 +4,7 @@ import * as library from "../../../client/cib/history.ts";
 import * as undo from "../../../client/cib/undo.ts";
 import { formatVersion } from "../../../kernel/cib/version.ts";
 import { formatInstant } from "../../../model/values/iso8601.ts";
+import { counted } from "../../../model/values/wording.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import type { CliIo } from "../../io.ts";
 import { applyChange, printApplied } from "../../run-change.ts";
@@ -35,7 +36,7 @@ export async function showHistory(io: CliIo, options: SessionOptions & { readonl
 }
 
 export function changeLines({ number, version, who, why, epochMs, changes }: library.HistoryEntry): string[] {
-  const what = changes === 1 ? "1 change" : `${changes} changes`;
+  const what = counted(changes, "change");
   const when = formatInstant(Math.floor(epochMs / 1000));
   return [
     `${number}  ${when}  ${who}  (${formatVersion(version)}, ${what})`,

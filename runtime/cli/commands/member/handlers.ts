@@ -11,6 +11,7 @@ import {
 } from "../../../client/members.ts";
 import { given } from "../../../kernel/objects.ts";
 import { parseMilliseconds } from "../../../model/values/duration.ts";
+import { counted } from "../../../model/values/wording.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { columns, span } from "../../render/text.ts";
@@ -47,7 +48,7 @@ export async function runList(io: CliIo, options: SessionOptions): Promise<void>
   const rows = members.map(({ id, name, votes, links, here }) => [
     span(name),
     span(`id ${id}`),
-    span(votes === 1 ? "1 vote" : `${votes} votes`),
+    span(counted(votes, "vote")),
     span(here ? "here" : "not here"),
     span(links.map(({ address, port }) => `${address} port ${port}`).join(", ")),
   ]);

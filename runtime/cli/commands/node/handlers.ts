@@ -12,6 +12,7 @@ import { stopNode } from "../../../client/nodes/stop.ts";
 import { given } from "../../../kernel/objects.ts";
 import { formatWaiting } from "../../../model/records/shutdown-lock.ts";
 import { parseMilliseconds } from "../../../model/values/duration.ts";
+import { plural } from "../../../model/values/wording.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import type { CliIo } from "../../io.ts";
 import { printOne, printPairs } from "../../render/pairs.ts";
@@ -44,7 +45,7 @@ export async function runStop(io: CliIo, flags: StopNodeFlags): Promise<void> {
       announced,
       settled,
     } = await withVetoHint(flags, stopNode(session, options));
-    const keeps = `${kept.join(", ")} ${kept.length === 1 ? "keeps" : "keep"} running, unmanaged`;
+    const keeps = `${kept.join(", ")} ${plural(kept.length, "keeps", "keep")} running, unmanaged`;
     const waits = `${formatWaiting(locked, node)}, stopped (shutdown-lock)`;
     const staying = [...(kept.length === 0 ? [] : [keeps]), ...(locked.length === 0 ? [] : [waits])];
     const stopping = `${[`${node} is stopping`, ...staying].join("; ")}.`;

@@ -2,6 +2,7 @@
 
 import type { ParameterChange } from "../../../client/plugins/parameter-changes.ts";
 import { oneLine } from "../../../model/one-line.ts";
+import { abridged } from "../../../model/values/wording.ts";
 import { columns, type RenderOptions, span } from "../../render/text.ts";
 
 /** --json has all of them. */
@@ -40,6 +41,5 @@ export function parameterChangeLines(
 }
 
 function affectedText(ids: readonly string[]): string {
-  const more = ids.length > MAX_NAMED ? ` and ${ids.length - MAX_NAMED} more` : "";
-  return ids.length === 0 ? "" : `affects ${ids.slice(0, MAX_NAMED).join(", ")}${more}`;
+  return ids.length === 0 ? "" : `affects ${abridged(ids, MAX_NAMED)}`;
 }

@@ -2,6 +2,7 @@
 
 import { readStatus } from "../../../client/read-status.ts";
 import { formatQuorum } from "../../../model/status/format.ts";
+import { capitalized } from "../../../model/values/wording.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { columns, span, wrap } from "../../render/text.ts";
 import { type SessionOptions, withClient } from "../../session.ts";
@@ -18,7 +19,7 @@ export async function showQuorum(io: CliIo, options: SessionOptions): Promise<vo
     span(name === coordinator ? `${state}, coordinator` : state),
   ]);
   const lines = [
-    ...wrap(`${text.charAt(0).toUpperCase()}${text.slice(1)}`, "", render, tone),
+    ...wrap(capitalized(text), "", render, tone),
     ...wrap(quorum.reason, "  ", render),
     ...(quorum.arbiter === undefined ? [] : wrap(quorum.arbiter.text, "  ", render)),
     "",

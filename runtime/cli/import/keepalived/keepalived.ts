@@ -2,6 +2,7 @@
 // scores.
 
 import { groupBy } from "../../../kernel/objects.ts";
+import { counted } from "../../../model/values/wording.ts";
 import { changed, type Finding, type Imported } from "../findings.ts";
 import { type LocalHost, shortName } from "../local-host.ts";
 import { type Member, routersXml } from "./configuration.ts";
@@ -150,7 +151,7 @@ export async function importKeepalived(
     content: routersXml(routers),
     summary: "a CIB with these virtual IPs",
     steps: [
-      ...(left === 0 ? [] : [`Replace what is "not supported" above: ${left} ${left === 1 ? "line" : "lines"}.`]),
+      ...(left === 0 ? [] : [`Replace what is "not supported" above: ${counted(left, "line")}.`]),
       `Set up the cluster, with these node names: ${names}. "systole cluster init NAME --unfenced" fails over like keepalived.`,
       `Preview it: systole cib apply ${request.out} --plan`,
       `Stop and disable keepalived on all nodes, the master last, and at once run: systole cib apply ${request.out}`,
