@@ -19,6 +19,7 @@ import { advisesRecoveryByText, isQuotedByText } from "./older-texts.ts";
 
 /** Servers that are powered on together come up within this time of each other. It affects only the status text. */
 export const ORDINARY_START_MS = 5 * 60_000;
+
 /** A link counts as lost when it has been silent this much longer than another link to the same peer. */
 export const LOST_LINK_MS = 5_000;
 

@@ -30,6 +30,7 @@ import { isActive } from "./state.ts";
  */
 const PROBE_WAIT_MS = 10_000;
 const PROBE_THROTTLE_MS = 50;
+
 export function startResources(session: Session, selector: Selector): Change {
   return setTargetRole(session, selector, startEdits, "running");
 }

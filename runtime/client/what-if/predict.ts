@@ -43,6 +43,7 @@ import { effectText, estimate, lossSummary, reportSummary, someNames } from "./w
 
 const MAX_REASONS = 6;
 const ABSENCE: ReadonlySet<string> = new Set(["node-offline", "node-unclean"]);
+
 export interface Snapshot extends Omit<FenceInput, "moment"> {
   /** Oldest first. */
   readonly events: readonly StatusEvent[];
