@@ -4,6 +4,7 @@
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { isConnected } from "../../model/cib/remote-nodes.ts";
 import { UNFENCED_REMEDY } from "../../model/two-nodes.ts";
+import { plural } from "../../model/values/wording.ts";
 import { promiseByName, WATCHDOG } from "../../model/watchdog.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import { rateReading } from "../../protocol/peer/power-status.ts";
@@ -11,7 +12,7 @@ import { usableLevels } from "../../services/fence-coverage.ts";
 import { mayCall } from "../../services/fencer/callers.ts";
 import { type FenceDevice, readDevices, readStoppedDevices } from "../../services/fencer/devices.ts";
 import { mustReadOn } from "../../services/fencer/storage-fencing.ts";
-import { formatFalseOff } from "../../services/fencer/trust.ts";
+import { distrustByText } from "../older-texts.ts";
 import { type LostNode, membersOf, type NamedNode, type QuorumInput, type Survivors } from "./survivors.ts";
 import type { FencingCode, FencingOutlook, Finding } from "./types.ts";
 
@@ -68,7 +69,7 @@ export function deviceProspect(input: FenceInput, target: LostNode, survivors: S
   const devices = level.map(({ id }) => id);
   const how = level.every(({ type }) => type === WATCHDOG)
     ? "its watchdog"
-    : `the ${devices.length === 1 ? "device" : "devices"} ${devices.join(" and ")}`;
+    : `the ${plural(devices.length, "device")} ${devices.join(" and ")}`;
   const skipped = failures.slice(0, at).map((failure) => ({
     code: "level-failing",
     text: `${failure} The fence takes longer, because it falls back to a later level.`,
@@ -134,9 +135,8 @@ function checkDevice(
   const { report, board, observations = [] } = input;
   const { id } = device;
 
-  const falseOffs = [...report.nodes, target].map(({ name }) => `${formatFalseOff(id, name)}.`);
   const problems = [report, ...observations].flatMap(({ fencingProblems = [] }) => fencingProblems);
-  const distrust = falseOffs.find((text) => problems.includes(text));
+  const distrust = distrustByText(problems, id);
   if (distrust !== undefined) return { failure: distrust };
 
   if (device.type === WATCHDOG && promiseByName(report.cib, target.name)?.disk === undefined) return {};
