@@ -9,3 +9,12 @@ export function closed<Members extends Type.TProperties>(
 ): Type.TObject<Members> {
   return Type.Object(members, { additionalProperties: false, ...options });
 }
+
+/** Deeply read-only version of a type that is derived from a schema. */
+export type Immutable<T> = T extends Uint8Array | string
+  ? T
+  : T extends readonly (infer Item)[]
+    ? readonly Immutable<Item>[]
+    : T extends object
+      ? { readonly [Key in keyof T]: Immutable<T[Key]> }
+      : T;
