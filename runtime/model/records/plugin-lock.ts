@@ -10,7 +10,7 @@ import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { configSection } from "../cib/sections.ts";
 import { SANDBOXED_KINDS } from "../plugin-kinds.ts";
-import { closed } from "../values/schema.ts";
+import { closed, type Immutable } from "../values/schema.ts";
 import { tryParseJson } from "../values/text.ts";
 
 export const LOCK_PREFIX = "systole-plugin-";
@@ -43,12 +43,6 @@ const versionSchema = closed({
 });
 
 const entrySchema = closed({ ...versionSchema.properties, previous: Type.Optional(versionSchema) });
-
-type Immutable<T> = T extends readonly (infer Item)[]
-  ? readonly Immutable<Item>[]
-  : T extends object
-    ? { readonly [Key in keyof T]: Immutable<T[Key]> }
-    : T;
 
 export type PluginVersion = Immutable<Static<typeof versionSchema>>;
 

@@ -2,6 +2,7 @@
 // has polled recently.
 
 import { KINDS, referenceOf, type SandboxedKind } from "../../model/plugin-kinds.ts";
+import type { TracedCall, TracedCapabilityCall, TracedLogLine } from "../../model/plugins/schema.ts";
 import { type CapabilityCall, formatValue } from "../capabilities/call-trace.ts";
 
 /** Recording stops this long after the last poll. */
@@ -13,39 +14,8 @@ const MAX_CAPABILITY_CALLS = 100;
 const MAXIMUM_LOG_LINES = 200;
 const MAX_TEXT_LENGTH = 1_000;
 
-/** One capability call, formatted as source code. */
-export interface TracedCapabilityCall {
-  readonly text: string;
-  readonly tookMs: number;
-  readonly result?: string;
-  readonly failure?: { readonly denied: boolean; readonly text: string };
-}
-
-/** A line that the plugin has logged, or written to `console`. */
-export interface TracedLogLine {
-  readonly level: "debug" | "info" | "warn" | "error";
-  readonly text: string;
-  /** The number of capability calls before it. */
-  readonly afterDeeds: number;
-}
-
 /** A line of the node's log. One from `console` has no resource, and names the plugin as messages do. */
 type LogLine = Omit<TracedLogLine, "afterDeeds"> & { readonly plugin?: string; readonly resource?: string };
-
-export interface TracedCall {
-  readonly subject: string;
-  readonly verb: string;
-  readonly tookMs: number;
-  /** `running`, `done`, `error`, ... */
-  readonly outcome: string;
-  readonly reason?: string;
-  readonly good: boolean;
-  readonly deeds: readonly TracedCapabilityCall[];
-  /** The number of omitted capability calls. */
-  readonly more: number;
-  /** Absent if it is empty. */
-  readonly log?: readonly TracedLogLine[];
-}
 
 interface CallInProgress {
   readonly shown: string;

@@ -5,9 +5,9 @@ import { given } from "../../kernel/objects.ts";
 import { REMOTE_AGENT } from "../../model/agent-names.ts";
 import { PLUG_PARAMETERS } from "../../model/fence-agents.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
+import type { ParameterDescription, PluginDescription } from "../../model/plugins/schema.ts";
 import { fenceAgentRefusal } from "../classes/installed-fence-agents.ts";
 import type { OcfAgents } from "../classes/installed-ocf-agents.ts";
-import type { ParameterDescription, PluginDescription } from "./description.ts";
 import type { FenceAgentLookup } from "./fence-agent-check.ts";
 
 /** Actions that only tools use. */

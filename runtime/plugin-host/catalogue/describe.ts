@@ -2,8 +2,8 @@
 
 import { given } from "../../kernel/objects.ts";
 import { KINDS, referenceOf } from "../../model/plugin-kinds.ts";
+import type { PluginDescription } from "../../model/plugins/schema.ts";
 import { describePermissions } from "../capabilities/grants.ts";
-import type { PluginDescription } from "./description.ts";
 import type { FoundPlugin } from "./loader.ts";
 import type { Manifest } from "./manifest.ts";
 import { describeParameters } from "./parameters.ts";

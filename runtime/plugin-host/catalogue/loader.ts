@@ -10,6 +10,7 @@ import { pathToFileURL } from "node:url";
 import type { PluginKind } from "../../../sdk/mod.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { KINDS, PLUGIN_KINDS, referenceOf, type SandboxedKind } from "../../model/plugin-kinds.ts";
+import type { Trust } from "../../model/plugins/schema.ts";
 import { errorText } from "../../os/errors.ts";
 import { markClosed } from "../package/known-closed.ts";
 import type { PluginSource } from "../package/module-file.ts";
@@ -17,7 +18,6 @@ import { FROM_SOURCE } from "../package/release-file.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { Summary } from "../sandbox/wire.ts";
 import { bundledFiles, bundledSummary } from "./bundled.ts";
-import type { Trust } from "./description.ts";
 import { checkTransport, type Manifest } from "./manifest.ts";
 
 export type { PluginSource };

@@ -5,10 +5,10 @@ import { Partial as PartialType, type TObject, type TSchema } from "typebox";
 import { Value } from "typebox/value";
 import { MAXIMUM_DURATION_MS, renamesOf } from "../../../sdk/parameters.ts";
 import { given as defined } from "../../kernel/objects.ts";
+import type { ParameterDescription } from "../../model/plugins/schema.ts";
 import { doubledNames, withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import { stopSignal } from "../capabilities/signals.ts";
 import { PluginError } from "../plugin-error.ts";
-import type { ParameterDescription } from "./description.ts";
 import { withBoundedPatterns } from "./patterns.ts";
 
 export interface ReadParameters {

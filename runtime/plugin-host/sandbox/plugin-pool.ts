@@ -6,10 +6,10 @@ import { mkdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { given } from "../../kernel/objects.ts";
 import { referenceOf, type SandboxedKind } from "../../model/plugin-kinds.ts";
+import type { Trust } from "../../model/plugins/schema.ts";
 import type { PluginsStatus } from "../../model/status/schema.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { errorText } from "../../os/errors.ts";
-import type { Trust } from "../catalogue/description.ts";
 import {
   createLoader,
   type FoundPlugin,

@@ -9,6 +9,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { EventCode } from "../../kernel/event-codes.ts";
 import { given } from "../../kernel/objects.ts";
 import { isPluginKind, PLUGIN_KINDS, referenceOf } from "../../model/plugin-kinds.ts";
+import type { PluginOffer, PluginProof, PluginVerification } from "../../model/plugins/schema.ts";
 import {
   crmConfig,
   type LockedPlugin,
@@ -34,7 +35,7 @@ import { asPluginError, checkManifestMatches, displayName, formatUpdate, granted
 import { KnownVersions } from "./known-versions.ts";
 import type { OwnPlugins } from "./own-plugins.ts";
 import { verifySignatures } from "./signature.ts";
-import type { PluginOffer, PluginProof, PluginTrust, PluginVerification, ProofRequest } from "./types.ts";
+import type { PluginTrust, ProofRequest } from "./types.ts";
 import { verifyPlugin } from "./verify.ts";
 
 /** Retry delay for a missing bundle, or a version that failed the comparison. */

@@ -1,10 +1,10 @@
 // Fetches, evaluates and tests plugin versions before they are activated. Each process started for that is closed
 // again.
 
+import type { PluginDescription, PluginOffer, PluginProof, Trust } from "../../model/plugins/schema.ts";
 import type { PluginVersion } from "../../model/records/plugin-lock.ts";
 import { setBounded } from "../bounded-map.ts";
 import { describePlugin } from "../catalogue/describe.ts";
-import type { PluginDescription, Trust } from "../catalogue/description.ts";
 import type { PluginSource } from "../catalogue/loader.ts";
 import { type Manifest, strayTimeout } from "../catalogue/manifest.ts";
 import { digestOf } from "../package/bundler.ts";
@@ -15,7 +15,7 @@ import type { KnownVersions } from "./known-versions.ts";
 import type { Probes } from "./probes.ts";
 import { type SignatureRules, verifySignatures } from "./signature.ts";
 import type { BundleStore } from "./store.ts";
-import type { FetchedBundle, PluginOffer, PluginProof, ProofRequest } from "./types.ts";
+import type { FetchedBundle, ProofRequest } from "./types.ts";
 
 const MAX_CACHED_MANIFESTS = 64;
 

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import type { PluginProof, ProbeComparison } from "../../model/plugins/schema.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { AgentCall, AgentOutcome, DeviceCall, DeviceOutcome } from "../../services/calls.ts";
@@ -25,7 +26,6 @@ import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
 import type { ArbiterSetting } from "../types.ts";
 import { configuredUses, nodeNames, parameterMismatch, type Use } from "./parameter-fit.ts";
 import { BUSY, mismatchProof, NOT_READ, OBSERVED_STATES, proofOf } from "./proof.ts";
-import type { PluginProof, ProbeComparison } from "./types.ts";
 
 /** Resources whose last monitor call is kept. */
 const MAX_ENTRIES = 1_024;

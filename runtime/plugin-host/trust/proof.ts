@@ -1,6 +1,6 @@
 // Formats the verdict on a new plugin version. It claims no more than was compared.
 
-import type { PluginProof, ProbeComparison } from "./types.ts";
+import type { PluginProof, ProbeComparison } from "../../model/plugins/schema.ts";
 
 /** Results of a successful observation. */
 export const OBSERVED_STATES: ReadonlySet<string> = new Set(["running", "promoted", "stopped", "on", "off", "answers"]);

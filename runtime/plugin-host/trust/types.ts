@@ -1,54 +1,11 @@
 // Types for offering, testing and verifying the plugins of the cluster's lock.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import type { PluginDescription } from "../catalogue/description.ts";
+import type { PluginDescription, PluginOffer, PluginProof, PluginVerification } from "../../model/plugins/schema.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 
 /** The bytes from another node; `fetching` if one has not responded yet; undefined if none has them. */
 export type FetchedBundle = Uint8Array | "fetching" | undefined;
-
-/** This node's description of a bundle that is proposed for the lock. */
-export interface PluginOffer {
-  readonly sha512: string;
-  readonly plugin: PluginDescription;
-  readonly signature: SignatureReport;
-}
-
-export interface SignatureReport {
-  /** Fingerprints of the trusted keys that signed it. */
-  readonly signers: readonly string[];
-  readonly text: string;
-  /** Why it is refused (policy require) or warned about (policy warn). */
-  readonly problem?: string;
-  readonly policy: "require" | "warn" | "off";
-}
-
-/** The result of one check. */
-export interface PluginFinding {
-  readonly what: "bytes" | "manifest" | "approval" | "signature" | "process";
-  readonly good: boolean;
-  readonly text: string;
-}
-
-export interface PluginVerification {
-  readonly kind: string;
-  readonly name: string;
-  readonly sha512: string;
-  readonly good: boolean;
-  readonly findings: readonly PluginFinding[];
-}
-
-/** One observation by the current and the new version. */
-export interface ProbeComparison {
-  /** Id of the resource or device; `NODE through DEVICE` for a power reading. */
-  readonly subject: string;
-  readonly verb: string;
-  /** Each version's result: running, stopped, failed, on, off, unknown, error. */
-  readonly present: string;
-  readonly candidate: string;
-  readonly agree: boolean;
-  readonly reason?: string;
-}
 
 export interface ProofRequest {
   readonly kind: string;
@@ -63,14 +20,6 @@ export interface ProofRequest {
    * this version.
    */
   readonly purpose?: "add" | "rollback" | "active";
-}
-
-/** The result of testing a new version. */
-export interface PluginProof {
-  readonly good: boolean;
-  /** One sentence. */
-  readonly text: string;
-  readonly comparisons: readonly ProbeComparison[];
 }
 
 export interface PluginTrust {

@@ -1,5 +1,6 @@
 // `systole plugin verify`: checks a locked plugin on this node from scratch.
 
+import type { PluginFinding, PluginVerification } from "../../model/plugins/schema.ts";
 import { type LockedPlugin, type PluginVersion, permissionChanges } from "../../model/records/plugin-lock.ts";
 import { errorText } from "../../os/errors.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
@@ -7,7 +8,6 @@ import { PluginError } from "../plugin-error.ts";
 import { checkManifestMatches, displayName } from "./entry.ts";
 import { type SignatureRules, verifySignatures } from "./signature.ts";
 import type { BundleStore } from "./store.ts";
-import type { PluginFinding, PluginVerification } from "./types.ts";
 
 export interface VerifyDeps {
   readonly nodeName: string;

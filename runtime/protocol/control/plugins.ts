@@ -1,57 +1,22 @@
 // Control API methods for plugins.
 
-import type { Static } from "typebox";
 import * as Type from "typebox";
-import { PLUGIN_KINDS, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
+import { SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
+import {
+  offerSchema,
+  pluginSchema,
+  proofSchema,
+  tracedCallSchema,
+  verificationSchema,
+} from "../../model/plugins/schema.ts";
 import { DropInSchema } from "../../model/status/schema.ts";
 import { closed } from "../../model/values/schema.ts";
-import type {
-  PluginDescription,
-  PluginOffer,
-  PluginProof,
-  PluginVerification,
-  TracedCall,
-} from "../../plugin-host/contracts.ts";
 import { MAX_BUNDLE_BYTES, MAX_SHADOW_MS } from "../../plugin-host/contracts.ts";
 import { sha512 } from "../peer/bundle.ts";
 import { count, id } from "../peer/kernel.ts";
-import type { Proven, Same } from "../peer/type-equality.ts";
 
 const texts = Type.Array(Type.String());
 
-/** A discovered plugin, usable or not; see `PluginDescription`. */
-const pluginSchema = closed({
-  kind: Type.Enum([...PLUGIN_KINDS, "unknown"]),
-  name: Type.String(),
-  reference: Type.String(),
-  summary: Type.String(),
-  file: Type.String(),
-  origin: Type.Enum(["bundled", "configured", "agreed", "installed"]),
-  trust: Type.Enum(["in-process, trusted", "sandboxed", "not sandboxed", "full trust"]),
-  api: Type.Optional(Type.Number()),
-  verbs: texts,
-  parameters: Type.Array(
-    closed({
-      name: Type.String(),
-      description: Type.String(),
-      type: Type.String(),
-      required: Type.Boolean(),
-      default: Type.Optional(Type.String()),
-      limits: Type.Optional(Type.String()),
-      renamedTo: Type.Optional(Type.String()),
-      deprecated: Type.Optional(Type.String()),
-    }),
-  ),
-  permissions: Type.Record(Type.String(), texts),
-  timeouts: Type.Record(Type.String(), Type.String()),
-  cloneMeta: Type.Optional(Type.Record(Type.String(), Type.String())),
-  exclusive: Type.Optional(closed({ reason: Type.String(), unless: Type.Optional(Type.Record(Type.String(), texts)) })),
-  reloadable: Type.Optional(texts),
-  actions: Type.Optional(
-    Type.Array(closed({ name: Type.String(), summary: Type.String(), warning: Type.Optional(Type.String()) })),
-  ),
-  problem: Type.Optional(closed({ code: Type.String(), text: Type.String() })),
-});
 const plugins = closed({ plugins: Type.Array(pluginSchema) });
 
 /** Room for the largest bundle in base64. */
@@ -61,81 +26,11 @@ const bundleBytes = Type.String({
 });
 const signature = Type.String({ pattern: "^[A-Za-z0-9+/]{86}==$" });
 
-const offerSchema = closed({
-  sha512: Type.String(),
-  plugin: pluginSchema,
-  signature: closed({
-    signers: texts,
-    text: Type.String(),
-    problem: Type.Optional(Type.String()),
-    policy: Type.Union([Type.Literal("require"), Type.Literal("warn"), Type.Literal("off")]),
-  }),
-});
-
-const verificationSchema = closed({
-  kind: Type.String(),
-  name: Type.String(),
-  sha512: Type.String(),
-  good: Type.Boolean(),
-  findings: Type.Array(
-    closed({
-      what: Type.Union([
-        Type.Literal("bytes"),
-        Type.Literal("manifest"),
-        Type.Literal("approval"),
-        Type.Literal("signature"),
-        Type.Literal("process"),
-      ]),
-      good: Type.Boolean(),
-      text: Type.String(),
-    }),
-  ),
-});
-
-const proofSchema = closed({
-  good: Type.Boolean(),
-  text: Type.String(),
-  comparisons: Type.Array(
-    closed({
-      subject: Type.String(),
-      verb: Type.String(),
-      present: Type.String(),
-      candidate: Type.String(),
-      agree: Type.Boolean(),
-      reason: Type.Optional(Type.String()),
-    }),
-  ),
-});
-
 /** Another node's trial result. An `absent` node is not a member now, and runs its own trial when it joins. */
 const nodeProofSchema = closed({
   node: Type.String(),
   state: Type.Union([Type.Literal("proven"), Type.Literal("refused"), Type.Literal("silent"), Type.Literal("absent")]),
   text: Type.String(),
-});
-
-/** One call with its capability calls; see runtime/plugin-host/calls/recorder.ts. */
-const tracedCallSchema = closed({
-  subject: Type.String(),
-  verb: Type.String(),
-  tookMs: Type.Number({ minimum: 0 }),
-  more: count,
-  outcome: Type.String(),
-  reason: Type.Optional(Type.String()),
-  good: Type.Boolean(),
-  deeds: Type.Array(
-    closed({
-      text: Type.String(),
-      tookMs: Type.Number({ minimum: 0 }),
-      result: Type.Optional(Type.String()),
-      failure: Type.Optional(closed({ denied: Type.Boolean(), text: Type.String() })),
-    }),
-  ),
-  log: Type.Optional(
-    Type.Array(
-      closed({ level: Type.Enum(["debug", "info", "warn", "error"]), text: Type.String(), afterDeeds: count }),
-    ),
-  ),
 });
 
 export const PLUGIN_METHODS = {
@@ -223,12 +118,3 @@ export const PLUGIN_METHODS = {
     access: { role: "change", acl: "writes-all" },
   },
 } as const;
-
-/** Compile-time proof that the schemas match the types. */
-export type PluginProofs = [
-  Proven<Same<Static<typeof pluginSchema>, PluginDescription>>,
-  Proven<Same<Static<typeof offerSchema>, PluginOffer>>,
-  Proven<Same<Static<typeof verificationSchema>, PluginVerification>>,
-  Proven<Same<Static<typeof proofSchema>, PluginProof>>,
-  Proven<Same<Static<typeof tracedCallSchema>, TracedCall>>,
-];

@@ -10,10 +10,10 @@ import { exampleXml } from "../../../runtime/cli/docs/example-xml.ts";
 import { pagesOf } from "../../../runtime/cli/docs/handlers.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { SANDBOXED_KINDS } from "../../../runtime/model/plugin-kinds.ts";
+import type { PluginDescription } from "../../../runtime/model/plugins/schema.ts";
 import { validateCib } from "../../../runtime/model/validate.ts";
 import { bundledFiles, bundledManifest } from "../../../runtime/plugin-host/catalogue/bundled.ts";
 import { describePlugin } from "../../../runtime/plugin-host/catalogue/describe.ts";
-import type { PluginDescription } from "../../../runtime/plugin-host/catalogue/description.ts";
 import { requires } from "../../lab/requires.ts";
 import { systole } from "../../unit/cli/fake-node.ts";
 

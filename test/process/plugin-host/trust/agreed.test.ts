@@ -17,12 +17,13 @@ import {
   rollbackPluginEdits,
   updatePluginEdits,
 } from "../../../../runtime/model/edits/plugin.ts";
+import type { PluginOffer } from "../../../../runtime/model/plugins/schema.ts";
 import type { PluginVersion } from "../../../../runtime/model/records/plugin-lock.ts";
 import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
 import { bundlePackage } from "../../../../runtime/plugin-host/package/bundler.ts";
 import { openPackage } from "../../../../runtime/plugin-host/package/source.ts";
 import type { SignatureRules } from "../../../../runtime/plugin-host/trust/signature.ts";
-import type { FetchedBundle, PluginOffer } from "../../../../runtime/plugin-host/trust/types.ts";
+import type { FetchedBundle } from "../../../../runtime/plugin-host/trust/types.ts";
 import type { PluginEvent, PluginHost } from "../../../../runtime/plugin-host/types.ts";
 import type { AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { eventually } from "../../../eventually.ts";
