@@ -1,9 +1,10 @@
-// Validates what a resource agent declares: clone meta attributes, exclusivity, reloadable parameters and actions.
-// Shared by the node and the conformance kit.
+// Validates what a plugin declares: its traits, and an agent's clone meta attributes, exclusivity, reloadable parameters
+// and actions. Shared by the node and the conformance kit.
 
 import type { TObject } from "typebox";
+import type { FenceTraits } from "./fence-device.ts";
 import { renamesOf } from "./parameters.ts";
-import type { Exclusive } from "./resource-agent.ts";
+import type { Exclusive, ResourceTraits } from "./resource-agent.ts";
 
 /** An operator action without its function. */
 export interface ActionDescription {
@@ -131,4 +132,47 @@ export function readAgentTraits(
     ...(reloadable && { reloadable }),
     ...(actions && { actions }),
   };
+}
+
+export type Traits = ResourceTraits & FenceTraits;
+
+/** A list holds the allowed values. */
+type TraitType = "parameter" | readonly unknown[];
+
+const FLAG = [true, false];
+const TRAIT_TYPES: Readonly<Record<string, Readonly<Record<string, TraitType>>>> = {
+  "resource-agent": {
+    stateless: FLAG,
+    passive: FLAG,
+    supplies: ["address", "device", "mount", "service"],
+    addressParameter: "parameter",
+    interfaceParameter: "parameter",
+    diskParameter: "parameter",
+    mountParameter: "parameter",
+    unitParameter: "parameter",
+    containerParameter: "parameter",
+    pingParameter: "parameter",
+  } satisfies Record<keyof ResourceTraits, TraitType>,
+  "fence-device": { sharesPower: FLAG } satisfies Record<keyof FenceTraits, TraitType>,
+};
+
+/** Omits unknown traits, which may be those of a later release. Throws an Error whose message is a clause. */
+export function readTraits(kind: string, declared: unknown, { properties }: TObject): Traits | undefined {
+  const types = new Map(Object.entries(TRAIT_TYPES[kind] ?? {}));
+  const known = readEntries(declared, "traits").filter(([name]) => types.has(name));
+
+  // The values of these parameters appear in messages.
+  const isPublic = (name: unknown): boolean =>
+    Object.entries(properties).some(([key, schema]) => key === name && Reflect.get(schema, "systole") !== "secret");
+  for (const [name, value] of known) {
+    const type = types.get(name);
+    if (type === "parameter" && !isPublic(value))
+      throw new Error(`traits.${name} must be the name of a parameter that is not secret`);
+    if (Array.isArray(type) && !type.includes(value)) throw new Error(`traits.${name} must be ${type.join(" or ")}`);
+  }
+
+  const traits: Traits = Object.fromEntries(known);
+  if (traits.supplies === "mount" && traits.mountParameter === undefined)
+    throw new Error("traits.mountParameter must be set, because the agent supplies a mount");
+  return known.length === 0 ? undefined : traits;
 }

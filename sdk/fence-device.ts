@@ -39,6 +39,12 @@ export interface FenceTarget {
   readonly name?: string;
 }
 
+/** What the cluster may assume about a fence device. */
+export interface FenceTraits {
+  /** The device loses power together with its target, as a BMC does. `what-if` warns if a node has no other kind. */
+  readonly sharesPower?: boolean;
+}
+
 /**
  * The definition of a fence device. Every function must be idempotent. `target` is the node's entry in `pcmk_host_map`,
  * or else its name.
@@ -77,6 +83,8 @@ export interface FenceDeviceSpec<Schema extends TObject = TObject, P extends Per
    * `ADDRESS/ANYTHING` occupies only that address.
    */
   readonly bmcParameter?: string;
+  /** Traits count once the plugin is in the cluster's plugin lock, and approved. */
+  readonly traits?: FenceTraits;
   /** Reads the power, without side effects. Rejects or returns "unknown" when in doubt. */
   power(target: string, ctx: Context<Static<Schema>, P>): Promise<Power>;
   /**

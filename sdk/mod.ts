@@ -70,6 +70,7 @@ export {
   defineFenceDevice,
   type FenceDeviceSpec,
   type FenceTarget,
+  type FenceTraits,
   type MachineIdentity,
   type Power,
   powerOfAll,
@@ -97,6 +98,7 @@ export {
   type ResourceAgentSpec,
   type ResourceReport,
   type ResourceState,
+  type ResourceTraits,
   type Switchover,
 } from "./resource-agent.ts";
 export type * from "./streams.ts";

@@ -81,6 +81,33 @@ export interface Exclusive {
   readonly unless?: Readonly<Record<string, readonly string[]>>;
 }
 
+/** What the cluster may assume about an agent's resources. Each `…Parameter` names one of the agent's parameters. */
+export interface ResourceTraits {
+  /** The service keeps no data, so two instances damage nothing. The unfenced mode allows it. */
+  readonly stateless?: boolean;
+  /** The agent only observes, so another cluster manager on the machine may run the same resource. */
+  readonly passive?: boolean;
+  /**
+   * All that a running resource adds to its node, for the preflight checks of those that depend on it. A `service` adds
+   * sockets and runtime files. Default: anything but the operating system's software.
+   */
+  readonly supplies?: "address" | "device" | "mount" | "service";
+  /** IP addresses, separated by spaces, with optional prefix lengths. With `supplies: "address"`, they are virtual IPs. */
+  readonly addressParameter?: string;
+  /** The network interface of those addresses. Without one, their subnet decides. */
+  readonly interfaceParameter?: string;
+  /** The disk that the resource occupies: a path in /dev, `UUID=…` or `LABEL=…`. */
+  readonly diskParameter?: string;
+  /** The mount point. `supplies: "mount"` needs it. */
+  readonly mountParameter?: string;
+  /** The systemd unit that runs the service, and whose journal has its output. */
+  readonly unitParameter?: string;
+  /** The Podman container that has the service's output. Without a value, it has the resource's id as its name. */
+  readonly containerParameter?: string;
+  /** The node attribute in which the agent publishes the node's connectivity. */
+  readonly pingParameter?: string;
+}
+
 /** Suggested timeouts by operation. */
 export type AgentTimeouts = Partial<
   Record<"monitor" | "start" | "stop" | "promote" | "demote" | "notify" | "reload" | "migrate" | "preflight", string>
@@ -145,6 +172,8 @@ export interface ResourceAgentSpec<
   readonly cloneMeta?: Readonly<Record<string, string>>;
   /** If set, a clone with more than one instance is refused. */
   readonly exclusive?: Exclusive;
+  /** Traits count once the plugin is in the cluster's plugin lock, and approved. */
+  readonly traits?: ResourceTraits;
   /**
    * The parameters that change without a restart. `reload` is called, if there is one, and every later call gets the
    * new values. Default: all if the agent has `reload`, otherwise none.

@@ -41,6 +41,7 @@ async function stopWithPodman(ctx: Ctx): Promise<void> {
 export default defineResourceAgent({
   name: "container",
   summary: "A container of Podman",
+  traits: { containerParameter: "name" },
   parameters,
   permissions,
   reloadable: ["readyUrl", "healthCommand", "killAfter"],

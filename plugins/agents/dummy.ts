@@ -6,6 +6,7 @@ import { checkDaemon, Duration, defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "dummy",
   summary: "A sleeping process as a dummy service",
+  traits: { stateless: true, passive: true, supplies: "service" },
   parameters: Type.Object({
     delay: Duration("How long each start and stop takes", { defaultMs: 0 }),
   }),

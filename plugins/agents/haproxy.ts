@@ -68,6 +68,7 @@ async function checkAddresses(fs: ReadFiles, binds: readonly Bind[]): Promise<Pr
 export default defineResourceAgent({
   name: "haproxy",
   summary: "The load balancer HAProxy",
+  traits: { stateless: true, supplies: "service" },
   parameters: Type.Object(
     serverParameters("haproxy", "/etc/haproxy/haproxy.cfg", "Time for connections to drain on stop"),
   ),

@@ -16,6 +16,7 @@ const REPORT_RESERVE_MS = 1_000;
 export default defineResourceAgent({
   name: "http-check",
   summary: "Healthy while a URL responds as expected",
+  traits: { stateless: true, passive: true, supplies: "service" },
   parameters: Type.Object({
     url: Url("URL to check"),
     status: Type.Optional(

@@ -28,6 +28,7 @@ async function isResponsive(ctx: Ctx): Promise<boolean> {
 export default defineResourceAgent({
   name: "mariadb",
   summary: "One MariaDB server on one data directory",
+  traits: { supplies: "service" },
   parameters,
   permissions,
   exclusive: { reason: "Two servers would corrupt shared data, or each accept writes that the other lacks." },

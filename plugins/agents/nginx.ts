@@ -94,6 +94,7 @@ async function testConfiguration(run: Run, params: Parameters): Promise<Prefligh
 export default defineResourceAgent({
   name: "nginx",
   summary: "The web server nginx",
+  traits: { stateless: true, supplies: "service" },
   parameters: Type.Object(serverParameters("nginx", "/etc/nginx/nginx.conf", "Time for requests to finish on stop")),
   permissions: {
     run: [

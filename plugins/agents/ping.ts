@@ -77,6 +77,7 @@ async function publishReachable({
 export default defineResourceAgent({
   name: "ping",
   summary: "Publishes the number of reachable hosts as a node attribute",
+  traits: { stateless: true, passive: true, supplies: "service", pingParameter: "attribute" },
   parameters,
   reloadable: ["hosts", "multiplier", "dampening", "attempts", "timeout"],
   permissions,

@@ -189,6 +189,7 @@ async function notify(ctx: Ctx, notification: Notification): Promise<void> {
 export default defineResourceAgent({
   name: "postgresql",
   summary: "PostgreSQL with one primary and standbys",
+  traits: { supplies: "service" },
   parameters,
   permissions,
   reloadable: ["synchronous", "maxLag", "maxLagBytes", "takeDataOf", "killAfter"],

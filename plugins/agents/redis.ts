@@ -130,6 +130,7 @@ async function gracePeriod(ctx: Ctx): Promise<{ readonly graceMs?: number }> {
 export default defineResourceAgent({
   name: "redis",
   summary: "Redis with one primary and replicas",
+  traits: { supplies: "service" },
   parameters,
   permissions,
   reloadable: ["maxLag", "maxLagBytes", "takeDataOf", "password", "replicationPassword", "killAfter"],

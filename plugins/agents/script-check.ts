@@ -85,6 +85,7 @@ async function check(ctx: Ctx, standing: string | undefined): Promise<boolean> {
 export default defineResourceAgent({
   name: "script-check",
   summary: "Publishes the result of a command as a node attribute",
+  traits: { stateless: true, passive: true, supplies: "service" },
   parameters,
   reloadable: ["command", "user", "timeout", "rise", "fall"],
   permissions,

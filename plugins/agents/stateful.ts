@@ -15,6 +15,7 @@ async function isPromoted(state: State, identity: ProcessIdentity): Promise<bool
 export default defineResourceAgent({
   name: "stateful",
   summary: "A sleeping process as a dummy promotable service",
+  traits: { passive: true, supplies: "service" },
   parameters: Type.Object({
     score: Type.Integer({
       description: "Promotion score of an unpromoted instance",

@@ -162,6 +162,7 @@ async function stopInTime(ctx: Ctx, args: readonly string[]): Promise<void> {
 export default defineResourceAgent({
   name: "systemd-unit",
   summary: "Runs a systemd unit",
+  traits: { unitParameter: "unit" },
   parameters: Type.Object({
     unit: Type.String({
       description: "Name of the unit, such as `postfix.service`",

@@ -1,4 +1,4 @@
-// Facts about the fence agents of ClusterLabs (`fence_NAME`) that their metadata does not state.
+// Rules for calling the fence agents of ClusterLabs (`fence_NAME`): refusals, reboots and the plug argument.
 // Source: ClusterLabs/fence-agents, agents/*.
 
 import type { Element } from "../kernel/cib/element.ts";
@@ -8,14 +8,6 @@ type Settings = Readonly<Record<string, string>>;
 
 /** Two names of one option; `plug` is the current one. Of two lines on stdin, the later one wins. */
 export const PLUG_PARAMETERS: readonly string[] = ["plug", "port"];
-
-/** Agents for PDU outlets, where a power supply can bridge a short outage. */
-const OUTLET_AGENTS: ReadonlySet<string> = new Set(
-  [
-    "apc apc_snmp cdu cyberpower_ssh eaton_snmp eaton_ssh emerson eps epsr2 ipdu lindypdu netio powerman raritan",
-    "raritan_px3 shelly_gen2 tripplite_snmp wti",
-  ].flatMap((line) => line.split(" ").map((name) => `fence_${name}`)),
-);
 
 /** A stored `fence_sbd` is never used, but stays valid: otherwise its cluster could be neither changed nor restored. */
 export const SBD_ADVICE = {
@@ -48,10 +40,6 @@ function refusedDevices(element: Element | undefined): readonly Element[] {
   const { class: agentClass, type = "" } = element.attributes;
   if (agentClass === undefined) return element.children.flatMap(refusedDevices);
   return agentClass === "stonith" && agentRefusal(type) !== undefined ? [element] : [];
-}
-
-export function switchesOutlets(type: string): boolean {
-  return OUTLET_AGENTS.has(type);
 }
 
 /**

@@ -19,27 +19,16 @@ import { constraintsOf } from "./cib/sections.ts";
 import { FORCE, UNFENCED, unfencedMode } from "./cib/unfenced-mode.ts";
 import { propertiesEdits } from "./edits/cluster.ts";
 import { type EditResult, plan, withCautions } from "./edits/plan.ts";
+import { traitsOf } from "./plugins/traits.ts";
 import { isTrue, parseBoolean } from "./values/text.ts";
 
 export { isUnfenced, UNFENCED, unfencedMode } from "./cib/unfenced-mode.ts";
 
 export const STATELESS = "stateless";
 
-/** Agents whose services keep no data, so that two instances damage nothing. */
-const STATELESS_AGENTS: ReadonlySet<string> = new Set([
-  ...["dummy", "haproxy", "http-check", "ip-address", "nginx", "ping", "script-check"].map(
-    (type) => `ocf:systole:${type}`,
-  ),
-  ...["Dummy", "IPaddr", "IPaddr2", "IPsrcaddr", "IPv6addr", "MailTo", "Route", "SendArp", "ethmonitor", "nginx"].map(
-    (type) => `ocf:heartbeat:${type}`,
-  ),
-  ...["Dummy", "ping"].map((type) => `ocf:pacemaker:${type}`),
-  ...["lsb", "service", "systemd"].flatMap((kind) => [`${kind}:haproxy`, `${kind}:nginx`]),
-]);
-
-function isStateless(primitive: ConfiguredResource): boolean {
+function isStateless(primitive: ConfiguredResource, cib: Element): boolean {
   if (primitive.config.attributes["class"] === "stonith") return true;
-  return parseBoolean(primitive.meta.get(STATELESS)) ?? STATELESS_AGENTS.has(agentOf(primitive));
+  return parseBoolean(primitive.meta.get(STATELESS)) ?? traitsOf(agentOf(primitive), cib).stateless === true;
 }
 
 /**
@@ -50,7 +39,7 @@ export function statefulResources(cib: Element): string[] {
   return (childNamed(configuration.element, "resources")?.children ?? [])
     .filter(isResource)
     .flatMap((top) => primitivesOf(readResource(configuration, top)))
-    .filter((primitive) => !isStateless(primitive))
+    .filter((primitive) => !isStateless(primitive, cib))
     .map(({ id }) => id);
 }
 

@@ -68,6 +68,7 @@ async function stateWithoutMount(ctx: Ctx): Promise<ResourceState> {
 export default defineResourceAgent({
   name: "filesystem",
   summary: "Mounts a disk, an image file, a share, a directory or memory",
+  traits: { supplies: "mount", diskParameter: "device", mountParameter: "directory" },
   parameters,
   reloadable: ["killAfter"],
   permissions,

@@ -163,6 +163,7 @@ async function releaseAddresses(ctx: Ctx, found: Interface, addresses: readonly 
 export default defineResourceAgent({
   name: "ip-address",
   summary: "Virtual IPs (IPv4 and IPv6) on a network interface",
+  traits: { stateless: true, supplies: "address", addressParameter: "address", interfaceParameter: "device" },
   parameters,
   permissions,
   timeouts: { monitor: "5s", start: "20s", stop: "20s" },

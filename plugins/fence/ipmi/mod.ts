@@ -68,6 +68,7 @@ export default defineFenceDevice({
   permissions: { net: ["{addresses}:{port}/udp", "0.0.0.0:0/udp", "[::]:0/udp"] },
   timeouts: { power: "20s", setPower: "20s", check: "20s" },
   bmcParameter: "addresses",
+  traits: { sharesPower: true },
   power: (target, ctx) => withSession(ctx, accountFor(target, ctx.params), readPower),
   async setPower(target, want, ctx) {
     await withSession(ctx, accountFor(target, ctx.params), async (session) => {

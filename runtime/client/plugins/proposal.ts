@@ -9,9 +9,15 @@ import {
   findLocked,
   updatePluginEdits,
   usersOf,
-  withParameterRecord,
+  withPluginRecords,
 } from "../../model/edits/plugin.ts";
-import type { LockedPlugin, PermissionPatterns, PluginVersion } from "../../model/records/plugin-lock.ts";
+import { recordedTraits } from "../../model/plugins/traits.ts";
+import {
+  crmConfig,
+  type LockedPlugin,
+  type PermissionPatterns,
+  type PluginVersion,
+} from "../../model/records/plugin-lock.ts";
 import { orThrow } from "../../os/errors.ts";
 import { checkOlderNodes } from "../older-nodes.ts";
 import type { Session } from "../session.ts";
@@ -55,18 +61,27 @@ export async function proposeAddition(
   const version = versionOf(signed, offer);
   const grants = without.length === 0 ? version.permissions : grantsWithout(version.permissions, without, name);
   const entry = pending ? version : { ...version, grants };
-  const edit = (now: Element) => withParameterRecord(now, addPluginEdits(now, kind, name, entry), plugin);
+  const edit = (now: Element) => withPluginRecords(now, addPluginEdits(now, kind, name, entry), plugin);
   const facts: Review = { name, candidate: { offer, bundle: signed.bundle }, grants, warnings: [] };
 
   const installed = findLocked(cib, name, kind);
   if (!("refused" in installed) && installed.current.sha512 === offer.sha512)
-    return { review: facts, edit, admit: async () => facts };
+    return proposeSameVersion(cib, facts, edit);
 
   orThrow(edit(cib));
   const review = { ...facts, olderNodes: await checkOlderNodes(session, plugin, options) };
   const admit = async (approve: Approver | undefined): Promise<Review> => {
     await checkAddition(session, plugin, version);
     if (!pending) await requireApproval(approve, review);
+    return review;
+  };
+  return { review, edit, admit };
+}
+
+/** Changes at most the record of the traits, which needs approval. */
+function proposeSameVersion(cib: Element, review: Review, edit: Proposal["edit"]): Proposal {
+  const admit = async (approve: Approver | undefined): Promise<Review> => {
+    if (orThrow(edit(cib)).edits.length > 0) await requireApproval(approve, review);
     return review;
   };
   return { review, edit, admit };
@@ -97,7 +112,7 @@ export async function proposeUpdate(
 
   const added = parameters?.filter(({ change }) => change === "added").map((one) => one.name);
   const entry = { ...version, ...(force ? ({ unproven: true } as const) : {}), grants };
-  const edit = (now: Element) => withParameterRecord(now, updatePluginEdits(now, kind, name, entry), plugin, added);
+  const edit = (now: Element) => withPluginRecords(now, updatePluginEdits(now, kind, name, entry), plugin, added);
   const facts: Review = {
     name,
     candidate: { offer, bundle: signed.bundle },
@@ -106,7 +121,7 @@ export async function proposeUpdate(
     parameters,
     warnings: [],
   };
-  if (isSame) return { review: facts, edit, admit: async () => facts };
+  if (isSame) return proposeSameVersion(cib, facts, edit);
 
   const olderNodes = await checkOlderNodes(session, plugin, options);
   const warnings = withdrawalWarnings(before, entry, usersOf(cib, kind, name));
@@ -139,7 +154,8 @@ async function admitUpdate(
 export function proposeGrants(cib: Element, installed: LockedPlugin, grants: PermissionPatterns): Proposal {
   const { kind, name, current } = installed;
   const warnings = withdrawalWarnings(installed, { ...current, grants }, usersOf(cib, kind, name));
-  const review = { name, installed, grants, warnings };
+  const { defaults: _defaults, renames: _renames, ...traits } = recordedTraits(crmConfig(cib), installed) ?? {};
+  const review = { name, installed, grants, warnings, ...(Object.keys(traits).length > 0 && { traits }) };
   return {
     review,
     edit: (now) => approvePluginEdits(now, name, grants, kind),

@@ -15,6 +15,8 @@ export interface Review {
   readonly installed?: LockedPlugin;
   /** The permissions that an approval grants. */
   readonly grants: PermissionPatterns;
+  /** The traits of the installed version, if there is no `candidate`, whose offer has its own. */
+  readonly traits?: Offer["plugin"]["traits"];
   /** For new code: how its parameters differ. Absent if the installed version cannot be loaded. */
   readonly parameters?: readonly ParameterChange[] | undefined;
   /** A note about members that run an older release. */

@@ -2,7 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { FEATURES } from "../../kernel/release.ts";
-import { configurationAt } from "../../model/cib/configuration.ts";
+import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import {
   agentOf,
@@ -14,6 +14,7 @@ import {
 } from "../../model/cib/resources.ts";
 import { findAnyNode, findResource } from "../../model/edits/plan.ts";
 import { historiesOf } from "../../model/history/entries.ts";
+import { traitsOf, traitValues } from "../../model/plugins/traits.ts";
 import { orThrow, SystoleError } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
@@ -67,7 +68,7 @@ export async function findSources(connection: Connection, id: string, node: stri
   };
 }
 
-function sortPrimitives(cib: Element, resource: Element, epochMs: number) {
+export function sortPrimitives(cib: Element, resource: Element, epochMs: number) {
   const configuration = configurationAt(cib, momentAt(epochMs, localZone));
   const kept: string[] = [];
   const notices: LogNotice[] = [];
@@ -79,7 +80,7 @@ function sortPrimitives(cib: Element, resource: Element, epochMs: number) {
   }
 
   for (const primitive of primitivesOf(readResource(configuration, resource))) {
-    const text = whereElse(primitive, readParameters(primitive, configuration.input));
+    const text = whereElse(primitive, configuration);
     if (text === undefined) kept.push(primitive.id);
     else notices.push({ code: "no-output", resource: primitive.id, text });
   }
@@ -87,18 +88,21 @@ function sortPrimitives(cib: Element, resource: Element, epochMs: number) {
 }
 
 /** Where the output of a service is that no plugin starts. */
-function whereElse(primitive: ConfiguredResource, parameters: ReadonlyMap<string, string>): string | undefined {
+function whereElse(primitive: ConfiguredResource, configuration: Configuration): string | undefined {
   const { id, config } = primitive;
   const { class: agentClass, type } = config.attributes;
   const agent = agentOf(primitive);
+  const traits = traitsOf(agent, configuration);
+  const parameters = readParameters(primitive, configuration.input);
 
   const isUnit = agentClass === "systemd" || agentClass === "service";
-  const unit = isUnit ? type : agent === "ocf:systole:systemd-unit" ? parameters.get("unit") : undefined;
+  const unit = isUnit ? type : traitValues(traits, "unitParameter", parameters)[0];
   if (unit !== undefined)
     return `The output of "${id}" is in the journal of the node that ran it. Run there: journalctl -u ${unit}`;
 
-  if (agent === "ocf:systole:container")
-    return `Podman keeps the output of "${id}". Run on its node: podman logs ${parameters.get("name") ?? id}`;
+  const [container = id] = traitValues(traits, "containerParameter", parameters);
+  if (traits.containerParameter !== undefined)
+    return `Podman keeps the output of "${id}". Run on its node: podman logs ${container}`;
 
   if (agent.startsWith("ocf:systole:")) return undefined;
   return `Systole keeps no output of "${id}", because it does not start the services of ${agent} itself. The messages of the agent are in each node's log: journalctl -u systole`;

@@ -1,7 +1,8 @@
 // The virtual IPs of a configuration, with their addresses and interfaces.
 
-import { childNamed } from "../../kernel/cib/element.ts";
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { groupBy } from "../../kernel/objects.ts";
+import { traitsOf, traitValues } from "../plugins/traits.ts";
 import { valuesOf } from "./attribute-sets.ts";
 import type { Configuration } from "./configuration.ts";
 import { cachedPerConfiguration } from "./configuration.ts";
@@ -16,24 +17,21 @@ import {
   readResource,
 } from "./resources.ts";
 
-export const IP_ADDRESS_AGENT = "ocf:systole:ip-address";
+function isVirtualIp(config: Element, source: Element | Configuration): boolean {
+  const { supplies, addressParameter } = traitsOf(agentOf({ config }), source);
+  return supplies === "address" && addressParameter !== undefined;
+}
 
-/** The names of the parameters, by agent. */
-const PARAMETERS: ReadonlyMap<string, { readonly address: string; readonly device: string }> = new Map([
-  [IP_ADDRESS_AGENT, { address: "address", device: "device" }],
-  ["ocf:heartbeat:IPaddr2", { address: "ip", device: "nic" }],
-  ["ocf:heartbeat:IPaddr", { address: "ip", device: "nic" }],
-  ["ocf:heartbeat:IPv6addr", { address: "ipv6addr", device: "nic" }],
-]);
-const TYPES: ReadonlySet<string | undefined> = new Set([...PARAMETERS.keys()].map((agent) => agent.split(":")[2]));
+/** Only plugins get defaults and warnings, so that foreign agents behave as under Pacemaker. */
+export function isVirtualIpPlugin(primitive: Element, source: Element | Configuration): boolean {
+  return primitive.attributes["provider"] === "systole" && isVirtualIp(primitive, source);
+}
 
 export const virtualIpsOf = cachedPerConfiguration((configuration): readonly ConfiguredResource[] =>
   (childNamed(configuration.element, "resources")?.children ?? [])
-    .filter((top) =>
-      primitivesIn(top).some(({ attributes }) => TYPES.has(attributes["type"]) || attributes["template"]),
-    )
+    .filter((top) => primitivesIn(top).some((part) => isVirtualIp(part, configuration) || part.attributes["template"]))
     .flatMap((top) => primitivesOf(readResource(configuration, top)))
-    .filter((resource) => PARAMETERS.has(agentOf(resource))),
+    .filter(({ config }) => isVirtualIp(config, configuration)),
 );
 
 export interface Binding {
@@ -45,15 +43,15 @@ export interface Binding {
 
 export function bindingOf(
   resource: ConfiguredResource,
-  { input }: Configuration,
+  configuration: Configuration,
   nodeAttributes?: ReadonlyMap<string, string>,
 ): Binding {
-  const names = PARAMETERS.get(agentOf(resource));
-  const parameters = readParameters(resource, { ...input, nodeAttributes });
-  const addresses = parameters.get(names?.address ?? "")?.match(/(?<!\S)[^\s/]+/g) ?? [];
+  const traits = traitsOf(agentOf(resource), configuration);
+  const parameters = readParameters(resource, { ...configuration.input, nodeAttributes });
+  const addresses = traitValues(traits, "addressParameter", parameters)[0]?.match(/(?<!\S)[^\s/]+/g) ?? [];
 
   // IPaddr2 accepts a label after the interface's name.
-  return { addresses, device: parameters.get(names?.device ?? "")?.split(":")[0] || undefined };
+  return { addresses, device: traitValues(traits, "interfaceParameter", parameters)[0]?.split(":")[0] || undefined };
 }
 
 /** Under the rules for one node. */
@@ -75,7 +73,7 @@ function canonicalAddress(address: string): string {
 }
 
 /**
- * Warnings about addresses that an `ip-address` shares with another enabled resource. Equal addresses on different
+ * Warnings about addresses that a plugin's resource shares with another enabled resource. Equal addresses on different
  * interfaces may be in different networks.
  */
 export const sharedAddresses = cachedPerConfiguration((configuration): readonly string[] => {
@@ -91,7 +89,7 @@ export const sharedAddresses = cachedPerConfiguration((configuration): readonly 
     const second = rest.find(
       ({ resource, device }) =>
         resource !== first.resource &&
-        [resource, first.resource].map(agentOf).includes(IP_ADDRESS_AGENT) &&
+        [resource, first.resource].some(({ config }) => isVirtualIpPlugin(config, configuration)) &&
         (device === undefined || first.device === undefined || device === first.device),
     );
     if (second === undefined) return [];

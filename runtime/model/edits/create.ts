@@ -4,7 +4,7 @@ import { childNamed, type Element, element, withChildren } from "../../kernel/ci
 import type { CibEdit } from "../../kernel/messages.ts";
 import { agentOf } from "../cib/resources.ts";
 import { RESOURCES } from "../cib/sections.ts";
-import { IP_ADDRESS_AGENT } from "../cib/virtual-ips.ts";
+import { isVirtualIpPlugin } from "../cib/virtual-ips.ts";
 import type { CloneMeta } from "../clone-requirements.ts";
 import { didYouMean } from "../nearest.ts";
 import { FOLLOW_CARRIER } from "../records/carrier.ts";
@@ -79,7 +79,7 @@ export function createEdits(cib: Element, request: NewResource): EditResult {
     { id, agent, advised, isPromotable: clone === "promotable", defaults, fresh },
   );
   if ("refused" in changed) return changed;
-  const primitive = primitiveOf(request, changed.operations, fresh);
+  const primitive = primitiveOf(cib, request, changed.operations, fresh);
   const placed = place(cib, request, primitive, fresh);
   if ("refused" in placed) return placed;
   const bound = locationEdits(cib, placed.whole, request, fresh);
@@ -114,11 +114,16 @@ function isCloneMeta(name: string, { cloneMeta = {} }: NewResource): boolean {
   return CLONE_META.test(name) || Object.hasOwn(cloneMeta, name);
 }
 
-function primitiveOf(request: NewResource, operations: readonly Element[], fresh: (wanted: string) => string): Element {
+function primitiveOf(
+  cib: Element,
+  request: NewResource,
+  operations: readonly Element[],
+  fresh: (wanted: string) => string,
+): Element {
   const { id, agent, params, clone, disabled } = request;
   const own = request.meta.filter(([name]) => clone === undefined || !isCloneMeta(name, request));
   // Not the option's default, which would change what existing resources do.
-  const isVirtualIp = agentOf({ config: element("primitive", agent) }) === IP_ADDRESS_AGENT;
+  const isVirtualIp = isVirtualIpPlugin(element("primitive", agent), cib);
   if (isVirtualIp && own.every(([name]) => name !== FOLLOW_CARRIER)) own.push([FOLLOW_CARRIER, "true"]);
 
   const meta = disabled

@@ -6,6 +6,8 @@ import { subtree } from "../cib/elements.ts";
 import { CRM_CONFIG } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { isPluginKind, KINDS } from "../plugin-kinds.ts";
+import type { PluginDescription } from "../plugins/schema.ts";
+import { nextTraitsValue, traitsProperty } from "../plugins/traits.ts";
 import {
   crmConfig,
   type LockedPlugin,
@@ -18,7 +20,7 @@ import {
   patternsOf,
   readPluginLock,
 } from "../records/plugin-lock.ts";
-import { type AgentVersion, nextRecordValue, PARAMETERS_PREFIX } from "../records/renamed-parameters.ts";
+import { nextRecordValue, PARAMETERS_PREFIX } from "../records/renamed-parameters.ts";
 import { plural } from "../values/wording.ts";
 import { deleteOption, type OptionTarget, setOption } from "./options.ts";
 import { type EditPlan, type EditResult, plan, type Refused } from "./plan.ts";
@@ -51,24 +53,33 @@ function put(cib: Element, entry: LockedPlugin, summary: string): EditResult {
 }
 
 /**
- * Adds the record of an agent's parameters to a change of its entry. A rollback keeps the record: it says how the two
- * versions relate.
+ * Adds the records of a plugin's parameters and traits to a change of its entry. A rollback keeps them: they cover both
+ * versions.
  */
-export function withParameterRecord(
+export function withPluginRecords(
   cib: Element,
   change: EditResult,
-  plugin: AgentVersion & { readonly kind: string },
+  plugin: PluginDescription,
   added: readonly string[] = [],
 ): EditResult {
-  if ("refused" in change || change.edits.length === 0 || plugin.kind !== "resource-agent") return change;
+  if ("refused" in change) return change;
   const edited = applyEdits(cib, change.edits);
   if (!edited.ok) return { refused: edited.reason, code: edited.code };
+  const { kind, name } = plugin;
+  const entry = findLocked(edited.cib, name, kind);
+  if ("refused" in entry) return entry;
 
   const target = optionTarget(edited.cib);
-  const property = `${PARAMETERS_PREFIX}${plugin.name}`;
-  const value = nextRecordValue(cib, plugin, added);
-  const edits = value === undefined ? deleteOption(target, property) : setOption(edited.cib, target, property, value);
-  return { ...change, edits: [...change.edits, ...edits] };
+  const record = (property: string, value: string | undefined) =>
+    value === undefined ? deleteOption(target, property) : setOption(edited.cib, target, property, value);
+  const traits = record(traitsProperty(entry), nextTraitsValue(cib, entry, plugin));
+  // An older release has installed this version without its traits.
+  if (change.edits.length === 0)
+    return traits.length === 0 ? change : plan(traits, `The traits of the ${kind} ${name} are recorded now.`);
+
+  const parameters =
+    kind === "resource-agent" ? record(`${PARAMETERS_PREFIX}${name}`, nextRecordValue(cib, plugin, added)) : [];
+  return { ...change, edits: [...change.edits, ...parameters, ...traits] };
 }
 
 /** `kind` is needed only if the name is ambiguous. */
@@ -175,6 +186,7 @@ export function removePluginEdits(
   }
   const properties = [
     lockProperty(known.kind, name),
+    traitsProperty(known),
     ...(known.kind === "resource-agent" ? [`${PARAMETERS_PREFIX}${name}`] : []),
   ];
   return plan(

@@ -7,13 +7,7 @@ import { merge, mergeAttributes } from "../../kernel/cib/merge.ts";
 import { stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { keepDrbdFences } from "../records/drbd-fences.ts";
-import {
-  keepSafetyState,
-  PLUGIN_LOCK,
-  recordEdits,
-  type SafetyRecord,
-  safetyChanges,
-} from "../records/safety-state.ts";
+import { isOfLock, keepSafetyState, recordEdits, safetyChanges } from "../records/safety-state.ts";
 import { type EditResult, plan, resourcePlaces } from "./plan.ts";
 import { isStopped } from "./resource.ts";
 
@@ -55,7 +49,7 @@ export function undoEdits(number: number, { before, after, now }: UndoTrees): Ed
 
   const edits: CibEdit[] = [];
   if (Object.keys(attributes).length > 0) edits.push({ edit: "set", path: [], attributes });
-  const safe = keepSafetyState(withChildren(now, [merged]), now, isLock);
+  const safe = keepSafetyState(withChildren(now, [merged]), now, isOfLock);
   const { cib, kept: fences } = keepDrbdFences(safe.cib, now);
   const kept = [...safe.kept, ...fences];
   const [wanted = runs] = cib.children;
@@ -76,10 +70,6 @@ function disabledNotes(now: Element, next: Element): string[] {
   return [...resourcePlaces(next)]
     .filter(([id, { element }]) => !present.has(id) && isStopped(element))
     .map(([id]) => `"${id}" comes back disabled. To enable it: systole resource start ${id}`);
-}
-
-function isLock({ kind }: SafetyRecord): boolean {
-  return kind === PLUGIN_LOCK;
 }
 
 /** Replacing the configuration never changes the plugin lock, so its entries are edited individually. */

@@ -3,6 +3,7 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
+import type { Traits } from "../../../sdk/agent-traits.ts";
 import { PLUGIN_KINDS } from "../plugin-kinds.ts";
 import { closed, type Immutable } from "../values/schema.ts";
 
@@ -25,6 +26,30 @@ const parameterSchema = closed({
   deprecated: Type.Optional(Type.String()),
 });
 export type ParameterDescription = Immutable<Static<typeof parameterSchema>>;
+
+/** Documented in the SDK. Open, because a later release may record more. */
+export const traitsSchema = Type.Object({
+  stateless: Type.Optional(Type.Boolean()),
+  passive: Type.Optional(Type.Boolean()),
+  supplies: Type.Optional(Type.Enum(["address", "device", "mount", "service"])),
+  addressParameter: Type.Optional(Type.String()),
+  interfaceParameter: Type.Optional(Type.String()),
+  diskParameter: Type.Optional(Type.String()),
+  mountParameter: Type.Optional(Type.String()),
+  unitParameter: Type.Optional(Type.String()),
+  containerParameter: Type.Optional(Type.String()),
+  pingParameter: Type.Optional(Type.String()),
+  sharesPower: Type.Optional(Type.Boolean()),
+} satisfies Record<keyof Traits, Type.TSchema>);
+
+/** Traits, with what is needed to read the parameters that they name. */
+export const knownTraitsSchema = Type.Object({
+  ...traitsSchema.properties,
+  defaults: Type.Optional(Type.Record(Type.String(), Type.String())),
+  /** Current names, by former name. */
+  renames: Type.Optional(Type.Record(Type.String(), Type.String())),
+});
+export type KnownTraits = Immutable<Static<typeof knownTraitsSchema>>;
 
 /** A discovered plugin, usable or not. */
 export const pluginSchema = closed({
@@ -58,6 +83,7 @@ export const pluginSchema = closed({
   actions: Type.Optional(
     Type.Array(closed({ name: Type.String(), summary: Type.String(), warning: Type.Optional(Type.String()) })),
   ),
+  traits: Type.Optional(traitsSchema),
   /** Why it cannot be used, if so. */
   problem: Type.Optional(closed({ code: Type.String(), text: Type.String() })),
 });

@@ -2,30 +2,8 @@
 
 import type { NotReady, PreflightResult } from "../../../sdk/mod.ts";
 import { agentOf } from "../cib/resources.ts";
+import { traitValues } from "../plugins/traits.ts";
 import type { Definition, Preflight } from "../records/preflight.ts";
-
-/** What a running resource adds to its node. A `service` adds sockets and runtime files. */
-type Supply = "mount" | "address" | "device" | "service";
-
-const rows = (supply: Supply, provider: string, types: string): [string, Supply][] =>
-  types.split(" ").map((type) => [`ocf:${provider}:${type}`, supply]);
-
-/** Any other agent may supply anything but the operating system's software. */
-const SUPPLIES: ReadonlyMap<string, Supply> = new Map([
-  ...rows("mount", "systole", "filesystem"),
-  ...rows("mount", "heartbeat", "Filesystem"),
-  ...rows("address", "systole", "ip-address"),
-  ...rows("address", "heartbeat", "IPaddr IPaddr2 IPv6addr IPsrcaddr"),
-  ...rows("device", "linbit", "drbd"),
-  ...rows("device", "heartbeat", "LVM LVM-activate Raid1 crypt iscsi mdraid"),
-  ...rows("service", "systole", "dummy haproxy http-check mariadb nginx ping postgresql redis script-check stateful"),
-  ...rows("service", "heartbeat", "Dummy apache mysql nginx pgsql redis"),
-  ...rows("service", "pacemaker", "Dummy Stateful ping"),
-]);
-
-export function isAddressAgent(agent: string): boolean {
-  return SUPPLIES.get(agent) === "address";
-}
 
 const SOFTWARE_DIRECTORIES = ["/bin", "/sbin", "/lib", "/usr/bin", "/usr/sbin", "/usr/lib"];
 const RUNTIME_DIRECTORIES = ["/run", "/var/run", "/tmp"];
@@ -43,16 +21,16 @@ function isAnyWithin(paths: readonly string[], directories: readonly string[]): 
   return paths.some((path) => directories.some((directory) => `${path}/`.startsWith(directory.replace(/\/*$/, "/"))));
 }
 
-function mountPointsOf({ resource, parameters }: Definition): string[] {
-  const directory = parameters.get("directory");
-  return SUPPLIES.get(agentOf(resource)) === "mount" && directory !== undefined ? [directory] : [];
+function mountPointsOf({ traits, parameters }: Definition): string[] {
+  return traits.supplies === "mount" ? traitValues(traits, "mountParameter", parameters) : [];
 }
 
 function couldSupply(supplier: Definition, { cause }: NotReady, paths: readonly string[]): boolean {
   if (cause === "local") return false;
   if (cause === undefined) return true;
 
-  const supply = SUPPLIES.get(agentOf(supplier.resource));
+  const supply = supplier.traits.supplies;
+  // Without the trait, an agent may supply anything but the operating system's software.
   if (supply === undefined)
     return paths.length === 0 || paths.some((path) => !isAnyWithin([path], SOFTWARE_DIRECTORIES));
   if (supply === "address" || cause !== "file") return cause === supply;

@@ -15,6 +15,9 @@ import { tryParseJson } from "../values/text.ts";
 
 export const LOCK_PREFIX = "systole-plugin-";
 
+/** The prefix of the record beside an entry that holds the plugin's traits (model/plugins/traits.ts). */
+export const TRAITS_PREFIX = "systole-traits-";
+
 /** A plugin's permissions take a page at most. */
 export const MAX_ENTRY_CHARACTERS = 65_536;
 
@@ -118,8 +121,13 @@ function parseEntry(property: string, value: string): LockedPlugin | undefined {
 
 /** Sorted by kind and name. Unreadable entries are listed separately; those plugins do not run. */
 export function readPluginLock(cib: Element): PluginLock {
+  return lockIn(crmConfig(cib));
+}
+
+/** `properties` is <crm_config>. */
+export function lockIn(properties: Element | undefined): PluginLock {
   const found = new Map<string, LockedPlugin | undefined>();
-  for (const set of childrenNamed(crmConfig(cib), "cluster_property_set")) {
+  for (const set of childrenNamed(properties, "cluster_property_set")) {
     for (const pair of childrenNamed(set, "nvpair")) {
       const { name = "", value = "" } = pair.attributes;
       if (name.startsWith(LOCK_PREFIX) && !found.has(name)) found.set(name, parseEntry(name, value));

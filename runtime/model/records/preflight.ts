@@ -23,6 +23,8 @@ import {
 } from "../cib/resources.ts";
 import { redactPasswordsInValue } from "../embedded-passwords.ts";
 import { oneLine } from "../one-line.ts";
+import type { KnownTraits } from "../plugins/schema.ts";
+import { traitsOf } from "../plugins/traits.ts";
 import { isSecretName } from "../values/secret-name.ts";
 import { compareText, sameText, tryParseJson } from "../values/text.ts";
 
@@ -42,6 +44,7 @@ export type Preflight =
 export interface Definition {
   readonly resource: ConfiguredResource;
   readonly parameters: ReadonlyMap<string, string>;
+  readonly traits: KnownTraits;
 }
 
 interface NodeResults {
@@ -77,7 +80,8 @@ export const primitivesById = cachedPerConfiguration((configuration): ReadonlyMa
 
 export function definitionOn(cib: Element, resource: ConfiguredResource, node: string, moment: Moment): Definition {
   const onNode = parametersByNode(cib, moment, resource)?.get(node);
-  return { resource, parameters: onNode ?? readParameters(resource, configurationAt(cib, moment).input) };
+  const parameters = onNode ?? readParameters(resource, configurationAt(cib, moment).input);
+  return { resource, parameters, traits: traitsOf(agentOf(resource), cib) };
 }
 
 /** Secret values are left out: they could be guessed from it, and a redacted CIB must give the same result. */

@@ -91,7 +91,7 @@ export function parameterRecord(cib: Element, agent: string): ParameterRecord {
   };
 }
 
-export interface AgentVersion {
+interface AgentVersion {
   readonly name: string;
   readonly parameters: readonly Described[];
   readonly reloadable?: readonly string[] | undefined;

@@ -14,7 +14,7 @@ import { hasServices } from "../watchdog.ts";
 import { ACTIVATION_PREFIX } from "./activation.ts";
 import { NOTES } from "./cluster-stop.ts";
 import { CUT_OFF, KEPT_SERVICES, KEPT_STATE, LAST_BOOT, WATCHDOG_PROMISE } from "./node-records.ts";
-import { LOCK_PREFIX } from "./plugin-lock.ts";
+import { LOCK_PREFIX, TRAITS_PREFIX } from "./plugin-lock.ts";
 import { PARAMETERS_PREFIX } from "./renamed-parameters.ts";
 import { KEY_PROPERTY, ROSTER_PROPERTY } from "./roster.ts";
 
@@ -37,6 +37,12 @@ export interface SafetyKind {
 }
 
 export const PLUGIN_LOCK: SafetyKind = { of: "cluster", name: LOCK_PREFIX, fromBackup: true };
+const PLUGIN_TRAITS: SafetyKind = { of: "cluster", name: TRAITS_PREFIX, fromBackup: true };
+
+/** An entry of the plugin lock, or the traits that come and go with it. */
+export function isOfLock({ kind }: SafetyRecord): boolean {
+  return kind === PLUGIN_LOCK || kind === PLUGIN_TRAITS;
+}
 
 /** The prefix of resources' shared records (shared-record.ts). */
 export const RECORD_PREFIX = "systole-record-";
@@ -77,6 +83,7 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   { of: "node", name: LAST_BOOT, instead: "It follows the boots of the machine." },
   { of: "node", name: WATCHDOG_PROMISE, instead: "Each node sets it while its watchdog is armed." },
   PLUGIN_LOCK,
+  PLUGIN_TRAITS,
   // Without it, a service whose parameters were renamed since its start would restart.
   { of: "cluster", name: PARAMETERS_PREFIX, fromBackup: true },
   // services/validation.ts checks each step of these two.
@@ -209,7 +216,7 @@ export function keepSafetyState(
   const { from, to } = safetyChanges(running, wanted);
   const isSet = ({ kind, key }: SafetyRecord) => kind.mayBeSet === true && to.some((one) => one.key === key);
   const isGuarded = (record: SafetyRecord) =>
-    !mayChange(record) && !isSet(record) && !(record.kind === PLUGIN_LOCK && isEmptyCluster(running));
+    !mayChange(record) && !isSet(record) && !(isOfLock(record) && isEmptyCluster(running));
   const unwanted = to.filter(isGuarded);
   const isDropped = (record: SafetyRecord) =>
     record.kind.mayVanish === true && !to.some((one) => one.key === record.key);

@@ -77,10 +77,10 @@ function sharedWith(cib: Element, objects: readonly string[], { resolve }: Machi
   return [...managedObjects(cib, resolve)].filter(([, own]) => own.some((one) => theirs.has(one))).map(([id]) => id);
 }
 
-function objectsOfPacemaker(text: string, { resolve }: MachineProbe): readonly string[] {
+function objectsOfPacemaker(text: string, localCib: Element, { resolve }: MachineProbe): readonly string[] {
   if (text === "") return [];
   try {
-    return [...managedObjects(parseXml(text), resolve).values()].flat();
+    return [...managedObjects(parseXml(text), resolve, localCib).values()].flat();
   } catch (error) {
     if (error instanceof XmlError) return [];
     throw error;
@@ -96,7 +96,7 @@ function* searchForeignManager(cib: Element, probe: MachineProbe = thisMachine):
   if (pacemaker !== undefined)
     return {
       who: `Pacemaker (process ${pacemaker})`,
-      shared: sharedWith(cib, objectsOfPacemaker(probe.read(PACEMAKER_CIB), probe), probe),
+      shared: sharedWith(cib, objectsOfPacemaker(probe.read(PACEMAKER_CIB), cib, probe), probe),
     };
   // With Pacemaker above it, or none, Heartbeat runs no services itself.
   const haresources = probe.read(HARESOURCES);

@@ -3,30 +3,28 @@
 // alike.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import { primitivesIn } from "../../model/cib/resources.ts";
-
-/** Agents that only monitor or do nothing, so several clusters may share them. */
-const HARMLESS = new Set([
-  ...["ping", "pingd", "ethmonitor", "ifspeed", "SysInfo", "ClusterMon", "MailTo", "attribute", "Dummy", "dummy"],
-  ...["HealthCPU", "HealthIOWait", "HealthSMART", "Stateful", "stateful", "http-check", "script-check"],
-]);
+import { agentOf, primitivesIn } from "../../model/cib/resources.ts";
+import { BUNDLED_TRAITS } from "../../model/plugins/bundled-traits.ts";
+import { type ParameterTrait, traitsOf, traitValues } from "../../model/plugins/traits.ts";
 
 /** A disk named by UUID or label. */
 const NAMED_DISK = /^(?:-U\s*|-L\s*|UUID=|LABEL=)"?([^\s"]+)"?$/;
 
 /**
  * The objects of each resource, by resource id. `cib` may be just the configuration. `resolve` follows symbolic links.
+ * `localCib` has the traits of added plugins, which the other cluster may run as exported agents.
  */
 export function managedObjects(
   cib: Element,
   resolve: (path: string) => string,
+  localCib = cib,
 ): ReadonlyMap<string, readonly string[]> {
   const resources = childNamed(cib.name === "configuration" ? cib : childNamed(cib, "configuration"), "resources");
   const templates = new Map(childrenNamed(resources, "template").map((one) => [one.attributes["id"], one]));
   return new Map(
     primitivesIn(resources).map((primitive) => {
       const template = templates.get(primitive.attributes["template"]);
-      return [primitive.attributes["id"] ?? "", objectsOf(primitive, template, resolve)];
+      return [primitive.attributes["id"] ?? "", objectsOf(primitive, template, resolve, localCib)];
     }),
   );
 }
@@ -58,26 +56,29 @@ function objectsOf(
   primitive: Element,
   template: Element | undefined,
   resolve: (path: string) => string,
+  localCib: Element,
 ): readonly string[] {
   const { id = "" } = primitive.attributes;
   const { class: kind = "", provider = "", type = "" } = { ...template?.attributes, ...primitive.attributes };
-  if (kind === "stonith" || HARMLESS.has(type)) return [];
+  // A bundled plugin may have been exported under another provider.
+  const exported = BUNDLED_TRAITS[`ocf:systole:${type}`];
+  const traits = { ...exported, ...traitsOf(agentOf({ config: template ?? primitive }), localCib) };
+  if (kind === "stonith" || traits.passive) return [];
 
   const own = parametersOf(primitive);
   const all = [...own, ...parametersOf(template).filter(([name]) => !own.some(([mine]) => mine === name))];
-  const values = (wanted: string): readonly string[] =>
-    all.filter(([name]) => name === wanted).map(([, value]) => value);
+  const values = (trait: ParameterTrait): string[] => traitValues(traits, trait, all);
   const unit = (name: string): string => `service ${name.replace(/\.service$/, "")}`;
 
   if (["systemd", "service", "lsb", "upstart"].includes(kind)) return [unit(type)];
-  if (type === "systemd-unit") return values("unit").map(unit);
-  if (/^IPaddr2?$/.test(type)) return values("ip").flatMap(addressesIn);
-  if (type === "ip-address") return values("address").flatMap(addressesIn);
-  if (/^filesystem$/i.test(type)) {
-    const disks = values("device").flatMap((device) => diskOf(device, resolve));
+  const disks = values("diskParameter").flatMap((device) => diskOf(device, resolve));
+  const objects = [
+    ...values("unitParameter").map(unit),
+    ...values("addressParameter").flatMap(addressesIn),
     // A network share may be mounted many times, but not at the same mount point.
-    return disks.length > 0 ? disks : values("directory").map((directory) => `mounted at ${directory}`);
-  }
+    ...(disks.length > 0 ? disks : values("mountParameter").map((directory) => `mounted at ${directory}`)),
+  ];
+  if (traits.unitParameter ?? traits.addressParameter ?? traits.diskParameter ?? traits.mountParameter) return objects;
 
   const tokens = all.map(([name, value]) => `${name}=${value}`).sort();
   // Without parameters, two OCF resources of one type may well manage different objects.

@@ -47,6 +47,7 @@ export function describePlugin(found: FoundPlugin): PluginDescription {
       exclusive: manifest.exclusive,
       reloadable: manifest.reloadable,
       actions: manifest.actions,
+      traits: manifest.traits,
     }),
   };
 }

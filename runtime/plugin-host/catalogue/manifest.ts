@@ -1,7 +1,7 @@
 // Validates a plugin's untrusted self-description, and turns it into a typed manifest.
 
 import { type TObject, Object as TypeObject } from "typebox";
-import { type AgentTraits, readAgentTraits } from "../../../sdk/agent-traits.ts";
+import { type AgentTraits, readAgentTraits, readTraits, type Traits } from "../../../sdk/agent-traits.ts";
 import type { Permissions, Plugin, PluginKind, TransportSpec } from "../../../sdk/mod.ts";
 import { renamesOf } from "../../../sdk/parameters.ts";
 import { given, isRecord } from "../../kernel/objects.ts";
@@ -33,6 +33,7 @@ export interface Manifest extends AgentTraits {
   /** Paths of its functions, `monitor` or `promotion.promote`, sorted. */
   readonly functions: readonly string[];
   readonly device?: DeviceTraits;
+  readonly traits?: Traits;
 }
 
 /** The hardware properties that a fence device declares (sdk/fence-device.ts). */
@@ -250,6 +251,7 @@ export function checkManifest(summary: Summary, file: string, apis: readonly num
       timeouts: readTimeouts(spec["timeouts"]),
       memoryLimitMiB: typeof limitMiB === "number" ? limitMiB : DEFAULT_MEMORY_LIMIT_MIB,
       functions: [...functions].sort(),
+      ...given({ traits: readTraits(kind, spec["traits"], contract.parameters) }),
       ...(kind === "fence-device" ? { device: readDeviceTraits(spec, contract.parameters) } : {}),
       ...(kind === "resource-agent" ? readAgentTraits(spec, contract.parameters, (path) => functions.has(path)) : {}),
     };

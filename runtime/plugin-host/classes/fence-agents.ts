@@ -6,8 +6,9 @@
 // Source: fence-agents, FenceAgentAPI.md; Pacemaker Explained, "Fencing".
 
 import { AgentError, type RunResult } from "../../../sdk/mod.ts";
-import { agentRefusal, plugArgument, switchesOutlets } from "../../model/fence-agents.ts";
+import { agentRefusal, plugArgument } from "../../model/fence-agents.ts";
 import { oneLine } from "../../model/one-line.ts";
+import { foreignAgent } from "../../model/plugins/foreign-agents.ts";
 import { readHostMap } from "../../model/values/host-map.ts";
 import { isSecretName } from "../../model/values/secret-name.ts";
 import { type RunContext, runCommand } from "../../os/programs/run.ts";
@@ -84,7 +85,8 @@ export class FenceAgents {
 
     if (result.code === 0) return { outcome: "power", power: "on" };
     if (!isOff(result)) return failed();
-    if (switchesOutlets(device.type)) return { outcome: "power", power: "off", timing: OUTLET_TIMING };
+    if (foreignAgent(`stonith:${device.type}`).switchesOutlets)
+      return { outcome: "power", power: "off", timing: OUTLET_TIMING };
     if (!fencesStorage) return { outcome: "power", power: "off" };
 
     const own = this.#ownPlug(device);

@@ -1,6 +1,6 @@
 // Static checks of a plugin definition.
 
-import { readAgentTraits } from "../../agent-traits.ts";
+import { readAgentTraits, readTraits } from "../../agent-traits.ts";
 import { renamesOf } from "../../parameters.ts";
 import { API_VERSION, type Plugin } from "../../plugin.ts";
 import { type PluginFunction, Violation } from "./finding.ts";
@@ -25,12 +25,16 @@ function deviceProblems(spec: AnySpec): string[] {
   return isKnown ? times : [...times, `\`bmcParameter\` is ${JSON.stringify(bmcs)}, which is not a parameter`];
 }
 
-function agentProblems(spec: AnySpec): string[] {
+function traitProblems(kind: string, spec: AnySpec): string[] {
   const memberAt = (path: string): unknown =>
     path.split(".").reduce<unknown>((owner, name) => Reflect.get(Object(owner), name), spec);
   try {
-    readAgentTraits({ ...spec }, spec.parameters, (path) => isFunction(memberAt(path)));
-    return [];
+    if (kind === "resource-agent") readAgentTraits({ ...spec }, spec.parameters, (path) => isFunction(memberAt(path)));
+
+    const declared: unknown = Reflect.get(spec, "traits");
+    const known = readTraits(kind, declared, spec.parameters) ?? {};
+    const unknown = Object.keys(declared ?? {}).filter((name) => !Object.hasOwn(known, name));
+    return unknown.map((name) => `\`traits.${name}\` is not a trait of this kind of plugin`);
   } catch (error) {
     return [messageOf(error)];
   }
@@ -67,7 +71,7 @@ function problemsOf(
         : [`\`timeouts.${name}\` is ${JSON.stringify(value)}, not a duration such as "20s"`],
     ),
     ...(kind === "fence-device" ? deviceProblems(spec) : []),
-    ...(kind === "resource-agent" ? agentProblems(spec) : []),
+    ...traitProblems(kind, spec),
     ...placeholders
       .filter((name) => !known.includes(name))
       .map((name) => `\`permissions\` has {${name}}, which is not a parameter`),
