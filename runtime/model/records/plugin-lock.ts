@@ -10,10 +10,13 @@ import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { configSection } from "../cib/sections.ts";
 import { SANDBOXED_KINDS } from "../plugin-kinds.ts";
-import { closed } from "../values/schema.ts";
+import { closed, type Immutable } from "../values/schema.ts";
 import { tryParseJson } from "../values/text.ts";
 
 export const LOCK_PREFIX = "systole-plugin-";
+
+/** The prefix of the record beside an entry that holds the plugin's traits (model/plugins/traits.ts). */
+export const TRAITS_PREFIX = "systole-traits-";
 
 /** A plugin's permissions take a page at most. */
 export const MAX_ENTRY_CHARACTERS = 65_536;
@@ -43,12 +46,6 @@ const versionSchema = closed({
 });
 
 const entrySchema = closed({ ...versionSchema.properties, previous: Type.Optional(versionSchema) });
-
-type Immutable<T> = T extends readonly (infer Item)[]
-  ? readonly Immutable<Item>[]
-  : T extends object
-    ? { readonly [Key in keyof T]: Immutable<T[Key]> }
-    : T;
 
 export type PluginVersion = Immutable<Static<typeof versionSchema>>;
 
@@ -124,8 +121,13 @@ function parseEntry(property: string, value: string): LockedPlugin | undefined {
 
 /** Sorted by kind and name. Unreadable entries are listed separately; those plugins do not run. */
 export function readPluginLock(cib: Element): PluginLock {
+  return lockIn(crmConfig(cib));
+}
+
+/** `properties` is <crm_config>. */
+export function lockIn(properties: Element | undefined): PluginLock {
   const found = new Map<string, LockedPlugin | undefined>();
-  for (const set of childrenNamed(crmConfig(cib), "cluster_property_set")) {
+  for (const set of childrenNamed(properties, "cluster_property_set")) {
     for (const pair of childrenNamed(set, "nvpair")) {
       const { name = "", value = "" } = pair.attributes;
       if (name.startsWith(LOCK_PREFIX) && !found.has(name)) found.set(name, parseEntry(name, value));
