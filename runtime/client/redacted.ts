@@ -5,7 +5,7 @@ import { isRecord } from "../kernel/objects.ts";
 type Clean = (text: string) => string;
 
 /** Members that hold sentences, or lists of them. Names and codes stay whole, even where a password equals one. */
-const FREE_TEXT = /^(?:text|reason|what|why|lastDrop|problems?|\w+Problems?)$/;
+const FREE_TEXT = /^(?:text|reason|what|why|error|lastDrop|problems?|\w+Problems?)$/;
 
 /** A copy of an answer with its sentences redacted. A CIB in it has its own redaction, and is passed on as it is. */
 export function withRedactedTexts<Answer extends object>(response: Answer, clean: Clean): Answer {

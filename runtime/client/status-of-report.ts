@@ -146,6 +146,11 @@ function problemsOf(report: StatusReport): string[] {
   }
   if (report.stopping) problems.push("This node is stopping.");
   problems.push(...(report.alertProblems ?? []), ...(report.fencingProblems ?? []));
+  for (const { name, error } of report.disabledObservers ?? []) {
+    problems.push(
+      `The observer "${name}" is disabled on ${report.node.name} after an internal error: ${error}. It restarts by itself, and failover is not affected. Report this bug, with the file from "systole report".`,
+    );
+  }
   if (report.precedenceProblem !== undefined) problems.push(report.precedenceProblem);
   for (const link of report.transport.downLinks ?? []) {
     problems.push(

@@ -124,6 +124,8 @@ export const statusSchema = closed({
   alertProblems: Type.Optional(texts),
   /** Fence devices that do not work from this node. */
   fencingProblems: Type.Optional(texts),
+  /** The reporting parts of this node that a bug has disabled, until they restart. */
+  disabledObservers: Type.Optional(Type.Array(closed({ name: Type.String(), error: Type.String() }))),
   /** Absent in earlier releases. */
   readiness: Type.Optional(ReadinessSchema),
   /** Absent without an arbiter. */
