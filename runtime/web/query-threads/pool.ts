@@ -4,8 +4,7 @@
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { QueryName } from "../queries/table.ts";
-import type { QueryRequest } from "./protocol.ts";
-import { QueryThread } from "./thread.ts";
+import { type QueryRequest, QueryThread } from "./thread.ts";
 
 /** These run the scheduler, for seconds in a large cluster. Each has its own thread, and runs there one at a time. */
 const EXPENSIVE: readonly QueryName[] = ["whatIf", "resource"];

@@ -1,70 +1,50 @@
 // The server's side of a query thread, which starts on first use and ends when it is idle.
 
-import type { Worker } from "node:worker_threads";
 import { SystoleError } from "../../os/errors.ts";
+import { ThreadChannel } from "../../os/thread-channel.ts";
 import { startOrdinaryWorker } from "../../os/threads.ts";
-import type { FromQueryThread, QueryRequest, ToQueryThread } from "./protocol.ts";
+import type { ApiFailure } from "../contract.ts";
 
 /** An idle thread holds tens of megabytes, and a new one costs a fraction of a second. */
 const IDLE_TIMEOUT_MS = 300_000;
-/**
- * A computation can be ended only with its thread. The longest, a what-if of the largest cluster, takes a fraction of
- * this.
- */
+/** The longest query, a what-if of the largest cluster, takes a fraction of this. */
 const REPLY_TIMEOUT_MS = 300_000;
 
+export interface QueryRequest {
+  /** The control socket of the node to ask. */
+  readonly socket: string;
+  readonly name: string;
+  readonly input: unknown;
+  /** Set for an administrator: failures quote the output of services. */
+  readonly keepOutput?: boolean;
+  readonly aclUser?: string | undefined;
+}
+
+/** The result is JSON, because parsing is faster than a structured clone. */
+export type QueryReply = { readonly json: string } | { readonly failure: ApiFailure };
+
 export class QueryThread {
-  readonly #pending = new Map<number, { resolve(result: unknown): void; reject(error: Error): void }>();
-  #worker: Worker | undefined;
+  #channel: ThreadChannel<QueryRequest, QueryReply> | undefined;
   #idleTimer: NodeJS.Timeout | undefined;
-  #nextId = 0;
 
   async answer(request: QueryRequest): Promise<unknown> {
-    clearTimeout(this.#idleTimer);
-    this.#worker ??= this.#start();
-    const message: ToQueryThread = { ...request, id: this.#nextId++ };
-    this.#worker.postMessage(message);
+    if (this.#channel?.hasEnded !== false) this.#channel = new ThreadChannel(startOrdinaryWorker("web-query", {}));
+
     const late = `A query did not end within ${REPLY_TIMEOUT_MS / 1_000} s and was cancelled.`;
-    const timer = setTimeout(() => void this.#end(new SystoleError("no-answer", late)), REPLY_TIMEOUT_MS);
-    try {
-      return await new Promise((resolve, reject) => this.#pending.set(message.id, { resolve, reject }));
-    } finally {
-      clearTimeout(timer);
-      this.#pending.delete(message.id);
-      clearTimeout(this.#idleTimer);
-      if (this.#pending.size === 0) this.#idleTimer = setTimeout(() => void this.stop(), IDLE_TIMEOUT_MS).unref();
-    }
+    const timeout = { afterMs: REPLY_TIMEOUT_MS, error: new SystoleError("no-answer", late) };
+    const reply = await this.#channel.request(request, timeout).finally(() => this.#restartIdleTimer());
+    if ("json" in reply) return JSON.parse(reply.json);
+
+    const { code, message, details } = reply.failure;
+    throw new SystoleError({ relayed: code }, message, { details });
   }
 
-  stop(): Promise<void> {
-    return this.#end(new SystoleError("stopping", "The console's server is stopping."));
+  async stop(): Promise<void> {
+    await this.#channel?.end(new SystoleError("stopping", "The console's server is stopping."));
   }
 
-  #start(): Worker {
-    const worker = startOrdinaryWorker("web-query", {});
-    const fail = (error: Error): void => {
-      if (this.#worker === worker) void this.#end(error);
-    };
-    worker.on("message", (reply: FromQueryThread) => this.#receive(reply));
-    worker.on("error", fail);
-    worker.on("exit", (code) => fail(new Error(`The query thread ended with code ${code}.`)));
-    return worker;
-  }
-
-  #receive(reply: FromQueryThread): void {
-    const waiting = this.#pending.get(reply.id);
-    if ("json" in reply) waiting?.resolve(JSON.parse(reply.json));
-    else if ("bug" in reply) waiting?.reject(reply.bug);
-    else {
-      const { code, message, details } = reply.failure;
-      waiting?.reject(new SystoleError({ relayed: code }, message, { details }));
-    }
-  }
-
-  async #end(reason: Error): Promise<void> {
-    const worker = this.#worker;
-    this.#worker = undefined;
-    for (const { reject } of this.#pending.values()) reject(reason);
-    await worker?.terminate();
+  #restartIdleTimer(): void {
+    clearTimeout(this.#idleTimer);
+    this.#idleTimer = setTimeout(() => this.#channel?.isIdle && this.stop(), IDLE_TIMEOUT_MS).unref();
   }
 }
