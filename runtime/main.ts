@@ -1,7 +1,7 @@
 // The composition root: builds a running node from its configuration. Start reading here.
 //
 //   configuration -> log, state directory, key -> store -> node machine (kernel and services) -> network thread
-//                 -> plugins -> the host that drives it all -> control API
+//                 -> plugins -> the host that drives it all -> observers -> control API
 
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
@@ -11,10 +11,10 @@ import { watchForBooth } from "./api/booth-access.ts";
 import { Invitations } from "./api/invitations.ts";
 import { RemoteInvitations } from "./api/joining/remote-invitations.ts";
 import { JoinServer } from "./api/joining/server.ts";
-import { serveMetrics } from "./api/metrics-server.ts";
+import { observeMetrics } from "./api/metrics-server.ts";
 import { type NodeApiDeps, nodeApi } from "./api/node-api.ts";
-import { PlacementExplainer } from "./api/placement-reasons.ts";
-import { ReadinessService } from "./api/readiness/service.ts";
+import { attachObservers } from "./api/observers/attach.ts";
+import { JobRunner } from "./api/observers/job-runner.ts";
 import { startRemoteService } from "./api/remote/service.ts";
 import { type ApiServerOptions, openApiServer } from "./api/server.ts";
 import { statusOf } from "./api/status-report.ts";
@@ -30,7 +30,6 @@ import { sharedRecord } from "./model/records/shared-record.ts";
 import { nodeAttribute, runningInstances } from "./model/status/instances.ts";
 import { NodeLosses } from "./model/status/losses.ts";
 import { AddressAnnouncer } from "./node/address-announcer.ts";
-import { openRecorder } from "./node/availability/recorder.ts";
 import { Carriers } from "./node/carriers.ts";
 import type { NodeConfig } from "./node/config/config.ts";
 import { KeyFiles } from "./node/config/key-files.ts";
@@ -42,7 +41,7 @@ import { checkMachine } from "./node/diagnostics/health-check.ts";
 import { KnownSecrets } from "./node/diagnostics/known-secrets.ts";
 import { collectNodeReport } from "./node/diagnostics/node-report.ts";
 import { Redactor } from "./node/diagnostics/redactor.ts";
-import { EventHistory } from "./node/events/event-history.ts";
+import { EventLog } from "./node/events/event-log.ts";
 import { refuseBeforeReset } from "./node/fencing/watchdog-device.ts";
 import { openNetwork } from "./node/network/address-wait.ts";
 import { refuseOutdatedPeers, watchIncarnation } from "./node/network/outdated-incarnation.ts";
@@ -50,19 +49,18 @@ import type { NetworkLink } from "./node/network/worker-link.ts";
 import { networkStart } from "./node/network/worker-settings.ts";
 import { NodeHost } from "./node/node-host.ts";
 import type { NodeEnd } from "./node/node-host-deps.ts";
+import { Observers } from "./node/observers.ts";
 import { scheduleOutputExpiry } from "./node/output-expiry.ts";
 import { sha256Hex } from "./node/planner/digests.ts";
 import { Planner } from "./node/planner/planner.ts";
 import { timedSchedule } from "./node/planner/plans.ts";
-import { type PreflightDeps, Preflights } from "./node/preflights.ts";
-import { refreshPrimaryReports } from "./node/primary-reports.ts";
 import type { RemoteKeys } from "./node/remote/keys.ts";
 import { nodesFor } from "./node/remote/placement.ts";
 import { loadSecretFiles, startSecretService } from "./node/secrets/service.ts";
 import { STORE_DIRECTORY } from "./node/store/backup.ts";
 import { openStore, type Store, type StoreInitial } from "./node/store/store.ts";
 import { TicketFile } from "./node/store/ticket-file.ts";
-import { SystemdStatus } from "./node/systemd-status.ts";
+import { SystemdStatus, statusLine } from "./node/systemd-status.ts";
 import { machineBootId } from "./os/boot-id.ts";
 import { epochMs, nowMs } from "./os/clock.ts";
 import { EXIT } from "./os/errors.ts";
@@ -80,7 +78,9 @@ import { watchNetwork } from "./os/watch/network.ts";
 import { type Audit, openAudit } from "./plugin-host/audit.ts";
 import type { ClusterView } from "./plugin-host/contracts.ts";
 import { createPluginHost, recordedResources } from "./plugin-host/mod.ts";
+import type { Finding } from "./protocol/peer/health-check.ts";
 import { createNode, type NodeMachine } from "./services/node.ts";
+import { machineObservers } from "./services/observers.ts";
 import type { TicketSnapshot } from "./services/tickets/snapshot.ts";
 import { createValidator, quorumUnder, wantedVoters } from "./services/validation.ts";
 
@@ -125,7 +125,13 @@ function exitPromise() {
   return { ended, onEnd };
 }
 
-function createMachine(config: NodeConfig, start: NodeStart, initial: StoreInitial, planner: Planner): NodeMachine {
+function createMachine(
+  config: NodeConfig,
+  start: NodeStart,
+  initial: StoreInitial,
+  planner: Planner,
+  observers: Observers,
+): NodeMachine {
   const cib = initial.cib ?? emptyCib();
   return createNode(
     {
@@ -140,6 +146,7 @@ function createMachine(config: NodeConfig, start: NodeStart, initial: StoreIniti
         persistTimeoutMs: config.persistTimeoutMs,
         mainSilenceMs: config.mainSilenceMs,
       },
+      observers: machineObservers(observers),
       schedule: timedSchedule,
       plansInBackground: (cib) => planner.usesThread(cib),
       md5Hex,
@@ -238,25 +245,6 @@ function memberPluginSettings(config: NodeConfig) {
   return { ...pluginSettings(config, self.name), alertFolders, fenceFolders, dropInDirectory, ...given({ arbiter }) };
 }
 
-/** Reports to systemd, if it started the node with a notification socket. */
-function reportToSystemd(
-  config: NodeConfig,
-  host: NodeHost,
-  network: NetworkLink,
-  manager: ServiceManager | undefined,
-): SystemdStatus | undefined {
-  return (
-    manager &&
-    new SystemdStatus({
-      manager,
-      host,
-      configuredNodes: config.nodes,
-      isNetworkResponsive: () => network.isResponsive(),
-      givenUpMs: config.mainSilenceMs + config.detectionTimeoutMs,
-    })
-  );
-}
-
 /** Returns a function that stops watching. */
 function endIfOutdated({ incarnation, startedMs }: NodeStart, host: NodeHost, network: NetworkLink): () => void {
   const text =
@@ -315,20 +303,25 @@ function followVirtualIps({ self }: NodeConfig, host: NodeHost, log: Log): () =>
   };
 }
 
-/** The inputs of the readiness assessment that age. */
-async function renewChecks(self: NodeConfig["self"], host: NodeHost, preflights: readonly Preflights[]): Promise<void> {
-  const reports = refreshPrimaryReports({ self, host, moment: momentNow() });
-  await Promise.all([...preflights.map((one) => one.refresh()), host.checkArbiter(), reports]);
+/** Opens the fault boundary, and what the observers share. */
+function openObservers({ log, secrets }: ProcessParts, closers: Closers) {
+  const subscribers = new EventLog();
+  const jobs = new JobRunner();
+  const onChange = (): void => subscribers.changed();
+  const observers = new Observers({ timers: realTimers, log, redact: (text) => secrets.redact(text), onChange });
+  closers.push(
+    () => void jobs.stopThread(),
+    () => observers.close(),
+  );
+  return { observers, subscribers, jobs, onChange };
 }
 
-function runPreflights(
-  deps: Omit<PreflightDeps, "timers" | "moment"> & { readonly host: NodeHost },
-  closers: Closers,
-): Preflights {
-  const preflights = new Preflights({ ...deps, timers: realTimers, moment: momentNow });
-  const stopListening = deps.host.events.listen({ event: () => undefined, changed: () => preflights.changed() });
-  closers.push(stopListening, () => preflights.close());
-  return preflights;
+function observerFindings({ disabled }: Observers): Finding[] {
+  return disabled.map(({ name, error }) => ({
+    topic: "cluster",
+    text: `The observer "${name}" is disabled after an internal error: ${error}`,
+    command: "systole report",
+  }));
 }
 
 /** Returns a function that stops watching. */
@@ -339,8 +332,9 @@ function warnOfForeignManagers(machine: NodeMachine, log: Log): () => void {
   );
 }
 
-interface ServerDeps
-  extends Omit<NodeApiDeps, "invitations" | "remoteInvitations" | "placements" | "formation" | "readiness"> {
+interface ServerDeps extends Omit<NodeApiDeps, "invitations" | "remoteInvitations" | "formation"> {
+  readonly subscribers: EventLog;
+  readonly jobs: JobRunner;
   readonly remoteKeys: RemoteKeys;
   readonly log: Log;
   readonly audit: Audit | undefined;
@@ -348,20 +342,18 @@ interface ServerDeps
 
 /** Opens the control socket, the join server and the metrics server. Returns a function that closes them. */
 async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): Promise<() => Promise<void>> {
-  const { host, config, redactor, log, audit } = deps;
+  const { host, config, redactor, log, audit, subscribers } = deps;
   const joinServer = new JoinServer(deps);
   const invitations = new Invitations({ ...deps, joinServer });
   const remoteInvitations = new RemoteInvitations({ ...deps, joinServer });
-  const placements = new PlacementExplainer((text) => log.write("warn", text, { code: "planner" }));
   const formation = new ViewFormation(host, realTimers);
-  const readiness = new ReadinessService({ ...deps, report: async () => statusOf(deps, await deps.network.report()) });
-  const handlers = nodeApi({ ...deps, readiness, placements, invitations, remoteInvitations, formation });
+  const handlers = nodeApi({ ...deps, invitations, remoteInvitations, formation });
 
   const api = await openApiServer({
     path: config.socket,
     hello,
     handlers,
-    events: host.events,
+    events: subscribers,
     onError: (error, method) => logFailedRequest(log, method, error),
     redactEvent: async (event) => ({ ...event, text: (await redactor.textRedactor(host.cib))(event.text) }),
     access: await openAccess(config, log),
@@ -372,17 +364,15 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
 
   const stopWatching = watchForBooth(host, api, (text) => log.write("warn", text, { code: "access" }));
   const report = () => handlers.status({}, OWNER);
-  const metrics = serveMetrics(config, { report, statistics: host.statistics, recorder: deps.recorder, log });
-  const stopListening = host.events.listen({ event: () => undefined, changed: metrics.changed });
+  deps.observers.attach("metrics", (scope) => observeMetrics(scope, { ...deps, report }));
+  // This is no observer: without it, a client would go on showing an outdated status.
+  const stopListening = host.events.listen({ event: () => undefined, changed: () => subscribers.changed() });
 
   return async () => {
     stopWatching();
     invitations.close();
     remoteInvitations.close();
-    placements.close();
-    readiness.close();
     stopListening();
-    metrics.close();
     await api.close();
   };
 }
@@ -407,11 +397,20 @@ function formatStarted({ self, cluster }: NodeConfig, { startedMs }: NodeStart):
 
 /** Reports the node's state to systemd. Returns the function for a reload, which reopens the log and the audit file. */
 function openService(
-  { config, host, network, audit }: Pick<ServerDeps, "config" | "host" | "network" | "audit">,
+  { config, host, network, audit, observers }: Pick<ServerDeps, "observers" | "config" | "host" | "network" | "audit">,
   { log, manager }: ProcessParts,
   closers: Closers,
 ): () => void {
-  const service = reportToSystemd(config, host, network, manager);
+  const status = observers.attach("systemd-status", () => statusLine);
+  const service =
+    manager &&
+    new SystemdStatus({
+      manager,
+      host,
+      statusText: () => status.run((format) => format(host, config.nodes.length)),
+      isNetworkResponsive: () => network.isResponsive(),
+      givenUpMs: config.mainSilenceMs + config.detectionTimeoutMs,
+    });
   closers.push(() => service?.close());
   return () => {
     log.reopen();
@@ -432,7 +431,8 @@ async function assemble(
 
   const store = await openNodeStore(config, log, closers);
   const planner = openPlanner(log, closers);
-  const machine = createMachine(config, start, store.initial, planner);
+  const { observers, ...shared } = openObservers(parts, closers);
+  const machine = createMachine(config, start, store.initial, planner, observers);
   secrets.track(machine);
   const files = await loadSecretFiles(config, log, secrets);
   closers.push(warnOfForeignManagers(machine, log));
@@ -465,8 +465,6 @@ async function assemble(
   const redactor = new Redactor(plugins, secrets);
 
   const { ended, onEnd } = exitPromise();
-  const history = new EventHistory(stateDirectory);
-  closers.push(() => history.close());
   const host: NodeHost = new NodeHost({
     machine,
     network,
@@ -474,7 +472,7 @@ async function assemble(
     ticketFile: start.ticketFile,
     plugins,
     log,
-    history,
+    observers,
     planner,
     nodes,
     mainSilenceMs,
@@ -484,31 +482,37 @@ async function assemble(
     version: buildVersion(),
     redact,
     performLinkEffect: (effect) => remotes.perform(effect),
-    preflightAgeMs: () => Math.max(...allPreflights().map(({ ageMs }) => ageMs)),
+    preflightAgeMs: () => reporting.preflightAgeMs(),
+    findEvents: (query) => reporting.findEvents(query),
     checkHealth: async (cib) => {
-      const [findings] = await Promise.all([checkMachine(config, cib), renewChecks(self, host, allPreflights())]);
-      return [...findings, ...clusterSecrets.replica.findings];
+      const [findings] = await Promise.all([
+        checkMachine(config, cib),
+        reporting.refreshPreflights(),
+        host.checkArbiter(),
+      ]);
+      return [...findings, ...clusterSecrets.replica.findings, ...observerFindings(observers)];
     },
-    nodeReport: (cib, plans) => collectNodeReport({ config, plugins, redactor, cib, plans, version: buildVersion() }),
+    nodeReport: (cib) =>
+      collectNodeReport({ config, plugins, redactor, cib, plans: reporting.recentPlans(), version: buildVersion() }),
     settings: new NodeSettings({ config, keys, network }),
   });
 
   const clusterSecrets = startSecretService({ self, config, host, machine, plugins, files });
   closers.push(clusterSecrets.close);
-  const preflights = runPreflights({ self, host, plugins, machine, secrets }, closers);
-  const allPreflights = (): Preflights[] => [preflights, ...remotes.preflights()];
-  const recorder = await openRecorder({ config, host, log, secrets, history });
-  closers.push(() => recorder.close());
 
   const { startedEpochMs, incarnation } = start;
   const here = { pid: process.pid, startedEpochMs, version: buildVersion() };
   const identity = { id: self.id, name: self.name, incarnation, featureLevel: FEATURE_LEVEL, ...here };
   const hello = { cluster: config.cluster, node: self.name, ...here };
-  const served = { host, recorder, plugins, redactor, network, config, identity, log, audit };
+  const served = { ...shared, observers, host, plugins, redactor, network, config, identity, log, audit };
   const report = async () => statusOf(served, await network.report());
-  const remotes = startRemoteService({ ...served, machine, secrets: clusterSecrets, cluster, redact, report });
+  const remotes = startRemoteService({ ...served, secrets: clusterSecrets, cluster, redact, report });
+  const reporting = await attachObservers({ ...served, ...remotes, machine, secrets, report });
+  // Plugins still emit events while they close.
+  closers.push(() => observers.close({ except: "log" }));
+
   await network.surveyed;
-  closers.push(remotes.close, await openServers({ ...served, ...clusterSecrets }, hello));
+  closers.push(remotes.close, await openServers({ ...served, ...clusterSecrets, reporting }, hello));
   closers.push(watchPeers(host, network, losses), restartForOlderPeers(host));
 
   host.start();
@@ -519,6 +523,6 @@ async function assemble(
   closers.push(scheduleOutputExpiry({ host, plugins, timers: realTimers }), endIfOutdated(start, host, network));
 
   log.write("info", formatStarted(config, start), { code: "started", ...here });
-  const reopenFiles = openService({ config, host, network, audit }, parts, closers);
+  const reopenFiles = openService(served, parts, closers);
   return { ended, shutdown: () => host.shutdown(), reopenFiles };
 }

@@ -7,6 +7,7 @@ import { resourcePlaces } from "../model/edits/plan.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";
 
 const WINDOW_DAYS = [1, 30];
+export const LONGEST_WINDOW_MS = Math.max(...WINDOW_DAYS) * 86_400_000;
 const KINDS = ["planned", "unplanned"] as const;
 
 export function availabilityMetrics(record: AvailabilityRecord, { cib, epochMs }: StatusReport) {

@@ -5,6 +5,7 @@ import type { Element } from "../kernel/cib/element.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
 import { given } from "../kernel/objects.ts";
 import { lastWritten } from "../model/cib/moment.ts";
+import { nodeName } from "../model/values/wording.ts";
 import type { PowerView } from "../node/rpc/power-status.ts";
 import { isSameMachine, type MachineIdentity } from "../os/machine-identity.ts";
 import type { FencingBoard } from "../protocol/control/fencing-board.ts";
@@ -17,7 +18,7 @@ export function fencingBoard(
   views: readonly PowerView[],
   cib: Element,
 ): FencingBoard {
-  const nameOf = (id: NodeId): string => nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
+  const nameOf = (id: NodeId): string => nodeName(nodes, id);
   const namesOf = (hasResponded: boolean): string[] =>
     views.filter(({ readings }) => (readings !== undefined) === hasResponded).map(({ from }) => nameOf(from));
   const all = views.flatMap(({ from, readings = [] }) => readings.map((reading) => ({ from: nameOf(from), reading })));

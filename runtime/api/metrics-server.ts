@@ -1,18 +1,18 @@
-// HTTP server for Prometheus metrics: one read-only path and few concurrent clients. Its failure does not stop the
-// node.
+// The observer that counts operations, and serves Prometheus metrics: one read-only path and few concurrent clients.
 
-import { createServer, type ServerResponse } from "node:http";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { METRICS_USER } from "../model/acl/rules.ts";
-import type { Recorder } from "../node/availability/recorder.ts";
 import type { NodeConfig } from "../node/config/config.ts";
-import type { Statistics } from "../node/statistics.ts";
-import { nowMs } from "../os/clock.ts";
+import type { ObserverScope } from "../node/observers.ts";
+import { Statistics } from "../node/statistics.ts";
 import { errorText } from "../os/errors.ts";
 import type { Log } from "../os/log.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";
 import { allowsMetrics } from "./acl/gate.ts";
-import { formatMetrics } from "./metrics.ts";
+import { LONGEST_WINDOW_MS } from "./availability-metrics.ts";
+import type { Reporting } from "./observers/attach.ts";
+import type { JobRunner } from "./observers/job-runner.ts";
 
 const PATH = "/metrics";
 const MAX_CLIENTS = 64;
@@ -24,49 +24,56 @@ const TIMEOUT_MS = 5_000;
 const CACHE_MS = 1_000;
 const WITHHELD = `ACLs are enforced, and ${METRICS_USER} may not read the whole CIB. See docs/acls.md.\n`;
 
-export interface MetricsServerOptions {
-  readonly at: NonNullable<NodeConfig["metrics"]>;
+export interface MetricsDeps {
+  readonly config: Pick<NodeConfig, "metrics">;
   readonly report: () => StatusReport | Promise<StatusReport>;
-  readonly statistics: Statistics;
-  readonly recorder?: Pick<Recorder, "record">;
+  readonly reporting: Pick<Reporting, "availability">;
+  readonly jobs: Pick<JobRunner, "run">;
   readonly log: Pick<Log, "write">;
 }
 
-/** Serves the metrics if they are configured. Call `changed` when the node's address may have changed. */
-export function serveMetrics(
-  config: Pick<NodeConfig, "metrics">,
-  options: Omit<MetricsServerOptions, "at">,
-): { changed(): void; close(): void } {
+interface MetricsServerOptions extends Pick<MetricsDeps, "log"> {
+  readonly at: NonNullable<NodeConfig["metrics"]>;
+  /** Resolves with undefined if ACLs withhold the metrics. */
+  readonly compute: () => Promise<string | undefined>;
+}
+
+/** Serves the metrics if they are configured. While it is disabled, the port is closed. */
+export function observeMetrics(scope: ObserverScope, { config, report, reporting, jobs, log }: MetricsDeps): void {
+  const statistics = new Statistics();
+  const compute = async (): Promise<string | undefined> => {
+    const { cib, ...status } = await report();
+    if (!allowsMetrics(cib)) return undefined;
+
+    statistics.addFences(status.fencingHistory, status.node.startedEpochMs);
+    const record = await reporting.availability(status.epochMs - LONGEST_WINDOW_MS).catch(() => undefined);
+    return await jobs.run({ name: "metrics", params: [status, statistics, record] }, cib, scope.signal);
+  };
+
   let at = config.metrics;
-  let server = at && openMetricsServer({ ...options, at });
-  return {
+  let server = at && openMetricsServer(scope, { at, compute, log });
+  scope.onClose(() => server?.close());
+  scope.listen({
+    result: (result) => statistics.addResult(result),
+    monitored: (resource, _, tookMs) => statistics.add(resource, "monitor", tookMs),
     changed() {
       if (config.metrics?.address === at?.address) return;
       server?.close();
       at = config.metrics;
-      server = at && openMetricsServer({ ...options, at });
+      server = at && openMetricsServer(scope, { at, compute, log });
     },
-    close: () => server?.close(),
-  };
+  });
 }
 
-/** Failures are logged, not thrown. */
-export function openMetricsServer({ at, report, statistics, recorder, log }: MetricsServerOptions): { close(): void } {
-  let last: { readonly madeMs: number; readonly text: Promise<string | undefined> } | undefined;
-  /** Undefined if ACLs withhold them. */
-  const read = (): Promise<string | undefined> => {
-    if (last === undefined || nowMs() - last.madeMs > CACHE_MS)
-      last = {
-        madeMs: nowMs(),
-        text: Promise.resolve(report()).then((status) =>
-          allowsMetrics(status.cib) ? formatMetrics(status, statistics, recorder?.record) : undefined,
-        ),
-      };
-    return last.text;
+/** A port that cannot be opened is logged. */
+export function openMetricsServer(scope: ObserverScope, { at, compute, log }: MetricsServerOptions): { close(): void } {
+  let cached: Promise<string | undefined> | undefined;
+  const expire = (): void => {
+    cached = undefined;
   };
 
   const awaitingResponse = new WeakSet<Socket>();
-  const server = createServer({ requestTimeout: TIMEOUT_MS, headersTimeout: TIMEOUT_MS }, (request, response) => {
+  const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const [path] = (request.url ?? "").split("?");
     if (request.method !== "GET" || path !== PATH) {
       respond(response, 404, `The metrics are at ${PATH}.\n`);
@@ -74,19 +81,13 @@ export function openMetricsServer({ at, report, statistics, recorder, log }: Met
     }
 
     awaitingResponse.add(request.socket);
-    read().then(
-      (text) => (text === undefined ? respond(response, 403, WITHHELD) : respond(response, 200, text)),
-      (error: unknown) => {
-        log.write("error", `The metrics cannot be computed (${errorText(error)}). Please report this.`, {
-          code: "metrics",
-        });
-        respond(response, 500, "The log of the node says why there are no metrics.\n");
-      },
-    );
-  });
+    cached ??= compute().finally(() => scope.timers.after(CACHE_MS, expire));
+    const text = await cached;
+    respond(response, text === undefined ? 403 : 200, text ?? WITHHELD);
+  };
 
   const sockets = new Set<Socket>();
-  server.on("connection", (socket) => {
+  const admit = (socket: Socket): void => {
     // Evict the oldest connection, so that idle ones cannot lock Prometheus out. One that awaits its response goes
     // last.
     if (sockets.size >= MAX_CLIENTS) {
@@ -99,8 +100,11 @@ export function openMetricsServer({ at, report, statistics, recorder, log }: Met
     sockets.add(socket);
     socket.once("close", () => sockets.delete(socket));
     socket.setTimeout(IDLE_MS, () => socket.destroy());
-  });
+  };
 
+  const server = createServer({ requestTimeout: TIMEOUT_MS, headersTimeout: TIMEOUT_MS });
+  server.on("request", (request, response) => scope.run(() => serve(request, response)));
+  server.on("connection", (socket) => scope.run(() => admit(socket)));
   server.on("error", (error) => {
     const text = `The metrics cannot be read at ${at.address} port ${at.port} (${errorText(error)}). The node keeps running. Correct "metrics" in its configuration, and restart it.`;
     log.write("warn", text, { code: "metrics" });

@@ -9,7 +9,8 @@ import { problemsOf } from "../model/status/problems/problems.ts";
 import { NOT_ASSESSED } from "../model/status/readiness.ts";
 import { isDegraded, isReporting } from "../model/status/reports.ts";
 import type { Activity, ClusterStatus, NodeStatus, ResourceStatus } from "../model/status/schema.ts";
-import { FENCE_RESULTS, type Histogram, Statistics } from "../node/statistics.ts";
+import type { Steps } from "../model/steps.ts";
+import { type Counts, FENCE_RESULTS, type Histogram, Statistics } from "../node/statistics.ts";
 import { runInSlices } from "../os/concurrency.ts";
 import { releaseVersion } from "../os/version.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";
@@ -30,13 +31,13 @@ interface Metric {
   readonly samples: readonly Sample[];
 }
 
-export async function formatMetrics(
+/** Without `record`, the metrics of availability have no samples. */
+export function* metricSteps(
   report: StatusReport,
-  statistics = new Statistics(),
+  statistics: Counts = new Statistics(),
   record: AvailabilityRecord = { sinceEpochMs: 0, services: [], incidents: [] },
-): Promise<string> {
-  statistics.addFences(report.fencingHistory, report.node.startedEpochMs);
-  const status = await runInSlices(stepsOfReport(report));
+): Steps<string> {
+  const status = yield* stepsOfReport(report);
   return [
     ...nodeMetrics(report),
     ...clusterMetrics(status),
@@ -49,6 +50,10 @@ export async function formatMetrics(
   ]
     .map(formatMetric)
     .join("");
+}
+
+export function formatMetrics(...sources: Parameters<typeof metricSteps>): Promise<string> {
+  return runInSlices(metricSteps(...sources));
 }
 
 function gauge(name: string, help: string, ...samples: readonly Sample[]): Metric {
@@ -208,7 +213,7 @@ function roleMetrics({ resources }: ClusterStatus): Metric[] {
 }
 
 /** Every fence series exists from the start: Prometheus sees no increase in one that first appears with the value 1. */
-function countedMetrics({ nodes, cib }: StatusReport, { fences, fenceDurations, operations }: Statistics): Metric[] {
+function countedMetrics({ nodes, cib }: StatusReport, { fences, fenceDurations, operations }: Counts): Metric[] {
   const fenced = [...nodes, ...remoteNodes(cib).values()].flatMap(({ name: node }) =>
     FENCE_RESULTS.map((result) => ({ labels: { node, result }, value: fences.get(node)?.get(result) ?? 0 })),
   );

@@ -8,15 +8,13 @@ import { stepsOfReport } from "../client/status-of-report.ts";
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import { given } from "../kernel/objects.ts";
-import { recordSince } from "../model/availability/totals.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { isUnfenced } from "../model/cib/unfenced-mode.ts";
 import { webTokens } from "../model/records/web-tokens.ts";
 import { twoNodesProblems, UNFENCED_COMMAND, UNFENCED_PAIR } from "../model/two-nodes.ts";
 import { expandedSize } from "../model/validate/expansion.ts";
 import type { Problem } from "../model/validate/problem.ts";
-import type { Recorder } from "../node/availability/recorder.ts";
-import type { NodeConfig } from "../node/config/config.ts";
+import { nodeName } from "../model/values/wording.ts";
 import { foreignManagerProblems } from "../node/diagnostics/foreign-cluster-manager.ts";
 import type { Redactor } from "../node/diagnostics/redactor.ts";
 import { eventFilter } from "../node/events/event-history.ts";
@@ -26,6 +24,7 @@ import { collectActivity } from "../node/rpc/activity.ts";
 import { collectEvents } from "../node/rpc/events.ts";
 import { collectHealthChecks } from "../node/rpc/health-check.ts";
 import { collectLinks } from "../node/rpc/links.ts";
+import { collectObservations } from "../node/rpc/observations.ts";
 import { collectOutput } from "../node/rpc/output.ts";
 import { collectPending } from "../node/rpc/pending.ts";
 import { collectTrials } from "../node/rpc/plugin-trial.ts";
@@ -53,9 +52,8 @@ import { fencingBoard } from "./fencing-board.ts";
 import type { Invitations } from "./invitations.ts";
 import type { RemoteInvitations } from "./joining/remote-invitations.ts";
 import { addMember, changeAddresses, changeKey, listMembers, removeMember } from "./members.ts";
+import type { Reporting } from "./observers/attach.ts";
 import { operatorHandlers, refuseWhenStopping } from "./operator-actions.ts";
-import type { PlacementExplainer } from "./placement-reasons.ts";
-import type { ReadinessService } from "./readiness/service.ts";
 import { redactedFile } from "./redacted.ts";
 import { secretHandlers, unknownSecretProblems } from "./secrets.ts";
 import type { ApiHandlers } from "./server.ts";
@@ -63,14 +61,12 @@ import { type StatusDeps, statusOf } from "./status-report.ts";
 import type { ViewFormation } from "./view-formation.ts";
 
 export interface NodeApiDeps extends StatusDeps {
-  readonly recorder: Pick<Recorder, "record">;
+  readonly reporting: Reporting;
   readonly redactor: Redactor;
   readonly replica: Pick<SecretReplica, "value">;
   readonly invitations: Invitations;
   readonly remoteInvitations: Pick<RemoteInvitations, "invite" | "revoke">;
-  readonly placements: PlacementExplainer;
   readonly formation: ViewFormation;
-  readonly readiness: ReadinessService;
 }
 
 export function nodeApi(deps: NodeApiDeps): ApiHandlers {
@@ -171,7 +167,7 @@ function readHandlers(deps: NodeApiDeps) {
   const redacted = async <Result extends object>(response: Result, caller: Caller): Promise<Result> =>
     caller.role === "change" ? response : withRedactedTexts(response, await redactorFor(caller).textRedactor(host.cib));
   const statusReport = async (network: TransportReport, caller: Caller): Promise<StatusReport> => {
-    const report = { ...statusOf(deps, network), readiness: deps.readiness.current };
+    const report = { readiness: deps.reporting.readiness(), ...statusOf(deps, network) };
     return await redacted({ ...report, cib: await visibleCib(report.cib, caller) }, caller);
   };
 
@@ -195,12 +191,12 @@ function readHandlers(deps: NodeApiDeps) {
       return { version, element: await visibleCib(element, caller) };
     },
     why: async ({ resource }, caller) => ({
-      placements: await deps.placements.of(resource, await visibleCib(host.cib, caller)),
+      placements: await deps.reporting.why(resource, await visibleCib(host.cib, caller)),
       ...given({ standing: host.standing }),
     }),
     events: async (query, caller) => {
       const redact = caller.role === "change" ? undefined : await redactorFor(caller).historyRedactor(host.cib);
-      const found = await collectEvents(host.rpc, query, (id) => nameOf(config, id));
+      const found = await collectEvents(host.rpc, query, (id) => nodeName(config.nodes, id));
       // A match in a part that only this redaction removes would reveal that part, so filter again.
       const { events } = redact === undefined ? found : withRedactedTexts(found, redact);
       return { events: events.filter(eventFilter(query)), silent: found.silent };
@@ -211,7 +207,7 @@ function readHandlers(deps: NodeApiDeps) {
       for (const { from, result } of all) {
         await nextTurn();
         nodes.push({
-          node: nameOf(config, from),
+          node: nodeName(config.nodes, from),
           ...given({ files: result?.files.map((file) => redactedFile(file, redact)) }),
         });
       }
@@ -221,17 +217,19 @@ function readHandlers(deps: NodeApiDeps) {
       await redacted(given({ activity: await collectActivity(host.rpc, host.standing) }), caller),
     fencing: async (_, caller) => {
       const powers = await collectPowers(host.rpc);
-      deps.readiness.devicesRead();
+      deps.reporting.devicesRead();
       return await redacted(fencingBoard(config.nodes, powers, host.cib), caller);
     },
-    observations: async (_, caller) =>
-      await redacted({ observations: (await deps.readiness.observe()).map(({ observation }) => observation) }, caller),
+    observations: async (_, caller) => {
+      const members = await collectObservations(host.rpc, host.standing?.view, (id) => nodeName(config.nodes, id));
+      return await redacted({ observations: members.map(({ observation }) => observation) }, caller);
+    },
     checkup: async (_, caller) => await redacted({ nodes: await healthChecks(deps) }, caller),
   } satisfies Partial<ApiHandlers>;
 }
 
-async function availabilityFor({ host, recorder, redactor }: NodeApiDeps, sinceEpochMs: number, caller: Caller) {
-  const record = recordSince(recorder.record, sinceEpochMs);
+async function availabilityFor({ host, reporting, redactor }: NodeApiDeps, sinceEpochMs: number, caller: Caller) {
+  const record = await reporting.availability(sinceEpochMs);
   if (caller.role === "change") return record;
   const redact = await (caller.seesOutput ? redactor.keepingOutput : redactor).historyRedactor(host.cib);
   return withRedactedTexts(record, redact);
@@ -298,7 +296,7 @@ async function healthChecks(deps: NodeApiDeps): Promise<ApiResult<"checkup">["no
   }));
   const all = await collectHealthChecks(host.rpc);
   return all.map(({ from, answer: response }) => ({
-    node: nameOf(config, from),
+    node: nodeName(config.nodes, from),
     ...given({
       answer: response && {
         ...response,
@@ -327,10 +325,6 @@ async function trialOnAllMembers(
   const nodes = [...ofMembers, ...(await remotes)];
   const good = own.good && nodes.every(({ state }) => state === "proven" || state === "absent");
   return { ...own, good, nodes };
-}
-
-function nameOf({ nodes }: NodeConfig, id: number): string {
-  return nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
 }
 
 function queryCib(cib: Element, section: "configuration" | "status" | undefined): ApiResult<"cib-query"> {

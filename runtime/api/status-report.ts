@@ -9,6 +9,7 @@ import { detectionAdvice } from "../node/network/silence-history.ts";
 import type { NetworkLink } from "../node/network/worker-link.ts";
 import type { PeerReport, TransportReport } from "../node/network/worker-protocol.ts";
 import type { NodeHost } from "../node/node-host.ts";
+import type { Observers } from "../node/observers.ts";
 import { changedAt } from "../node/store/history.ts";
 import { epochMs, nowMs, runClock } from "../os/clock.ts";
 import { grantedPriority } from "../os/scheduling-priority.ts";
@@ -20,6 +21,7 @@ import { quorumUnder, recountVotes } from "../services/validation.ts";
 
 export interface StatusDeps {
   readonly host: NodeHost;
+  readonly observers: Observers;
   readonly plugins: PluginHost;
   readonly network: NetworkLink;
   readonly config: NodeConfig;
@@ -29,6 +31,7 @@ export interface StatusDeps {
 export function statusOf(deps: StatusDeps, report: TransportReport): StatusReport {
   const { host, plugins, config, identity } = deps;
   const { standing, transition, heldSinceMs } = host;
+  const { disabled: disabledObservers } = deps.observers;
   const atMs = nowMs();
   const runMs = runClock.nowMs();
   const silences = report.peers.map((peer) => peer.longestSilenceMs);
@@ -57,13 +60,10 @@ export function statusOf(deps: StatusDeps, report: TransportReport): StatusRepor
       name: config.transport.name,
       links,
       ...(downLinks.length === 0 ? {} : { downLinks }),
-      peers: report.peers.map(({ number, name, links, sent, received, dropped, lastDrop }) => ({
+      peers: report.peers.map(({ number, links, lastDrop, longestSilenceMs: _, ...peer }) => ({
         id: number,
-        name,
+        ...peer,
         links: links.map(({ address, silenceMs }) => ({ address, ...given({ silenceMs }) })),
-        sent,
-        received,
-        dropped,
         ...given({ lastDrop }),
       })),
     },
@@ -74,6 +74,7 @@ export function statusOf(deps: StatusDeps, report: TransportReport): StatusRepor
     fencingHistory: host.fencingHistory,
     acceptsLoss: config.quorum.acceptLoss,
     alertProblems: host.alertProblems,
+    ...(disabledObservers.length === 0 ? {} : { disabledObservers }),
     fencingProblems: host.fencingProblems,
     ...given({ arbiter: host.arbiter && withoutProgress(host.arbiter), precedenceProblem, advice }),
     ...(heldSinceMs === undefined ? {} : { heldSinceMs: Math.max(0, atMs - heldSinceMs) }),

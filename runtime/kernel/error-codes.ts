@@ -84,6 +84,7 @@ export const ERROR_CODES = {
   "too-many-clients": ["unavailable", "The node has reached its connection limit."],
   "too-many-requests": ["unavailable", "The client has reached its request limit."],
   "internal-error": ["bug", "The node hit a bug while handling the request."],
+  "observer-disabled": ["unavailable", "A bug has disabled the part of the node that reports this, until it restarts."],
   "needs-process": ["usage", "The node does not run this call of a Pacemaker tool. The caller runs it in a process."],
   stopping: ["unavailable", "The node is shutting down and accepts no new requests."],
   // Web console

@@ -12,7 +12,9 @@ import type { RpcServiceDeps } from "./rpc/services.ts";
 import type { Store } from "./store/store.ts";
 import type { TicketFile } from "./store/ticket-file.ts";
 
-export interface NodeHostDeps extends NodeEventsDeps, Pick<RpcServiceDeps, "nodeReport" | "checkHealth"> {
+export interface NodeHostDeps
+  extends NodeEventsDeps,
+    Pick<RpcServiceDeps, "log" | "nodeReport" | "checkHealth" | "findEvents"> {
   readonly machine: NodeMachine;
   readonly network: NetworkLink;
   readonly store: Store;

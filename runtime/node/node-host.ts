@@ -9,14 +9,13 @@ import { given } from "../kernel/objects.ts";
 import { editsTickets } from "../model/edits/ticket.ts";
 import { epochMs, runClock, SuspendDetector } from "../os/clock.ts";
 import { EXIT, errorText, SystoleError, systemCode } from "../os/errors.ts";
-import { logFailedRequest } from "../os/log.ts";
+import { logFailedRequest, stackOf } from "../os/log.ts";
 import { rebootNow } from "../os/panic.ts";
 import { poll } from "../os/poll.ts";
 import { realTimers } from "../os/timers.ts";
 import { Waiters } from "../os/waiters.ts";
 import { outcomeOf } from "../plugin-host/mod.ts";
 import { createMessageCodec } from "../protocol/codec-message.ts";
-import type { RiskChange } from "../services/alerts/events.ts";
 import type { ArbiterStatus } from "../services/arbiter/monitor.ts";
 import type { PluginCall } from "../services/calls.ts";
 import type { FenceRecord } from "../services/fencer/fencer.ts";
@@ -38,8 +37,7 @@ import { Outbox, type OutboxOptions } from "./network/outbox.ts";
 import { forwardToNetwork } from "./network/worker-effects.ts";
 import type { NetworkMessage } from "./network/worker-link.ts";
 import type { NodeEnd, NodeHostDeps } from "./node-host-deps.ts";
-import { OwnResources } from "./own-resources.ts";
-import { PlanCauses } from "./planner/causes.ts";
+import type { ObserverListener } from "./observers.ts";
 import { Housekeeping } from "./planner/housekeeping.ts";
 import { PluginDemand } from "./plugin-demand.ts";
 import { serveActivity } from "./rpc/activity.ts";
@@ -47,12 +45,9 @@ import { bundleFetcher } from "./rpc/bundles.ts";
 import { serveObservations } from "./rpc/observations.ts";
 import { PeerRpc } from "./rpc/peer-rpc.ts";
 import { serveAll } from "./rpc/services.ts";
-import { Statistics } from "./statistics.ts";
 
 export class NodeHost {
   readonly events = new EventLog();
-  readonly statistics = new Statistics();
-  readonly own = new OwnResources(this.statistics);
   readonly #deps: NodeHostDeps;
   readonly #driver: NodeDriver;
   readonly #inbox: Inbox;
@@ -62,7 +57,6 @@ export class NodeHost {
   readonly #powerMonitor: PowerMonitor;
   readonly #unfencing: UnfencingDevices;
   readonly #demand: PluginDemand;
-  readonly #causes: PlanCauses;
   readonly #housekeeping: Housekeeping;
   readonly #recorder: NodeEvents;
   readonly #keepalive: MainThreadKeepalive;
@@ -103,7 +97,6 @@ export class NodeHost {
       readPowers: () => powers.read(),
       nodeName: this.#recorder.nameOf(self),
       cib: () => this.cib,
-      recentPlans: () => this.#causes.latest,
       requestAgent: (request) => this.agents.request(request),
     });
     serveActivity(this.rpc, machine);
@@ -118,7 +111,7 @@ export class NodeHost {
       change: (request) => this.change(request),
     });
     this.#demand = new PluginDemand(deps.plugins);
-    this.#causes = new PlanCauses({ planner, emit: (event) => this.#recorder.add(event), onBug });
+    this.events.listen({ event: () => undefined, changed: () => this.#notify((listener) => listener.changed?.()) });
     this.#housekeeping = new Housekeeping({ self, machine, planner, timers: realTimers, onBug });
 
     this.#driver = new NodeDriver({
@@ -219,7 +212,7 @@ export class NodeHost {
   /** Sets an attribute of this node. */
   attribute(name: string, value: string | null, dampeningMs = 0, increment?: number): void {
     this.#driver.input({ type: "attribute", name, value, dampeningMs, increment });
-    this.own.observer?.attribute(name, value);
+    this.#notify((listener) => listener.attribute?.(name, value));
   }
 
   /** A value that is not in the CIB yet; null for a pending removal. */
@@ -258,17 +251,27 @@ export class NodeHost {
     await poll(() => this.stopping || this.arbiter?.isChecking !== true, { intervalMs: 20 });
   }
 
-  announceRisk(change: RiskChange): void {
-    this.#driver.input({ type: "risk", change });
+  /** Passes an observer's finding to the alerts. */
+  announce(finding: Extract<NodeInput, { type: "risk" | "outages" }>): void {
+    this.#driver.input(finding);
   }
 
   linkInput(input: LinkInput): void {
     this.#driver.input(input);
   }
 
-  /** Records an event of a plugin or an operator. */
-  emit(event: UntimedEvent): void {
-    this.#recorder.add({ ...event, epochMs: epochMs() });
+  /** Records an event of a plugin, an operator or an observer. */
+  emit(event: UntimedEvent & { readonly epochMs?: number }): void {
+    try {
+      this.#recorder.add({ epochMs: epochMs(), ...event });
+    } catch (error) {
+      // An essential listener has failed. The caller's fault boundary must not hide that.
+      this.bug(error);
+    }
+  }
+
+  #notify(tell: (listener: ObserverListener) => void): void {
+    this.#deps.observers.notify(tell);
   }
 
   #perform(effect: NodeEffect): void {
@@ -291,10 +294,7 @@ export class NodeHost {
         );
         break;
       case "plugin-call":
-        this.#inputWhenDone(this.#call(effect));
-        break;
-      case "operation-result":
-        this.own.result(effect.result);
+        this.#inputWhenDone(this.#call(effect), effect.kind === "alert" ? "alerts" : undefined);
         break;
       case "plan":
         this.#inputWhenDone(this.#planned(effect));
@@ -323,9 +323,6 @@ export class NodeHost {
       case "event":
         this.#recorder.add(effect.event);
         break;
-      case "disturbing-plan":
-        this.#causes.add(effect);
-        break;
       case "panic":
         this.#deps.log.write("error", effect.text, { code: "panic" });
         rebootNow();
@@ -339,7 +336,15 @@ export class NodeHost {
         this.#outbox.flush();
         this.#exit(effect);
         break;
+      default:
+        this.#passToObservers(effect);
     }
+  }
+
+  #passToObservers(effect: NodeEffect): void {
+    if (effect.type === "operation-result") this.#notify((listener) => listener.result?.(effect.result));
+    if (effect.type === "disturbing-plan") this.#notify((listener) => listener.planned?.(effect));
+    if (effect.type === "find-outages") this.#notify((listener) => listener.outagesWanted?.(effect));
   }
 
   #cibChanged(cib: Element): void {
@@ -379,7 +384,10 @@ export class NodeHost {
     const startedMs = runClock.nowMs();
     const outcome = await outcomeOf(this.#deps.plugins, request, this.#deps.redact);
     if (request.kind === "fence-device") this.#powerMonitor.called(request.call.device.id, outcome.outcome.outcome);
-    this.own.called(request, outcome, runClock.nowMs() - startedMs);
+    if (request.kind === "resource-agent" && request.call.intervalMs > 0) {
+      const tookMs = runClock.nowMs() - startedMs;
+      this.#notify((listener) => listener.monitored?.(request.call.resource, outcome, tookMs));
+    }
     return outcome;
   }
 
@@ -387,11 +395,11 @@ export class NodeHost {
     return { type: "planned", id, plan: await this.#deps.planner.plan(cib, nowEpochSeconds) };
   }
 
-  /** A rejection is a bug: the plugin host and the planner always resolve. */
-  #inputWhenDone(call: Promise<NodeInput>): void {
+  /** The plugin host and the planner always resolve. A rejection is a bug: of the node, or of the calling observer. */
+  #inputWhenDone(call: Promise<NodeInput>, observer?: string): void {
     call.then(
       (outcome) => this.#driver.input(outcome),
-      (error: unknown) => this.bug(error),
+      (error: unknown) => (observer === undefined ? this.bug(error) : this.#deps.observers.fail(observer, error)),
     );
   }
 
@@ -454,8 +462,7 @@ export class NodeHost {
 
   /** An invariant is broken: the process exits, and the peers fence this node. */
   bug(error: unknown): void {
-    const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    const message = `${text} The node exits now, and its peers fence it. Please report this with the log.`;
+    const message = `${stackOf(error)} The node exits now, and its peers fence it. Please report this with the log.`;
     this.#end({ code: EXIT.bug, text: message, withServices: false });
   }
 
@@ -478,7 +485,6 @@ export class NodeHost {
     this.#driver.stop();
     this.#keepalive.stop();
     this.#powerMonitor.stop();
-    this.#causes.stop();
     this.#housekeeping.stop();
     this.#deps.onEnd(end);
   }

@@ -5,7 +5,7 @@ import { EXIT, errorText, systemCode } from "../os/errors.ts";
 import { openFileHelper } from "../os/files/helper-process.ts";
 import { Mounts } from "../os/files/mounts.ts";
 import { isolateForeignFiles } from "../os/files/resource-files.ts";
-import type { Log, ProcessLog } from "../os/log.ts";
+import { type Log, type ProcessLog, stackOf } from "../os/log.ts";
 import { exitImmediately, nativeProblem } from "../os/native.ts";
 import { adoptOrphans } from "../os/orphans.ts";
 import { watchMarks } from "../os/processes/lost-marks.ts";
@@ -77,10 +77,6 @@ export function exitForBug(log: ProcessLog, error: unknown): never {
 function reportFailedStart(error: unknown): void {
   const cause = systemCode(error) === "" ? stackOf(error) : errorText(error);
   writeSync(process.stderr.fd, `systole: The node cannot start: ${cause}\n`);
-}
-
-function stackOf(error: unknown): string {
-  return error instanceof Error ? (error.stack ?? error.message) : errorText(error);
 }
 
 function handleBugs(log: ProcessLog): void {

@@ -13,6 +13,7 @@ import { type Configuration, configurationAt } from "../model/cib/configuration.
 import { implyingBundle } from "../model/cib/implicit-resources.ts";
 import type { Moment } from "../model/cib/moment.ts";
 import { agentOf, baseId } from "../model/cib/resources.ts";
+import { nodeState } from "../model/cib/status-section.ts";
 import { prerequisitesOf } from "../model/dependencies.ts";
 import { isContained, type PreflightFinding, qualified } from "../model/preflight/suppliers.ts";
 import {
@@ -34,7 +35,7 @@ import {
 } from "../model/records/preflight.ts";
 import type { Cancel } from "../os/watch/source.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
-import { nodeState, transientAttribute } from "../services/attributes/edits.ts";
+import { transientAttribute } from "../services/attributes/edits.ts";
 import type { ResourceIdentity } from "../services/calls.ts";
 import type { NodeKey } from "../services/operation.ts";
 
@@ -71,7 +72,6 @@ export interface PreflightDeps {
     readonly stopping: boolean;
     attribute(name: string, value: string | null): void;
     pendingAttribute(name: string): string | null | undefined;
-    bug(error: unknown): void;
   };
   readonly plugins: Pick<PluginHost, "preflight" | "secretNames" | "isIdle">;
   /** Lists the resources with an operation on this node whose result is not in the CIB yet. */
@@ -79,6 +79,7 @@ export interface PreflightDeps {
   readonly secrets: { redact(text: string): string };
   readonly timers: Pick<Timers, "after" | "nowMs">;
   readonly moment: () => Moment;
+  readonly onError: (error: unknown) => void;
 }
 
 interface Entry {
@@ -282,7 +283,7 @@ export class Preflights {
     plugins
       .secretNames(childNamed(host.cib, "configuration") ?? element("configuration"))
       .then(learn, tryAgainLater)
-      .catch((error: unknown) => host.bug(error));
+      .catch(this.#deps.onError);
   }
 
   #updated(known: Entry | undefined, target: Target): Entry {
@@ -333,7 +334,7 @@ export class Preflights {
       if (pending.has(id) || this.#checking.has(id)) continue;
 
       this.#due.delete(id);
-      this.#check(id, entry).catch((error: unknown) => this.#deps.host.bug(error));
+      this.#check(id, entry).catch(this.#deps.onError);
     }
 
     if (this.#due.size > 0) this.changed();

@@ -4,11 +4,13 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Element } from "../kernel/cib/element.ts";
 import type { Moment } from "../model/cib/moment.ts";
+import { nodeState } from "../model/cib/status-section.ts";
 import { presencesIn, targetsOn } from "../model/preflight/targets.ts";
 import { reportAttribute } from "../model/records/resource-report.ts";
-import { nodeState, transientAttribute } from "../services/attributes/edits.ts";
+import { transientAttribute } from "../services/attributes/edits.ts";
+import { monitoredRole } from "../services/availability/sightings.ts";
 import type { AgentLink } from "./agent-link.ts";
-import type { OwnResources } from "./own-resources.ts";
+import type { ObserverScope } from "./observers.ts";
 
 /** Enough for a monitor that is running, and for the next. Well within the timeout of the health check. */
 const REFRESH_TIMEOUT_MS = 8_000;
@@ -19,23 +21,32 @@ export interface PrimaryReportDeps {
   readonly host: {
     readonly cib: Element;
     readonly agents: Pick<AgentLink, "recheck">;
-    readonly own: Pick<OwnResources, "lastMonitorStartMs">;
     pendingAttribute(name: string): string | null | undefined;
   };
-  readonly moment: Moment;
+  readonly moment: () => Moment;
 }
 
-/** Resolves when each has been monitored again and its report is in the CIB, or after a timeout. */
-export async function refreshPrimaryReports(deps: PrimaryReportDeps): Promise<void> {
-  const { agents, own } = deps.host;
-  const resources = reportingPrimaries(deps);
-  const sinceMs = performance.now();
-  for (const id of resources) agents.recheck(id, 0);
+/** Returns a function that resolves when each has been monitored again and its report is in the CIB, or times out. */
+export function watchPrimaryReports(scope: ObserverScope, deps: PrimaryReportDeps): () => Promise<void> {
+  const { nowMs } = scope.timers;
+  /** When the last monitor began that found each resource promoted. */
+  const monitoredMs = new Map<string, number>();
+  scope.listen({
+    monitored({ id }, outcome, tookMs) {
+      if (monitoredRole(outcome) === "promoted") monitoredMs.set(id, nowMs() - tookMs);
+    },
+  });
 
-  const isRenewed = (id: string): boolean =>
-    own.lastMonitorStartMs(id) >= sinceMs && deps.host.pendingAttribute(reportAttribute(id)) === undefined;
-  while (!resources.every(isRenewed) && performance.now() < sinceMs + REFRESH_TIMEOUT_MS)
-    await sleep(POLL_INTERVAL_MS, undefined, { ref: false });
+  return async () => {
+    const resources = reportingPrimaries(deps);
+    const sinceMs = nowMs();
+    for (const id of resources) deps.host.agents.recheck(id, 0);
+
+    const isRenewed = (id: string): boolean =>
+      (monitoredMs.get(id) ?? -Infinity) >= sinceMs && deps.host.pendingAttribute(reportAttribute(id)) === undefined;
+    while (!resources.every(isRenewed) && nowMs() < sinceMs + REFRESH_TIMEOUT_MS)
+      await sleep(POLL_INTERVAL_MS, undefined, { signal: scope.signal });
+  };
 }
 
 /** Not those in maintenance, where no monitor runs. */
@@ -45,6 +56,6 @@ function reportingPrimaries({ self, host: { cib }, moment }: PrimaryReportDeps):
     .map(([id]) => id);
   if (reporting.length === 0) return [];
 
-  const targets = targetsOn(cib, self.name, moment);
+  const targets = targetsOn(cib, self.name, moment());
   return reporting.filter((id) => targets.get(id)?.isPaused === false);
 }

@@ -27,6 +27,9 @@ export class Histogram {
   }
 }
 
+/** The part that a thread receives. */
+export type Counts = Pick<Statistics, "operations" | "fences" | "fenceDurations">;
+
 export class Statistics {
   /** By agent, then by operation. */
   readonly operations = new Map<string, Map<string, Histogram>>();

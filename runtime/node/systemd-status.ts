@@ -20,7 +20,8 @@ export interface ReportedNode {
 export interface SystemdStatusOptions {
   readonly manager: ServiceManager;
   readonly host: ReportedNode;
-  readonly configuredNodes: readonly unknown[];
+  /** Undefined while its observer is disabled. The rest must go on, or systemd would kill the node. */
+  readonly statusText: () => string | undefined;
   /** Whether the network thread responds. */
   readonly isNetworkResponsive: () => Promise<boolean>;
   /** The peers have replaced a node that hangs for this long. */
@@ -94,8 +95,8 @@ export class SystemdStatus {
   }
 
   #state(): readonly string[] {
-    const { host, configuredNodes } = this.#options;
-    const status = `STATUS=${statusLine(host, configuredNodes.length)}`;
+    const { host, statusText } = this.#options;
+    const status = `STATUS=${statusText() ?? "unknown"}`;
     return [host.stopping ? "STOPPING=1" : "READY=1", status];
   }
 }

@@ -124,9 +124,22 @@ function createLog(options: LogOptions): ProcessLog {
 
 /** Reports an unexpected error that has failed one request, of a client or of a peer, and nothing else. */
 export function logFailedRequest(log: Log, request: string, error: unknown): void {
-  const cause = error instanceof Error ? (error.stack ?? error.message) : errorText(error);
-  const text = `The request "${request}" failed unexpectedly. The node keeps running; please report this: ${cause}`;
+  const text = `The request "${request}" failed unexpectedly. The node keeps running; please report this: ${stackOf(error)}`;
   log.write("error", text, { code: "internal-error" });
+}
+
+export function stackOf(error: unknown): string {
+  return error instanceof Error ? (error.stack ?? error.message) : errorText(error);
+}
+
+/** A bug in the redaction must neither end the node nor reveal a secret, which the error's message may quote. */
+export function redactOrWithhold(text: string, redact: LogOptions["redact"]): string {
+  try {
+    return redact?.(text) ?? text;
+  } catch (error) {
+    const place = /^ +at (.*)/m.exec(stackOf(error))?.[1] ?? "an unknown place";
+    return `This text is withheld, because its redaction failed at ${place}. Please report this.`;
+  }
 }
 
 function openFile(file: string): number {
@@ -149,7 +162,7 @@ function writerOf({ node, level, format, redact }: LogOptions, emit: (line: stri
   const logger = pino({ level, base: { node }, timestamp: pino.stdTimeFunctions.isoTime }, stream);
 
   return (level, text, fields = {}) => {
-    if (logger.isLevelEnabled(level)) logger[level](fields, redact?.(text) ?? text);
+    if (logger.isLevelEnabled(level)) logger[level](fields, redactOrWithhold(text, redact));
   };
 }
 

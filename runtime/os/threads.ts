@@ -6,7 +6,7 @@ import { maintainPriority } from "./scheduling-priority.ts";
 const SOURCES = {
   pulse: "../node/network/worker.ts",
   planner: "../node/planner/worker.ts",
-  assessor: "../api/readiness/worker.ts",
+  observers: "../api/observers/worker.ts",
   "closed-check": "../plugin-host/package/closed-worker.ts",
   "web-query": "../web/query-threads/worker.ts",
   "demo-relay": "../cli/demo/relay-worker.ts",

@@ -7,7 +7,7 @@ import { earliest } from "../kernel/machine.ts";
 import type { ConfigurationProblem } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { operationParameterNames } from "../model/cib/operation-parameters.ts";
-import { Alerts } from "./alerts/alerts.ts";
+import { nodeName } from "../model/values/wording.ts";
 import { ArbiterMonitor } from "./arbiter/monitor.ts";
 import { Attributes } from "./attributes/attributes.ts";
 import { firstCallId } from "./calls.ts";
@@ -23,6 +23,7 @@ import { FenceRace } from "./fencer/fence-race.ts";
 import { Fencer } from "./fencer/fencer.ts";
 import { guardChange } from "./guard.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
+import type { GuardedAlerts } from "./observers.ts";
 import { Connections } from "./remote/connections.ts";
 import type { ConnectionsConfig } from "./remote/effects.ts";
 import { RosterService } from "./roster/roster.ts";
@@ -39,7 +40,7 @@ export class Components {
   readonly fencer: Fencer;
   readonly fenceRace: FenceRace;
   readonly attributes: Attributes;
-  readonly alerts: Alerts;
+  readonly alerts: GuardedAlerts;
   readonly arbiter: ArbiterMonitor;
   readonly watchdogs: Watchdogs;
   readonly roster: RosterService;
@@ -57,7 +58,7 @@ export class Components {
     const { self, nodes, runId, incarnation, schedule, md5Hex, detectionTimeoutMs } = config;
     const { quorum } = config.kernel;
     this.config = config;
-    this.#name = nodes.find((node) => node.id === self)?.name ?? `node ${self}`;
+    this.#name = nodeName(nodes, self);
     this.#lastCallId = firstCallId(incarnation);
     const nextCallId = () => this.nextCallId();
     const digest = cachingDigest(md5Hex);
@@ -96,7 +97,7 @@ export class Components {
 
     const timeZoneOffsetMinutes = config.timeZoneOffsetMinutes ?? 0;
     this.rules = new RuleClock(timeZoneOffsetMinutes, this.kernel.cib);
-    this.alerts = new Alerts({
+    this.alerts = config.observers.alerts({
       self,
       nodes,
       runId,
@@ -118,7 +119,7 @@ export class Components {
       runId,
       timeZoneOffsetMinutes,
     };
-    this.controller = new Controller(controllerConfig, this.kernel.cib);
+    this.controller = new Controller(controllerConfig, this.kernel.cib, config.observers.recovery);
     const workingCib = () => this.controller.workingCib;
     const isFencing = (node: string) => this.fencer.isFencing(node);
     this.roster = new RosterService({ self, nodes, runId, quorum, workingCib, isFencing }, this.kernel.cib);

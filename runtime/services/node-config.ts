@@ -6,6 +6,7 @@ import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ZoneOffset } from "../model/values/iso8601.ts";
 import type { ResourceIdentity } from "./calls.ts";
 import type { Scheduler, WantedVoters } from "./controller/effects.ts";
+import type { MachineObservers } from "./observers.ts";
 import type { TicketSnapshot } from "./tickets/snapshot.ts";
 
 export interface NodeMachineConfig {
@@ -14,6 +15,7 @@ export interface NodeMachineConfig {
   /** All configured nodes, including this one. Updated in place, between steps. */
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
   readonly kernel: Omit<KernelConfig, "self" | "mergeNodeState">;
+  readonly observers: MachineObservers;
   readonly schedule: Scheduler;
   /** Selects the CIBs that are planned in the background, by the effect `plan`. Default: none. */
   readonly plansInBackground?: (cib: Element) => boolean;

@@ -50,7 +50,6 @@ export function quorumEvent(
   nodes: readonly { readonly id: number }[],
   nameOf: NameOf,
 ): UntimedEvent {
-  const role = `${nameOf(quorumState.coordinator)}${quorumState.coordinator === self ? " (this node)" : ""}`;
   // Every node starts alone, even a removed one, so it is too early for recovery advice.
   const { view } = quorumState;
   const absent = nodes.filter(({ id }) => !view.members.some((member) => member.id === id)).map(({ id }) => nameOf(id));
@@ -59,7 +58,7 @@ export function quorumEvent(
   return {
     kind: "standing",
     code: quorumCode(quorumState),
-    text: isStarting ? waiting : `${role} is the coordinator. ${quorumState.reason}`,
+    text: isStarting ? waiting : `${nameOf(quorumState.coordinator)} is the coordinator. ${quorumState.reason}`,
     severity: quorumState.primary ? "info" : "warning",
     node: nameOf(quorumState.coordinator),
   };

@@ -12,6 +12,7 @@ import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/members
 import type { ChangeRequest, LogSnapshot, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { momentAt } from "../model/cib/moment.ts";
+import { nodeName } from "../model/values/wording.ts";
 import { configuredRequest } from "./agent-requests.ts";
 import type { ArbiterStatus } from "./arbiter/monitor.ts";
 import type { PluginOutcome } from "./calls.ts";
@@ -280,9 +281,10 @@ class ClusterNode implements NodeMachine {
   }
 
   /** The inputs that concern only one service. */
-  #forward(input: Extract<NodeInput, { type: "risk" | "check-arbiter" | "planned" | "watched" }>): void {
+  #forward(input: Extract<NodeInput, { type: "risk" | "outages" | "check-arbiter" | "planned" | "watched" }>): void {
     switch (input.type) {
       case "risk":
+      case "outages":
         this.#router.post({ part: "alerts", input });
         break;
       case "check-arbiter":
@@ -445,6 +447,6 @@ class ClusterNode implements NodeMachine {
   }
 
   #nameOf(id: NodeId): string {
-    return this.#config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
+    return nodeName(this.#config.nodes, id);
   }
 }

@@ -8,6 +8,7 @@ import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, KernelEffect, KernelInput, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { runsServices } from "../kernel/quorum/unfenced.ts";
+import { nodeName } from "../model/values/wording.ts";
 import { hasServices } from "../model/watchdog.ts";
 import type { AlertsEffect } from "./alerts/alerts.ts";
 import { toPluginCall } from "./arbiter/call.ts";
@@ -341,7 +342,7 @@ export class Router extends Components {
           this.post({ part: "controller", input: effect });
           break;
         }
-        const name = this.config.nodes.find((candidate) => candidate.id === node)?.name ?? `node ${node}`;
+        const name = nodeName(this.config.nodes, node);
         this.#deps.report({ kind: "fence", code: "fence-survived", text, severity: "error", node: name });
         this.#survivors.set(node, effect);
         this.#notifySurvivors();

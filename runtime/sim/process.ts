@@ -13,6 +13,8 @@ import { given } from "../kernel/objects.ts";
 import { FEATURE_LEVEL } from "../kernel/release.ts";
 import { RunClock } from "../kernel/run-clock.ts";
 import type { WatchdogOrder } from "../kernel/watchdog/types.ts";
+import { runToCompletion } from "../model/steps.ts";
+import { findOutages } from "../services/alerts/outages.ts";
 import type { AgentCall, AlertCall, PluginCall, PluginCalls } from "../services/calls.ts";
 import type { Message, NodeEffect, NodeInput, PlanRequest } from "../services/messages.ts";
 import { NodeDriver } from "../services/node-driver.ts";
@@ -288,6 +290,9 @@ export class Process implements ProcessFacts {
         return;
       case "save-tickets":
         this.#computer.saveTickets?.(effect.snapshot);
+        return;
+      case "find-outages":
+        this.input({ type: "outages", cib: effect.cib, outages: runToCompletion(findOutages(effect)) });
         return;
       case "disturbing-plan":
         return;

@@ -3,6 +3,7 @@
 import type { KernelInitial } from "../kernel/kernel.ts";
 import type { Incarnation } from "../kernel/membership/view.ts";
 import { createNode, type NodeMachine } from "../services/node.ts";
+import { machineObservers } from "../services/observers.ts";
 import { schedule } from "../services/scheduler/mod.ts";
 import { createValidator, quorumUnder, type VoteSettings, wantedVoters } from "../services/validation.ts";
 import { md5Hex, quickHex } from "../sim/hashes.ts";
@@ -49,6 +50,7 @@ export function createNodeMachine(
     },
     voters: wantedVoters(settings, options.hasArbiter ? { cluster: "story" } : undefined),
     schedule,
+    observers: machineObservers(),
     md5Hex,
     random: () => random.fraction(),
     detectionTimeoutMs: options.detectionTimeoutMs,

@@ -32,6 +32,8 @@ export async function limitedStatus(
     ...given({
       standing,
       quorum,
+      // An error may quote anything.
+      disabledObservers: report.disabledObservers?.map((observer) => ({ ...observer, error: "hidden by ACLs" })),
       pending: pending && visibleWork(privileges, pending, report),
     }),
     cib,

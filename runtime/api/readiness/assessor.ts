@@ -36,7 +36,6 @@ export interface AssessorDeps {
   readonly snapshot: () => Promise<Snapshot | undefined>;
   readonly assess: (snapshot: Snapshot, signal: AbortSignal) => Promise<Readiness>;
   readonly publish: (publication: Publication, snapshot: Snapshot) => void;
-  /** Nothing has failed in the cluster, so an error here must not end the node. */
   readonly onError: (error: unknown) => void;
 }
 
@@ -76,10 +75,10 @@ export class Assessor {
   #schedule(delayMs: number): void {
     this.#cancel();
     if (this.#isStopped || !this.#deps.isResponsible()) return;
-    this.#cancel = this.#deps.timers.after(delayMs, () => void this.#run());
+    this.#cancel = this.#deps.timers.after(delayMs, () => this.#poll());
   }
 
-  async #run(): Promise<void> {
+  async #poll(): Promise<void> {
     const { isBusy, cluster, onError } = this.#deps;
     if (isBusy()) return this.#schedule(QUIET_MS);
 

@@ -3,27 +3,29 @@
 import { withRedactedTexts } from "../../client/redacted.ts";
 import type { Snapshot } from "../../client/what-if/predict.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
+import { NOT_ASSESSED } from "../../model/status/readiness.ts";
 import { MAX_READINESS_CHARACTERS, type Readiness } from "../../model/status/readiness-schema.ts";
+import { nodeName } from "../../model/values/wording.ts";
 import type { NodeConfig } from "../../node/config/config.ts";
 import type { Redactor } from "../../node/diagnostics/redactor.ts";
 import type { NodeHost } from "../../node/node-host.ts";
-import { collectObservations, type MemberObservation } from "../../node/rpc/observations.ts";
-import { errorText } from "../../os/errors.ts";
-import type { Log } from "../../os/log.ts";
-import { realTimers } from "../../os/timers.ts";
+import type { ObserverScope } from "../../node/observers.ts";
+import { collectObservations } from "../../node/rpc/observations.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { Publication } from "../../protocol/peer/readiness.ts";
 import { fencingBoard } from "../fencing-board.ts";
+import type { JobRunner } from "../observers/job-runner.ts";
 import { Announcements } from "./announcements.ts";
-import { Assessor } from "./assessor.ts";
+import { Assessor, POLL_MS } from "./assessor.ts";
 import { ReadinessBoard } from "./board.ts";
-import { computeReadiness } from "./compute.ts";
 
 export interface ReadinessServiceDeps {
   readonly host: NodeHost;
   readonly config: NodeConfig;
   readonly redactor: Redactor;
-  readonly log: Log;
+  readonly jobs: JobRunner;
+  /** The assessment that this node shows has changed. */
+  readonly onChange: () => void;
   readonly report: () => Promise<StatusReport>;
 }
 
@@ -32,59 +34,57 @@ export class ReadinessService {
   readonly #board: ReadinessBoard;
   readonly #assessor: Assessor;
   readonly #announcements = new Announcements();
-  readonly #stopListening: () => void;
+  readonly #scope: ObserverScope;
 
-  constructor(deps: ReadinessServiceDeps) {
-    const { host, config, log } = deps;
+  constructor(scope: ObserverScope, deps: ReadinessServiceDeps) {
+    const { host, config } = deps;
+    this.#scope = scope;
     this.#deps = deps;
-    this.#board = new ReadinessBoard(host, realTimers.nowMs);
+    this.#board = new ReadinessBoard(host, scope.timers.nowMs);
     this.#assessor = new Assessor({
       cluster: host,
-      timers: realTimers,
+      timers: scope.timers,
       isResponsible: () => this.#responsibleNode() === config.self.id,
       isBusy: () => host.transition !== undefined || host.stopping,
       basis: () => this.#board.basis,
       snapshot: () => this.#snapshot(),
       assess: (snapshot, signal) => this.#assess(snapshot, signal),
       publish: (publication, snapshot) => this.#publish(publication, snapshot),
-      onError: (error) => {
-        const text = `The readiness assessment has failed (${errorText(error)}). Failovers are not affected. "systole what-if" computes it in the command.`;
-        log.write("warn", text, { code: "planner" });
-      },
+      onError: scope.fail,
     });
+    scope.onClose(() => this.#close());
 
-    host.rpc.serve("readiness", async (publication) => this.#receive(publication));
-    host.rpc.serve("reassess", async () => {
+    scope.serve(host.rpc, "readiness", (publication) => this.#receive(publication));
+    scope.serve(host.rpc, "reassess", () => {
       this.#assessor.pollSoon();
       return {};
     });
-    this.#stopListening = host.events.listen({
-      event: () => undefined,
+    scope.listen({
       changed: () => {
         if (this.#board.track()) this.#assessor.outdated();
       },
     });
+    this.#assessor.outdated();
   }
 
   get current(): Readiness {
     return this.#board.readiness;
   }
 
-  observe(): Promise<MemberObservation[]> {
-    const { host, config } = this.#deps;
-    const nameOf = (id: NodeId): string => config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
-    return collectObservations(host.rpc, host.standing?.view, nameOf);
-  }
-
   /** Call when the members have read their fence devices. */
   devicesRead(): void {
     const node = this.#responsibleNode();
-    if (node !== undefined) void this.#deps.host.rpc.call(node, "reassess", {});
+    if (node !== undefined) this.#scope.run(() => this.#deps.host.rpc.call(node, "reassess", {}));
   }
 
-  close(): void {
-    this.#stopListening();
+  /** Withdraws the verdict from the other members, which would show it until it expires. */
+  #close(): void {
+    const { host, config } = this.#deps;
     this.#assessor.stop();
+    if (host.stopping || this.#responsibleNode() !== config.self.id) return;
+
+    const publication = { basis: this.#board.basis, validForMs: POLL_MS, readiness: NOT_ASSESSED };
+    host.rpc.callAll("readiness", publication).catch(this.#scope.fail);
   }
 
   #responsibleNode(): NodeId | undefined {
@@ -93,7 +93,8 @@ export class ReadinessService {
   }
 
   async #snapshot(): Promise<Snapshot | undefined> {
-    const members = await this.observe();
+    const { host, config } = this.#deps;
+    const members = await collectObservations(host.rpc, host.standing?.view, (id) => nodeName(config.nodes, id));
     const { standing, readiness: _, ...report } = await this.#deps.report();
     if (standing === undefined) return undefined;
 
@@ -107,20 +108,20 @@ export class ReadinessService {
   }
 
   /** The texts reach alerts and read-only users. They are cut after the redaction, which must see each secret whole. */
-  async #assess(snapshot: Snapshot, signal: AbortSignal): Promise<Readiness> {
-    const readiness = await computeReadiness(snapshot, signal);
-    const redact = await this.#deps.redactor.textRedactor(snapshot.report.cib);
+  async #assess({ report: { cib, ...report }, ...rest }: Snapshot, signal: AbortSignal): Promise<Readiness> {
+    const readiness = await this.#deps.jobs.run({ name: "readiness", params: [report, rest] }, cib, signal);
+    const redact = await this.#deps.redactor.textRedactor(cib);
     return withRedactedTexts(readiness, (text) => redact(text).slice(0, MAX_READINESS_CHARACTERS));
   }
 
   #publish(publication: Publication, { report, observations = [] }: Snapshot): void {
     const { host } = this.#deps;
     const { members } = report.standing.view;
-    for (const member of members) void host.rpc.call(member.id, "readiness", publication);
+    for (const member of members) this.#scope.run(() => host.rpc.call(member.id, "readiness", publication));
 
     const isComplete = observations.length === members.length && publication.readiness.verdict !== "unknown";
     const change = this.#announcements.next(publication.readiness, isComplete);
-    if (change !== undefined) host.announceRisk(change);
+    if (change !== undefined) host.announce({ type: "risk", change });
   }
 
   #receive(publication: Publication): object {
@@ -128,7 +129,7 @@ export class ReadinessService {
     const shown = (): string => JSON.stringify({ ...this.current, ageMs: undefined });
     const before = shown();
     this.#board.receive(publication);
-    if (shown() !== before) this.#deps.host.events.changed();
+    if (shown() !== before) this.#deps.onChange();
     return {};
   }
 }

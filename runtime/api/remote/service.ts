@@ -4,12 +4,12 @@
 import { sanitizeMessage } from "../../kernel/cib/content.ts";
 import type { NodeConfig } from "../../node/config/config.ts";
 import type { NodeHost } from "../../node/node-host.ts";
+import type { Observers } from "../../node/observers.ts";
 import { RemoteLinks, type RemoteLinksDeps } from "../../node/remote/links.ts";
 import { containerParameters } from "../../node/remote/replica-containers.ts";
 import { ReplicaKeys } from "../../node/remote/replica-keys.ts";
 import type { SecretService } from "../../node/secrets/service.ts";
 import { errorText } from "../../os/errors.ts";
-import { realTimers } from "../../os/timers.ts";
 import type { PluginHost } from "../../plugin-host/contracts.ts";
 import { MAX_RPC_TEXT, RPC_METHODS } from "../../protocol/peer/rpc.ts";
 import type { AgentCall } from "../../services/calls.ts";
@@ -20,15 +20,14 @@ import type { RemoteToolDeps, RemoteTools } from "./tools.ts";
 export interface RemoteServiceDeps extends RemoteToolDeps, Pick<RemoteLinksDeps, "cluster" | "redact"> {
   readonly host: NodeHost;
   readonly config: NodeConfig;
-  readonly plugins: Pick<PluginHost, "trust" | "secretNames">;
-  readonly machine: RemoteLinksDeps["preflights"]["machine"];
+  readonly plugins: Pick<PluginHost, "trust">;
+  readonly observers: Observers;
   readonly secrets: Pick<SecretService, "replica" | "remoteKeys">;
 }
 
 export interface RemoteService extends Pick<RemoteLinks, "perform"> {
   containerParameters(call: AgentCall): Promise<AgentCall["parameters"]>;
-  /** Those of the nodes that this member owns. */
-  preflights(): RemoteLinks["preflights"];
+  attachedNodes(): RemoteLinks["attached"];
   close(): void;
 }
 
@@ -41,7 +40,6 @@ export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
     cluster,
     redact,
     clusterName: config.cluster,
-    preflights: { host, plugins, machine: deps.machine, secrets: { redact }, timers: realTimers },
     keys: secrets.remoteKeys,
     cib: () => host.cib,
     input: (input) => host.linkInput(input),
@@ -68,9 +66,12 @@ export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
       : effect;
 
   return {
-    perform: (effect) => links.perform(addressed(effect)),
+    perform(effect) {
+      links.perform(addressed(effect));
+      if (effect.type === "link-attached") deps.observers.notify((listener) => listener.changed?.());
+    },
     containerParameters: (call) => containerParameters(call, { config, accessOf }),
-    preflights: () => links.preflights,
+    attachedNodes: () => links.attached,
     close() {
       stopListening();
       links.close();

@@ -3,17 +3,18 @@
 import { uptime } from "node:os";
 import { MAX_MARK_TEXT, type Mark } from "../../model/availability/marks.ts";
 import type { AvailabilityRecord } from "../../model/availability/record.ts";
+import { nodeName } from "../../model/values/wording.ts";
 import { containerBootId } from "../../os/boot-id.ts";
 import { epochMs } from "../../os/clock.ts";
+import { SystoleError } from "../../os/errors.ts";
 import type { Log } from "../../os/log.ts";
-import { realTimers } from "../../os/timers.ts";
 import { monitoredRole } from "../../services/availability/sightings.ts";
 import { Witness } from "../../services/availability/witness.ts";
-import type { ClusterEvent } from "../../services/messages.ts";
+import type { NodeMachine } from "../../services/node.ts";
 import type { NodeConfig } from "../config/config.ts";
 import type { KnownSecrets } from "../diagnostics/known-secrets.ts";
-import type { EventHistory } from "../events/event-history.ts";
 import type { NodeHost } from "../node-host.ts";
+import type { ObserverScope } from "../observers.ts";
 import { MarkFile } from "./mark-file.ts";
 import { Replica } from "./replica.ts";
 
@@ -25,95 +26,105 @@ export interface RecorderDeps {
   readonly host: NodeHost;
   readonly log: Log;
   readonly secrets: Pick<KnownSecrets, "redact">;
-  readonly history: Pick<EventHistory, "inheritedEpochMs">;
+  readonly machine: Pick<NodeMachine, "pendingResources">;
+  /** When an earlier incarnation last wrote an event. */
+  readonly lastEventEpochMs: number;
 }
 
-export interface Recorder {
-  readonly record: AvailabilityRecord;
-  close(): Promise<void>;
-}
+/** It outlasts the restarts of its observer, to account for the gaps between them. */
+export class Recorder {
+  readonly #deps: RecorderDeps;
+  #started: Mark | undefined;
+  /** Since when this node's operations are missing from the record. */
+  #gapEpochMs: number | undefined;
 
-/** Call before the host starts. */
-export async function openRecorder(deps: RecorderDeps): Promise<Recorder> {
-  const { config, host, log } = deps;
-  const warn = (text: string): void => log.write("warn", text, { code: "availability" });
-  const file = new MarkFile({ directory: config.stateDirectory, retained: () => replica.marks, warn });
-  const stored = await file.load();
+  constructor(deps: RecorderDeps) {
+    this.#deps = deps;
+  }
 
-  let cancelRest: (() => void) | undefined;
-  const reconcileAtRest = (): void => {
-    cancelRest?.();
-    cancelRest = realTimers.after(REST_MS, () => {
-      cancelRest = undefined;
-      write(witness.reconcile(now()));
+  async open(scope: ObserverScope): Promise<{ read(): AvailabilityRecord }> {
+    const { config, host, log, machine } = this.#deps;
+    scope.onClose(() => {
+      this.#gapEpochMs ??= now();
     });
-  };
-  const replica: Replica = new Replica(
-    {
-      peers: () => peersOf(host, config),
-      call: (peer, params) => host.rpc.call(peer, "marks", params),
-      timers: realTimers,
-      onAdded(marks) {
-        file.add(marks);
-        reconcileAtRest();
-      },
-    },
-    stored,
-  );
-  const write = (marks: readonly Mark[]): void => replica.write(marks.map((mark) => redacted(mark, deps)));
-  host.rpc.serve("marks", async (params) => replica.serve(params));
 
-  const started = startedMark(replica.marks, deps);
-  write([started]);
-  const witness = new Witness({ ...identityOf(config, started), record: replica.replayer }, host.cib);
+    const warn = (text: string): void => log.write("warn", text, { code: "availability" });
+    const file = new MarkFile({ directory: config.stateDirectory, retained: () => replica.marks, warn });
+    scope.onClose(() => file.flush());
+    const stored = await file.load();
 
-  let { standing } = host;
-  const changed = (): void => {
-    if (host.standing !== standing) replica.viewChanged();
-    ({ standing } = host);
-    write(witness.changed({ cib: host.cib, standing, fencingHistory: host.fencingHistory }, now()));
-    if (cancelRest === undefined) reconcileAtRest();
-  };
-  const event = (happened: ClusterEvent): void => {
-    witness.event(happened);
-    // A fence that fails changes nothing in the CIB.
-    if (happened.code === "fence-failed") changed();
-  };
-  const stopListening = host.events.listen({ event, changed });
-  host.own.observer = {
-    result: (result) => write(witness.result(result)),
-    monitored: (resource, outcome, tookMs) =>
-      write(witness.monitored(resource, monitoredRole(outcome), Math.round(epochMs() - tookMs), now())),
-    attribute: (name, value) => write(witness.attribute(name, value, now())),
-  };
-
-  return {
-    get record() {
-      return replica.replayer.record;
-    },
-    close() {
-      stopListening();
-      replica.close();
+    let cancelRest: (() => void) | undefined;
+    const reconcileAtRest = (): void => {
       cancelRest?.();
-      return file.flush();
-    },
-  };
+      cancelRest = scope.timers.after(REST_MS, () => {
+        cancelRest = undefined;
+        if (this.#gapEpochMs !== undefined) {
+          if (host.standing?.established !== true || machine.pendingResources.length > 0) return reconcileAtRest();
+          write(witness.resume(this.#gapEpochMs, now()));
+          this.#gapEpochMs = undefined;
+        }
+        write(witness.reconcile(now()));
+      });
+    };
+    const replica: Replica = new Replica(
+      {
+        scope,
+        peers: () => host.rpc.peers,
+        call: (peer, params) => host.rpc.call(peer, "marks", params),
+        onAdded(marks) {
+          file.add(marks);
+          reconcileAtRest();
+        },
+      },
+      stored,
+    );
+    const write = (marks: readonly Mark[]): void => replica.write(marks.map((mark) => redacted(mark, this.#deps)));
+    scope.serve(host.rpc, "marks", (params) => replica.serve(params));
+
+    this.#started ??= startedMark(replica.marks, this.#deps);
+    write([this.#started]);
+    const witness = new Witness({ ...identityOf(config, this.#started), record: replica.replayer }, host.cib);
+
+    let standing: NodeHost["standing"];
+    const changed = (): void => {
+      if (host.standing !== standing) replica.viewChanged();
+      ({ standing } = host);
+      write(witness.changed({ cib: host.cib, standing, fencingHistory: host.fencingHistory }, now()));
+      if (cancelRest === undefined) reconcileAtRest();
+    };
+    scope.listen({
+      changed,
+      event(event) {
+        witness.event(event);
+        // A fence that fails changes nothing in the CIB.
+        if (event.code === "fence-failed") changed();
+      },
+      result: (result) => write(witness.result(result)),
+      monitored: ({ id }, outcome, tookMs) =>
+        write(witness.monitored(id, monitoredRole(outcome), Math.round(epochMs() - tookMs), now())),
+      attribute: (name, value) => write(witness.attribute(name, value, now())),
+    });
+    if (host.standing !== undefined) changed();
+
+    return { read: () => this.#read(replica) };
+  }
+
+  #read({ replayer }: Replica): AvailabilityRecord {
+    if (this.#gapEpochMs === undefined) return replayer.record;
+    const text = "The availability record of this node is catching up after an internal error. Try again in a moment.";
+    throw new SystoleError("observer-disabled", text);
+  }
 }
 
 function now(): number {
   return Math.round(epochMs());
 }
 
-function peersOf({ standing }: NodeHost, { self }: NodeConfig): number[] {
-  const members = standing?.view.members ?? [];
-  return members.map(({ id }) => id).filter((id) => id !== self.id);
-}
-
 function identityOf(config: NodeConfig, started: Mark) {
   return {
     self: config.self.id,
     name: config.self.name,
-    nameOf: (id: number): string => config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`,
+    nameOf: (id: number): string => nodeName(config.nodes, id),
     detectionTimeoutMs: config.detectionTimeoutMs,
     startedEpochMs: started.epochMs,
     lastRunEpochMs: started.earliestEpochMs,
@@ -126,13 +137,13 @@ function redacted(mark: Mark, { secrets }: RecorderDeps): Mark {
 }
 
 /** After a reboot it has the time of the boot, since when no service has run. */
-function startedMark(stored: readonly Mark[], { config, history }: RecorderDeps): Mark {
+function startedMark(stored: readonly Mark[], { config, lastEventEpochMs }: RecorderDeps): Mark {
   const node = config.self.name;
   const boot = containerBootId();
   const previous = stored.filter((mark) => mark.kind === "started").findLast((mark) => mark.node === node);
   const isReboot = previous !== undefined && previous.boot !== "" && boot !== "" && previous.boot !== boot;
 
-  const lastRunEpochMs = Math.round(Math.max(history.inheritedEpochMs, stored.at(-1)?.epochMs ?? 0));
+  const lastRunEpochMs = Math.round(Math.max(lastEventEpochMs, stored.at(-1)?.epochMs ?? 0));
   const bootEpochMs = Math.round(epochMs() - 1_000 * uptime());
   // A container has the uptime of its machine.
   const atEpochMs = isReboot && bootEpochMs > lastRunEpochMs ? bootEpochMs : now();

@@ -1,12 +1,12 @@
 // This node's copy of the availability record. It sends its new marks to the members, and compares copies with them
 // after each change of the view.
 
-import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { MarkSet } from "../../model/availability/mark-set.ts";
 import type { Mark } from "../../model/availability/marks.ts";
 import { Replayer } from "../../model/availability/replayer.ts";
 import type { RpcParams, RpcResult } from "../../protocol/peer/rpc.ts";
+import type { ObserverScope } from "../observers.ts";
 
 /** The first mark is sent at once. Those that follow within this time are sent together. */
 const BATCH_MS = 100;
@@ -18,7 +18,7 @@ export interface ReplicaDeps {
   readonly peers: () => readonly NodeId[];
   /** Resolves with undefined if the peer does not respond. */
   readonly call: (peer: NodeId, params: RpcParams<"marks">) => Promise<RpcResult<"marks"> | undefined>;
-  readonly timers: Timers;
+  readonly scope: ObserverScope;
   /** Called with the marks that are new to this copy. */
   readonly onAdded: (marks: readonly Mark[]) => void;
 }
@@ -28,9 +28,8 @@ export class Replica {
   readonly #marks = new MarkSet();
   readonly replayer = new Replayer(this.#marks);
   #unsent: Mark[] = [];
-  #cancelBatch: (() => void) | undefined;
-  readonly #comparisons = new Map<NodeId, () => void>();
-  #isClosed = false;
+  #isBatching = false;
+  readonly #comparisons = new Set<NodeId>();
 
   constructor(deps: ReplicaDeps, stored: readonly Mark[]) {
     this.#deps = deps;
@@ -44,7 +43,7 @@ export class Replica {
   /** Adds marks of this node. */
   write(marks: readonly Mark[]): void {
     for (const mark of this.#merge(marks)) this.#unsent.push(mark);
-    if (this.#cancelBatch === undefined) this.#send();
+    if (!this.#isBatching) this.#send();
   }
 
   /** Takes the marks of a peer. With a digest, the peer asks for those that it may lack. */
@@ -57,14 +56,8 @@ export class Replica {
     for (const peer of this.#deps.peers()) this.#compareLater(peer);
   }
 
-  close(): void {
-    this.#isClosed = true;
-    this.#cancelBatch?.();
-    for (const cancel of this.#comparisons.values()) cancel();
-  }
-
   #merge(marks: readonly Mark[]): Mark[] {
-    const added = this.#isClosed ? [] : this.#marks.add(marks);
+    const added = this.#deps.scope.signal.aborted ? [] : this.#marks.add(marks);
     if (added.length > 0) this.#deps.onAdded(added);
     return added;
   }
@@ -72,20 +65,20 @@ export class Replica {
   #send(): void {
     const marks = this.#unsent;
     this.#unsent = [];
-    this.#cancelBatch = undefined;
-    if (marks.length === 0) return;
+    this.#isBatching = marks.length > 0;
+    if (!this.#isBatching) return;
 
-    for (const peer of this.#deps.peers()) void this.#exchange(peer, { marks });
-    this.#cancelBatch = this.#deps.timers.after(BATCH_MS, () => this.#send());
+    for (const peer of this.#deps.peers()) this.#deps.scope.run(() => this.#exchange(peer, { marks }));
+    this.#deps.scope.timers.after(BATCH_MS, () => this.#send());
   }
 
   #compareLater(peer: NodeId): void {
-    if (this.#isClosed || this.#comparisons.has(peer)) return;
-    const cancel = this.#deps.timers.after(COMPARE_AFTER_MS, () => {
+    if (this.#comparisons.has(peer)) return;
+    this.#comparisons.add(peer);
+    this.#deps.scope.timers.after(COMPARE_AFTER_MS, async () => {
       this.#comparisons.delete(peer);
-      if (this.#deps.peers().includes(peer)) void this.#exchange(peer, { marks: [], digest: this.#marks.digest });
+      if (this.#deps.peers().includes(peer)) await this.#exchange(peer, { marks: [], digest: this.#marks.digest });
     });
-    this.#comparisons.set(peer, cancel);
   }
 
   /** The channel loses a message only with a change of the view, after which the peer compares too. */

@@ -1,4 +1,5 @@
-// In-memory buffer of this node's recent events, with subscriptions to new ones.
+// In-memory buffer of this node's recent events, with subscriptions to new ones. The exception of a listener ends the
+// node, so code that only observes attaches through node/observers.ts instead.
 
 import type { ClusterEvent } from "../../services/messages.ts";
 

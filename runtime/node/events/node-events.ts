@@ -1,20 +1,20 @@
-// Redacts a node's events, and sends them to its log, its history and its subscribers.
+// Redacts a node's events, and sends them to its observers and listeners.
 
 import type { EventCode } from "../../kernel/event-codes.ts";
 import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
+import { nodeName } from "../../model/values/wording.ts";
 import { epochMs } from "../../os/clock.ts";
-import type { Log } from "../../os/log.ts";
+import { redactOrWithhold } from "../../os/log.ts";
 import type { OwnEvent } from "../../services/messages.ts";
-import type { EventHistory } from "./event-history.ts";
+import type { Observers } from "../observers.ts";
 import type { EventLog } from "./event-log.ts";
 
 /** Notes of the network thread that occur in every healthy cluster. */
 const ORDINARY_NOTES: ReadonlySet<string> = new Set(["peer-heard", "peer-left", "peer-restarted", "replayed", "woke"]);
 
 export interface NodeEventsDeps {
-  readonly log: Log;
-  readonly history: Pick<EventHistory, "add" | "find">;
+  readonly observers: Observers;
   readonly redact: (text: string) => string;
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
 }
@@ -36,18 +36,15 @@ export class NodeEvents {
   }
 
   add(raw: OwnEvent): void {
-    const text = this.#deps.redact(raw.kind === "note" ? this.#withNames(raw.text) : raw.text);
+    const text = redactOrWithhold(raw.kind === "note" ? this.#withNames(raw.text) : raw.text, this.#deps.redact);
     // Clients and peers reject a longer one. It is cut after the redaction, which must see each secret whole.
     const event = { ...raw, text: text.slice(0, MESSAGE_LIMITS.textCharacters) };
-    const level = event.severity === "warning" ? "warn" : event.severity;
-    const { epochMs: _at, text: _text, severity: _severity, resources: _all, node: about, ...fields } = event;
-    this.#deps.log.write(level, event.text, { ...fields, about });
+    this.#deps.observers.notify((listener) => listener.event?.(event));
     this.#recent.add(event);
-    this.#deps.history.add(event);
   }
 
   nameOf(id: NodeId): string {
-    return this.#deps.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
+    return nodeName(this.#deps.nodes, id);
   }
 
   /** The kernel refers to nodes by id, operators by name. */

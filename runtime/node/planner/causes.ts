@@ -1,8 +1,10 @@
 // Emits events that explain why resources were stopped, restarted or moved.
 // Explaining costs more than planning, so it runs a moment later, when the plan's first actions are under way.
 
-import type { DisturbingPlan, OwnEvent } from "../../services/messages.ts";
-import type { Planner } from "./planner.ts";
+import type { DisturbingPlan } from "../../services/messages.ts";
+import type { UntimedEvent } from "../../services/node-events.ts";
+import type { Disturbance } from "../../services/scheduler/mod.ts";
+import type { ObserverScope } from "../observers.ts";
 
 const DELAY_MS = 1_000;
 /** If plans come faster than they are explained, the oldest are skipped. */
@@ -11,9 +13,9 @@ const MAX_WAITING = 10;
 const KEPT_PLANS = 5;
 
 export interface PlanCausesDeps {
-  readonly planner: Pick<Planner, "explain">;
-  readonly emit: (event: OwnEvent) => void;
-  readonly onBug: (error: unknown) => void;
+  readonly timers: ObserverScope["timers"];
+  readonly explain: (plan: DisturbingPlan) => Promise<readonly Disturbance[]>;
+  readonly emit: (event: UntimedEvent & { readonly epochMs: number }) => void;
 }
 
 export class PlanCauses {
@@ -21,7 +23,7 @@ export class PlanCauses {
   #waiting: DisturbingPlan[] = [];
   #latest: readonly DisturbingPlan[] = [];
   #explained: { readonly epochMs: number; readonly texts: readonly string[] } = { epochMs: 0, texts: [] };
-  #timer: NodeJS.Timeout | undefined;
+  #isScheduled = false;
 
   constructor(deps: PlanCausesDeps) {
     this.#deps = deps;
@@ -38,27 +40,23 @@ export class PlanCauses {
     this.#wait();
   }
 
-  stop(): void {
-    clearTimeout(this.#timer);
-    this.#waiting = [];
-  }
-
   #wait(): void {
-    this.#timer ??= setTimeout(() => this.#next().catch(this.#deps.onBug), DELAY_MS).unref();
+    if (!this.#isScheduled) this.#deps.timers.after(DELAY_MS, () => this.#explainNext());
+    this.#isScheduled = true;
   }
 
-  async #next(): Promise<void> {
-    const { planner, emit } = this.#deps;
+  async #explainNext(): Promise<void> {
+    const { explain, emit } = this.#deps;
     const plan = this.#waiting.shift();
     if (plan === undefined) return;
-    const { cib, epochMs } = plan;
-    const disturbances = await planner.explain(cib, Math.floor(epochMs / 1000));
+    const { epochMs } = plan;
+    const disturbances = await explain(plan);
     // A plan that replaces the one before it has mostly the same reasons.
     const known = epochMs - this.#explained.epochMs < DELAY_MS ? this.#explained.texts : [];
     this.#explained = { epochMs, texts: disturbances.map(({ text }) => text) };
     for (const disturbance of disturbances.filter(({ text }) => !known.includes(text)))
       emit({ ...disturbance, epochMs, kind: "transition", code: "because", severity: "info" });
-    this.#timer = undefined;
+    this.#isScheduled = false;
     if (this.#waiting.length > 0) this.#wait();
   }
 }

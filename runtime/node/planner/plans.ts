@@ -1,18 +1,11 @@
 // Calls the scheduler with this machine's hash, time zone and clock. Both threads plan through this module.
 
-import type { Element } from "../../kernel/cib/element.ts";
 import { nowMs } from "../../os/clock.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { releaseVersion } from "../../os/version.ts";
 import type { Scheduler } from "../../services/controller/effects.ts";
-import {
-  type Disturbance,
-  disturbances,
-  type Placement,
-  type ScheduleOptions,
-  schedule,
-} from "../../services/scheduler/mod.ts";
+import { type ScheduleOptions, schedule } from "../../services/scheduler/mod.ts";
 
 /**
  * Equal in both threads, unless another build was installed between their starts: built files are named by their
@@ -29,12 +22,3 @@ export const timedSchedule: Scheduler = (cib, options) => {
   const plan = schedule(cib, options);
   return { ...plan, tookMs: nowMs() - beganMs };
 };
-
-/** Plans again with explanations. */
-export function reasonsOf(cib: Element, nowEpochSeconds: number): readonly Disturbance[] {
-  return disturbances(schedule(cib, { ...optionsAt(nowEpochSeconds), explain: true }));
-}
-
-export function placementsAt(cib: Element, nowEpochSeconds: number): readonly Placement[] {
-  return schedule(cib, { ...optionsAt(nowEpochSeconds), explain: true }).placements;
-}

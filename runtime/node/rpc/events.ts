@@ -10,14 +10,18 @@ const MAX_SEARCHES = 4;
 /** Each member records a view change itself. Equal events within this time count as one. */
 const DUPLICATE_WINDOW_MS = 2_000;
 
-export function serveEvents(rpc: PeerRpc, find: (query: EventQuery) => Promise<readonly ClusterEvent[]>): void {
+/** Resolves with undefined while the history is disabled. This node then counts as silent. */
+export type EventSearch = (query: EventQuery) => Promise<readonly ClusterEvent[] | undefined>;
+
+export function serveEvents(rpc: PeerRpc, find: EventSearch): void {
+  const search = (query: EventQuery) => find(query).then((events) => events && { events: events.map(packed) });
   let searches = 0;
   rpc.serve("events", async ({ question }, from) => {
-    if (from === rpc.self) return { events: (await find(question)).map(packed) };
+    if (from === rpc.self) return await search(question);
     if (searches >= MAX_SEARCHES) return undefined;
     searches += 1;
     try {
-      return { events: (await find(question)).map(packed) };
+      return await search(question);
     } finally {
       searches -= 1;
     }

@@ -53,9 +53,11 @@ export class PeerRpc {
     return [...new Set([this.self, ...this.#options.members().map(({ id }) => id)])].sort((a, b) => a - b);
   }
 
-  serve<Method extends RpcMethod>(method: Method, handler: Handler<Method>): void {
+  /** Returns a function that removes the handler. */
+  serve<Method extends RpcMethod>(method: Method, handler: Handler<Method>): () => void {
     const handlers: { [Name in Method]?: Handler<Name> } = this.#handlers;
     handlers[method] = handler;
+    return () => delete handlers[method];
   }
 
   /** Resolves with `undefined` on timeout. `extraMs` extends the method's timeout. */

@@ -10,12 +10,11 @@ import type { PeerAgentRequest } from "../../protocol/peer/agent-requests.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 import type { NodeReportFile } from "../../protocol/peer/node-report.ts";
 import type { PowerReading } from "../../protocol/peer/power-status.ts";
-import type { AgentRequest, DisturbingPlan, RequestOutcome } from "../../services/messages.ts";
+import type { AgentRequest, RequestOutcome } from "../../services/messages.ts";
 import type { NodeSettings } from "../config/node-settings.ts";
-import type { EventHistory } from "../events/event-history.ts";
 import type { NetworkLink } from "../network/worker-link.ts";
 import { serveBundles } from "./bundles.ts";
-import { serveEvents } from "./events.ts";
+import { type EventSearch, serveEvents } from "./events.ts";
 import { serveHealthCheck } from "./health-check.ts";
 import { serveLinks } from "./links.ts";
 import { serveOutput } from "./output.ts";
@@ -28,15 +27,14 @@ export interface RpcServiceDeps {
   readonly nodeName: string;
   readonly plugins: PluginHost;
   readonly network: Pick<NetworkLink, "report">;
-  readonly history: Pick<EventHistory, "find">;
+  readonly findEvents: EventSearch;
   readonly settings: Pick<NodeSettings, "runStep">;
   readonly redact: (text: string) => string;
   readonly log: Log;
   readonly version: string;
   readonly cib: () => Element;
-  readonly recentPlans: () => readonly DisturbingPlan[];
   readonly checkHealth: (cib: Element) => Promise<readonly Finding[]>;
-  readonly nodeReport: (cib: Element, plans: readonly DisturbingPlan[]) => Promise<readonly NodeReportFile[]>;
+  readonly nodeReport: (cib: Element) => Promise<readonly NodeReportFile[]>;
   readonly readPowers: () => Promise<readonly PowerReading[]>;
   readonly requestAgent: (request: AgentRequest) => Promise<RequestOutcome>;
 }
@@ -55,7 +53,7 @@ export function serveAll(rpc: PeerRpc, deps: RpcServiceDeps): void {
   }));
   serveBundles(rpc, (sha512) => plugins.trust.bundle(sha512), logError);
   serveTrials(rpc, async (trial) => plugins.trust.prove(trial));
-  serveEvents(rpc, (query) => deps.history.find(query, deps.redact));
+  serveEvents(rpc, deps.findEvents);
   serveHealthCheck(rpc, deps.version, () => deps.checkHealth(cib()));
   serveLinks(rpc, () => deps.network.report());
   serveOutput(rpc, deps);
@@ -64,7 +62,7 @@ export function serveAll(rpc: PeerRpc, deps: RpcServiceDeps): void {
   // A report is expensive, so concurrent requests share one.
   let report: Promise<readonly NodeReportFile[]> | undefined;
   rpc.serve("account", async () => {
-    report ??= deps.nodeReport(cib(), deps.recentPlans()).finally(() => {
+    report ??= deps.nodeReport(cib()).finally(() => {
       report = undefined;
     });
     return { files: await report };

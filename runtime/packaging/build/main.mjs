@@ -165,7 +165,7 @@ else {
     systole: join(ROOT, "runtime/cli/main.ts"),
     pulse: join(ROOT, "runtime/node/network/worker.ts"),
     planner: join(ROOT, "runtime/node/planner/worker.ts"),
-    assessor: join(ROOT, "runtime/api/readiness/worker.ts"),
+    observers: join(ROOT, "runtime/api/observers/worker.ts"),
     spawner: join(ROOT, "runtime/os/programs/spawner/main.ts"),
     "file-helper": join(ROOT, "runtime/os/files/helper-main.ts"),
     "real-service": join(ROOT, "runtime/cli/real-service/main.ts"),

@@ -20,6 +20,7 @@ import { isBookkeeping } from "../../model/records/resource-report.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { FenceRecord } from "../fencer/types.ts";
+import type { OutageQuery, OutagesFound } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
 import type { OperationResult } from "../operation.ts";
 import { attributeChanges } from "./attribute-changes.ts";
@@ -57,6 +58,7 @@ export interface AlertsConfig {
   readonly cluster?: string;
   readonly timeZoneOffsetMinutes: ZoneOffset;
   readonly nextCallId: () => number;
+  readonly nextSequence: () => number;
   /** True if the local controller has no transition in progress. */
   readonly isIdle: () => boolean;
 }
@@ -70,11 +72,13 @@ export type AlertsInput =
   /** A local operation has finished. The same result may be repeated. */
   | { readonly type: "operation-result"; readonly result: OperationResult }
   | { readonly type: "risk"; readonly change: RiskChange }
+  | OutagesFound
   | PluginOutcome<"alert">
   | { readonly type: "wall-clock"; readonly epochMs: number };
 
 export type AlertsEffect =
   | PluginCall<"alert">
+  | OutageQuery
   | PluginAbort<"alert">
   | { readonly type: "event"; readonly event: UntimedEvent };
 
@@ -98,7 +102,6 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   readonly #announced = new Map<NodeId, Incarnation>();
   /** Of this node, and of each remote node that it owns. */
   readonly #lastResults = new Map<OperationResult["node"], Pick<OperationResult, "incarnation" | "callId">>();
-  #sequence = 0;
   #epochOffsetMs = 0;
   #effects: AlertsEffect[] = [];
 
@@ -144,6 +147,10 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
         break;
       case "operation-result":
         this.#onResult(input.result, nowMs);
+        break;
+      case "outages":
+        this.#outages.endCheck(input, nowMs);
+        this.#announceOutages(nowMs);
         break;
       case "risk":
         this.#announceRisk(input.change, nowMs);
@@ -216,13 +223,10 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       this.#outages.reset();
       return;
     }
-    const { isIdle, timeZoneOffsetMinutes: zoneMinutes } = this.#config;
-    const epochMs = nowMs + this.#epochOffsetMs;
-    const outages = this.#outages.due(
-      { cib, standing: quorumState, isIdle: this.#isCoordinator && isIdle(), epochMs, zoneMinutes },
-      nowMs,
-    );
-    for (const event of outageAlerts(outages, this.#sender)) this.#emit(event, nowMs, true);
+
+    if (this.#outages.beginCheck(cib, this.#isCoordinator && this.#config.isIdle(), nowMs))
+      this.#effects.push({ type: "find-outages", cib, standing: quorumState, epochMs: nowMs + this.#epochOffsetMs });
+    for (const event of outageAlerts(this.#outages.due(nowMs), this.#sender)) this.#emit(event, nowMs, true);
   }
 
   #onResult(result: OperationResult, nowMs: number): void {
@@ -343,14 +347,14 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     );
     if (wanted.length === 0) return;
 
-    this.#sequence += 1;
+    const sequence = this.#config.nextSequence();
     const epochMs = Math.max(0, Math.round(nowMs + this.#epochOffsetMs));
     const cluster = this.#clusterName(nowMs);
     for (const sink of wanted) {
       const { id, recipient, timestampFormat } = sink;
       const alert: Alert = {
-        deliveryId: `${this.#config.runId}-${this.#sequence}-${id}`,
-        sequence: this.#sequence,
+        deliveryId: `${this.#config.runId}-${sequence}-${id}`,
+        sequence,
         epochMs,
         timestamp: formatTimestamp(timestampFormat, epochMs, this.#config.timeZoneOffsetMinutes),
         ...given({ cluster }),

@@ -4,8 +4,8 @@ import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { nodeAttributes } from "../../model/cib/node-attributes.ts";
+import { nodeState } from "../../model/cib/status-section.ts";
 import { compareText } from "../../model/values/text.ts";
-import { nodeState } from "../attributes/edits.ts";
 
 /** A null value means removed. */
 export interface AttributeChange {

@@ -7,11 +7,11 @@ import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { nodeAttributes } from "../../model/cib/node-attributes.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import { nodeState } from "../../model/cib/status-section.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import { REPORT_PREFIX, readReport } from "../../model/records/resource-report.ts";
 import { readHistory } from "../../model/status/history.ts";
 import { isReporting } from "../../model/status/reports.ts";
-import { nodeState } from "../attributes/edits.ts";
 import { OWNER, remoteStates } from "../remote/node-state.ts";
 
 /**

@@ -16,11 +16,14 @@ import { configurationAt } from "../../model/cib/configuration.ts";
 import { lastWritten } from "../../model/cib/moment.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import { nodeState } from "../../model/cib/status-section.ts";
 import { followersOfClone } from "../../model/dependencies.ts";
+import { historiesOf } from "../../model/history/entries.ts";
 import { isAddressAgent } from "../../model/preflight/suppliers.ts";
 import { REPORT_PREFIX, readReport } from "../../model/records/resource-report.ts";
 import { Configured } from "../../model/status/configured.ts";
 import { runToCompletion } from "../../model/steps.ts";
+import { transientPairs } from "../attributes/edits.ts";
 import type { FenceRecord } from "../fencer/types.ts";
 import type { ClusterEvent } from "../messages.ts";
 import type { OperationResult } from "../operation.ts";
@@ -171,6 +174,32 @@ export class Witness {
     const dropped = this.#isSpeaker ? record.failedServices.filter((id) => !isWanted(this.#configured, id)) : [];
     const times = { earliestEpochMs: epochMs, epochMs };
     return [...found, ...dropped.map((id): Mark => ({ kind: "disabled", resource: id, ...times }))];
+  }
+
+  /**
+   * Catches up from this node's histories, after it has witnessed nothing since `sinceEpochMs`. An instance with an
+   * operation in that gap may have been down for all of it, or not at all.
+   */
+  resume(sinceEpochMs: number, epochMs: number): Mark[] {
+    const { self, name: node, record } = this.#config;
+    const { cib } = this.#state;
+    const ofReports = transientPairs(cib, `${self}`).flatMap(({ attributes: { name = "", value = null } }) =>
+      this.attribute(name, value, epochMs),
+    );
+
+    const ofHistories = historiesOf(nodeState(cib, `${self}`)).flatMap((history) => {
+      const sighting = recordedSighting(history, node, epochMs);
+      if (sighting === undefined || remoteNodes(cib).has(sighting.resource)) return [];
+      const instance = this.#instance(sighting, record.serves(sighting.resource, node));
+
+      const text = `${sighting.resource} had operations on ${node} while the availability record was disabled there`;
+      const cause = { cause: "blocked", text, earliestEpochMs: sinceEpochMs } as const;
+      const isInDoubt = instance.serves && history.children.some((entry) => latestEndEpochMs(entry) >= sinceEpochMs);
+      const doubt = isInDoubt ? [this.#down(instance, epochMs, cause)] : [];
+      const isKnownFailure = sighting.failure !== undefined && !instance.serves;
+      return isKnownFailure ? doubt : [...doubt, ...this.#see(sighting, instance)];
+    });
+    return [...ofReports, ...ofHistories].map((mark) => ({ ...mark, earliestEpochMs: sinceEpochMs }));
   }
 
   get #configured(): Configured {
@@ -343,4 +372,9 @@ export class Witness {
     instance.serves = false;
     return { kind: "down", ...this.#about(instance), epochMs, ...cause };
   }
+}
+
+/** The history has the start of an operation in whole seconds. */
+function latestEndEpochMs({ attributes }: Element): number {
+  return 1_000 * (Number(attributes["last-rc-change"] ?? 0) + 1) + Number(attributes["exec-time"] ?? 0);
 }

@@ -7,10 +7,11 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
 import { groupBy } from "../../../kernel/objects.ts";
 import { isWanted } from "../../../model/availability/wanted.ts";
+import { nodeState } from "../../../model/cib/status-section.ts";
 import type { RecoveryCode } from "../../../model/incidents/types.ts";
 import { Configured } from "../../../model/status/configured.ts";
 import { runToCompletion } from "../../../model/steps.ts";
-import { nodeState } from "../../attributes/edits.ts";
+import { abridged } from "../../../model/values/wording.ts";
 import type { UntimedEvent } from "../../node-events.ts";
 import type { OperationResult } from "../../operation.ts";
 import { type ControllerContext, configurationOf, type ExecutorNode, executorNodes, nodeName } from "../effects.ts";
@@ -108,7 +109,7 @@ export class RecoveryLog {
     if (!this.#isRecovering) return;
     this.#isRecovering = false;
     const down = [...this.#down.keys()];
-    const text = `The cluster has finished reacting${down.length === 0 ? "" : `. Still down: ${formatNames(down)}`}`;
+    const text = `The cluster has finished reacting${down.length === 0 ? "" : `. Still down: ${abridged(down, NAMES_IN_TEXT)}`}`;
     context.report({
       ...recoveryEvent("recovery-ended", down, text),
       severity: down.length === 0 ? "info" : "warning",
@@ -144,7 +145,8 @@ export class RecoveryLog {
     const end = (code: RecoveryCode, text: string, applies: (resource: string, role: number) => boolean): void => {
       const resources = [...this.#down].filter(([id, role]) => applies(id, role)).map(([id]) => id);
       for (const resource of resources) this.#down.delete(resource);
-      if (resources.length > 0) context.report(recoveryEvent(code, resources, `${text}: ${formatNames(resources)}`));
+      if (resources.length > 0)
+        context.report(recoveryEvent(code, resources, `${text}: ${abridged(resources, NAMES_IN_TEXT)}`));
     };
     end("resources-found", "Found running", (id, role) => roleOf(context.writer.working, nodes, id) >= role);
     end("resources-disabled", "Disabled or deleted while down", (id) => isUnwanted(id, context));
@@ -177,7 +179,7 @@ function isUnwanted(resource: string, context: ControllerContext): boolean {
 function downEvent(resources: readonly string[], role: number): UntimedEvent {
   const [code, what] =
     role === PROMOTED ? (["promoted-down", "promoted"] as const) : (["resources-down", "working"] as const);
-  const text = `${formatNames(resources)} ${resources.length === 1 ? "has" : "have"} no ${what} instance`;
+  const text = `${abridged(resources, NAMES_IN_TEXT)} ${resources.length === 1 ? "has" : "have"} no ${what} instance`;
   return { ...recoveryEvent(code, resources, text), severity: "warning" };
 }
 
@@ -185,9 +187,4 @@ function recoveryEvent(code: RecoveryCode, resources: readonly string[], text: s
   const [resource] = resources;
   const about = resource === undefined ? {} : resources.length === 1 ? { resource } : { resources };
   return { kind: "recovery", code, text, severity: "info", ...about };
-}
-
-function formatNames(resources: readonly string[]): string {
-  const more = resources.length - NAMES_IN_TEXT;
-  return `${resources.slice(0, NAMES_IN_TEXT).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
 }

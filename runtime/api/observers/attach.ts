@@ -1,0 +1,94 @@
+// Attaches the observers of a node's host, and gives the rest of the node their answers: each with what stands in for
+// it while its observer is disabled. See docs/internals/observers.md.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { recordSince } from "../../model/availability/totals.ts";
+import { NOT_ASSESSED } from "../../model/status/readiness.ts";
+import { Recorder } from "../../node/availability/recorder.ts";
+import { EventHistory } from "../../node/events/event-history.ts";
+import type { EventLog } from "../../node/events/event-log.ts";
+import type { ObserverScope, Observers } from "../../node/observers.ts";
+import { PlanCauses } from "../../node/planner/causes.ts";
+import { epochMs } from "../../os/clock.ts";
+import { orThrow } from "../../os/errors.ts";
+import type { Log } from "../../os/log.ts";
+import type { ApiResult } from "../../protocol/control/schema.ts";
+import type { EventQuery } from "../../protocol/peer/events.ts";
+import type { OwnEvent } from "../../services/messages.ts";
+import { ReadinessService, type ReadinessServiceDeps } from "../readiness/service.ts";
+import { observePreflights, type PreflightObserverDeps } from "./preflights.ts";
+
+interface ReportingDeps extends PreflightObserverDeps, ReadinessServiceDeps {
+  readonly observers: Observers;
+  readonly log: Log;
+  /** The clients of the control API listen here. */
+  readonly subscribers: EventLog;
+}
+
+export type Reporting = Awaited<ReturnType<typeof attachObservers>>;
+
+/** Call before the host starts. */
+export async function attachObservers(deps: ReportingDeps) {
+  const { observers, config, log, subscribers, secrets } = deps;
+
+  observers.attach("log", (scope) => scope.listen({ event: (event) => logEvent(log, event) }));
+  observers.attach("subscribers", (scope) => scope.listen({ event: (event) => subscribers.add(event) }));
+  observers.attach("outages", (scope) => observeOutages(scope, deps));
+  const history = observers.attach("history", (scope) => observeHistory(scope, config.stateDirectory));
+  const explanations = observers.attach("explanations", (scope) => observePlans(scope, deps));
+  const preflights = observers.attach("preflights", (scope) => observePreflights(scope, deps));
+  const readiness = observers.attach("readiness", (scope) => new ReadinessService(scope, deps));
+
+  const recorder = new Recorder({ ...deps, lastEventEpochMs: history.run((events) => events.inheritedEpochMs) ?? 0 });
+  const availability = observers.attach("availability", (scope) => recorder.open(scope));
+  await availability.ask((opened) => opened).catch(() => undefined);
+
+  return {
+    availability: (sinceEpochMs: number) =>
+      availability.ask(async (opened) => recordSince((await opened).read(), sinceEpochMs)),
+    readiness: () => readiness.run(({ current }) => current) ?? NOT_ASSESSED,
+    devicesRead: () => readiness.run((service) => service.devicesRead()),
+    preflightAgeMs: () => preflights.run(({ ageMs }) => ageMs()) ?? 0,
+    refreshPreflights: () => preflights.ask(({ refresh }) => refresh()).catch(() => undefined),
+    why: (resource: string, cib: Element) => explanations.ask(({ why }) => why(resource, cib)),
+    recentPlans: () => explanations.run(({ causes }) => causes.latest) ?? [],
+    findEvents: (query: EventQuery) =>
+      history.ask((events) => events.find(query, (text) => secrets.redact(text))).catch(() => undefined),
+  };
+}
+
+function logEvent(log: Log, event: OwnEvent): void {
+  const { epochMs: _at, text, severity, resources: _all, node: about, ...fields } = event;
+  log.write(severity === "warning" ? "warn" : severity, text, { ...fields, about });
+}
+
+function observeHistory(scope: ObserverScope, directory: string): EventHistory {
+  const history = new EventHistory(directory);
+  scope.onClose(() => history.close());
+  scope.listen({ event: (event) => history.add(event) });
+  return history;
+}
+
+function observeOutages(scope: ObserverScope, { host, jobs }: ReportingDeps): void {
+  scope.listen({
+    async outagesWanted({ cib, ...query }) {
+      const outages = await jobs.run({ name: "outages", params: [query] }, cib, scope.signal);
+      host.announce({ type: "outages", cib, outages });
+    },
+  });
+}
+
+function observePlans(scope: ObserverScope, { host, jobs }: ReportingDeps) {
+  const causes = new PlanCauses({
+    timers: scope.timers,
+    explain: (plan) => jobs.run({ name: "causes", params: [plan.epochMs] }, plan.cib, scope.signal),
+    emit: (event) => host.emit(event),
+  });
+  scope.listen({ planned: (plan) => causes.add(plan) });
+
+  const why = async (resource: string, cib: Element) =>
+    orThrow<ApiResult<"why">["placements"]>(
+      await jobs.run({ name: "why", params: [epochMs(), resource] }, cib, scope.signal),
+    );
+  return { causes, why };
+}

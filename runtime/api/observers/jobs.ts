@@ -1,0 +1,79 @@
+// The computations of observers that grow with the cluster. Their parameters and results can be sent to a thread.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { assess } from "../../client/what-if/assess.ts";
+import type { Snapshot } from "../../client/what-if/predict.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import type { AvailabilityRecord } from "../../model/availability/record.ts";
+import type { Steps } from "../../model/steps.ts";
+import { optionsAt } from "../../node/planner/plans.ts";
+import type { Counts } from "../../node/statistics.ts";
+import { nowMs } from "../../os/clock.ts";
+import { SLICE_MS } from "../../os/concurrency.ts";
+import { localZone } from "../../os/time-zone.ts";
+import type { StatusReport } from "../../protocol/control/schema.ts";
+import { findOutages } from "../../services/alerts/outages.ts";
+import type { OutageQuery } from "../../services/messages.ts";
+import { disturbances, type Schedule, schedule } from "../../services/scheduler/mod.ts";
+import { metricSteps } from "../metrics.ts";
+import { placementsOf } from "../placement-reasons.ts";
+
+/** No further loss is planned after this time. */
+const ASSESSMENT_BUDGET_MS = 30_000;
+
+/** A thread has its own copy. */
+type WithoutCib<Whole> = Omit<Whole, "cib">;
+
+const JOBS = {
+  readiness(cib: Element, report: WithoutCib<Snapshot["report"]>, rest: Omit<Snapshot, "report">) {
+    const untilMs = nowMs() + ASSESSMENT_BUDGET_MS;
+    return assess({ ...rest, report: { ...report, cib } }, () => nowMs() < untilMs);
+  },
+  metrics: (cib: Element, report: WithoutCib<StatusReport>, counts: Counts, record: AvailabilityRecord | undefined) =>
+    metricSteps({ ...report, cib }, counts, record),
+  outages: (cib: Element, query: WithoutCib<OutageQuery>) => findOutages({ ...query, cib }, localZone),
+  causes: (cib: Element, epochMs: number) => explain(cib, epochMs, disturbances),
+  why: (cib: Element, epochMs: number, resource: string) =>
+    explain(cib, epochMs, ({ placements }) => placementsOf(resource, placements)),
+};
+
+export type JobName = keyof typeof JOBS;
+export type JobParams<Name extends JobName> =
+  Parameters<(typeof JOBS)[Name]> extends [Element, ...infer Rest] ? Rest : never;
+export type JobResult<Name extends JobName> =
+  ReturnType<(typeof JOBS)[Name]> extends Steps<infer Result> ? Result : never;
+
+export interface Job<Name extends JobName = JobName> {
+  readonly name: Name;
+  readonly params: JobParams<Name>;
+}
+
+function* explain<Result>(cib: Element, epochMs: number, read: (plan: Schedule) => Result): Steps<Result> {
+  const plan = schedule(cib, { ...optionsAt(Math.floor(epochMs / 1_000)), explain: true });
+  yield;
+  return read(plan);
+}
+
+/** Shared by all jobs of this thread. */
+let restUntilMs = 0;
+
+/** Runs in time slices. All jobs together take at most `cpuShare` of this thread's time. */
+export async function runJob<Name extends JobName>(
+  { name, params }: Job<Name>,
+  cib: Element,
+  { signal, cpuShare }: { readonly signal: AbortSignal; readonly cpuShare: number },
+): Promise<JobResult<Name>> {
+  const jobs: { [Key in JobName]: (cib: Element, ...params: JobParams<Key>) => Steps<JobResult<Key>> } = JOBS;
+  const steps = jobs[name](cib, ...params);
+
+  for (;;) {
+    do await sleep(Math.max(0, restUntilMs - nowMs()), undefined, { signal });
+    while (nowMs() < restUntilMs);
+
+    const beganMs = nowMs();
+    let step = steps.next();
+    while (!step.done && nowMs() - beganMs < SLICE_MS) step = steps.next();
+    restUntilMs = beganMs + (nowMs() - beganMs) / cpuShare;
+    if (step.done) return step.value;
+  }
+}

@@ -1,0 +1,53 @@
+// Observes whether resources could start on this node, and on the remote nodes that it owns.
+
+import { PREFLIGHT_ATTRIBUTE } from "../../model/records/preflight.ts";
+import type { NodeConfig } from "../../node/config/config.ts";
+import type { NodeHost } from "../../node/node-host.ts";
+import type { ObserverScope } from "../../node/observers.ts";
+import { type PreflightDeps, Preflights } from "../../node/preflights.ts";
+import { watchPrimaryReports } from "../../node/primary-reports.ts";
+import { type CheckedNode, openPreflights } from "../../node/remote/preflights.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import type { NodeMachine } from "../../services/node.ts";
+
+export interface PreflightObserverDeps extends Pick<PreflightDeps, "plugins" | "secrets"> {
+  readonly config: NodeConfig;
+  readonly host: NodeHost;
+  readonly machine: NodeMachine;
+  readonly attachedNodes: () => readonly CheckedNode[];
+}
+
+export function observePreflights(scope: ObserverScope, deps: PreflightObserverDeps) {
+  const { host, config, attachedNodes } = deps;
+  // Results that nobody renews must not stay in the CIB.
+  scope.onClose(() => {
+    if (host.standing !== undefined) host.attribute(PREFLIGHT_ATTRIBUTE, null);
+    for (const node of attachedNodes()) node.setAttribute(PREFLIGHT_ATTRIBUTE, null);
+  });
+
+  const scoped = { ...deps, self: config.self, moment: momentNow, timers: scope.timers, onError: scope.fail };
+  const local = new Preflights(scoped);
+  const remote = new Map<CheckedNode, Preflights | undefined>();
+  const all = (): Preflights[] => [local, ...remote.values()].filter((preflights) => preflights !== undefined);
+  scope.onClose(() => all().map((preflights) => preflights.close()));
+
+  scope.listen({
+    changed() {
+      const attached = new Set(attachedNodes());
+      for (const [node, preflights] of remote) {
+        if (attached.has(node)) continue;
+        preflights?.close();
+        remote.delete(node);
+      }
+      for (const node of attached) if (!remote.has(node)) remote.set(node, openPreflights(node, scoped));
+      for (const preflights of all()) preflights.changed();
+    },
+  });
+
+  const refreshReports = watchPrimaryReports(scope, scoped);
+  return {
+    ageMs: () => Math.max(...all().map(({ ageMs }) => ageMs)),
+    /** Renews the inputs of the readiness assessment that age. */
+    refresh: () => Promise.all([refreshReports(), ...all().map((preflights) => preflights.refresh())]),
+  };
+}

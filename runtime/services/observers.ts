@@ -1,0 +1,88 @@
+// Attaches the observers that run within a step of the node machine: the alerts and the recovery log. The machine gets
+// them from its host, which chooses the fault boundary. See docs/internals/observers.md.
+
+import { assert } from "../kernel/assert.ts";
+import { Alerts, type AlertsConfig, type AlertsEffect, type AlertsInput } from "./alerts/alerts.ts";
+import { RecoveryLog } from "./controller/status/recovery-log.ts";
+
+/** The only way to an observer. */
+export interface Guarded<Observer> {
+  /** Undefined if the observer is disabled, or this call has disabled it. */
+  run<Result>(use: (observer: Observer) => Result): Result | undefined;
+}
+
+export interface Boundary {
+  /** Calls `start` now, and again at each restart. */
+  attach<Observer>(name: string, start: () => Observer): Guarded<Observer>;
+}
+
+/** For simulations, in which every exception must fail the run. */
+const NO_BOUNDARY: Boundary = {
+  attach(_, start) {
+    const observer = start();
+    return { run: (use) => use(observer) };
+  },
+};
+
+export interface MachineObservers {
+  readonly recovery: Guarded<RecoveryLog>;
+  alerts(config: Omit<AlertsConfig, "nextSequence">): GuardedAlerts;
+}
+
+export function machineObservers(boundary = NO_BOUNDARY): MachineObservers {
+  // It outlasts a restart, or recipients would take new alerts for duplicates.
+  let sequence = 0;
+  const nextSequence = (): number => ++sequence;
+
+  return {
+    recovery: boundary.attach("recovery-log", () => new RecoveryLog()),
+    alerts: (config) => new GuardedAlerts(boundary.attach("alerts", () => new Alerts({ ...config, nextSequence }))),
+  };
+}
+
+/** The CIB comes last: without recipients, the present members are not announced again. */
+const STATE_INPUTS: readonly AlertsInput["type"][] = ["wall-clock", "standing", "cib"];
+
+/** The alerts as a component of the node. While disabled, they have no effect and no deadline, and delay no exit. */
+export class GuardedAlerts {
+  readonly #alerts: Guarded<Alerts>;
+  readonly #state = new Map<AlertsInput["type"], Parameters<Alerts["step"]>>();
+  /** The instance that knows the state. One that has restarted catches up in its first step. */
+  readonly #informed = new WeakSet<Alerts>();
+  #steppedMs: number | undefined;
+
+  constructor(alerts: Guarded<Alerts>) {
+    this.#alerts = alerts;
+  }
+
+  get busy(): boolean {
+    return this.#alerts.run(({ busy }) => busy) ?? false;
+  }
+
+  get problems(): readonly string[] {
+    return this.#alerts.run(({ problems }) => problems) ?? [];
+  }
+
+  deadlineMs(): number | undefined {
+    return this.#alerts.run((alerts) => (this.#informed.has(alerts) ? alerts.deadlineMs() : this.#steppedMs));
+  }
+
+  step(input: AlertsInput, nowMs: number): AlertsEffect[] {
+    const effects = this.#alerts.run((alerts) => {
+      const all = [...this.#catchUp(alerts), ...alerts.step(input, nowMs)];
+      // The driver would end the node for that.
+      assert(input.type !== "tick" || (alerts.deadlineMs() ?? Infinity) > nowMs, "a deadline of the alerts is stuck");
+      return all;
+    });
+
+    this.#steppedMs = nowMs;
+    if (STATE_INPUTS.includes(input.type)) this.#state.set(input.type, [input, nowMs]);
+    return effects ?? [];
+  }
+
+  #catchUp(alerts: Alerts): AlertsEffect[] {
+    if (this.#informed.has(alerts)) return [];
+    this.#informed.add(alerts);
+    return STATE_INPUTS.map((type) => this.#state.get(type)).flatMap((step) => (step ? alerts.step(...step) : []));
+  }
+}
