@@ -3,6 +3,7 @@
 
 import "./tidy/form.ts";
 import "./tidy/layers.ts";
+import "./tidy/observers.ts";
 import "./tidy/project.ts";
 import "./tidy/purity.ts";
 import "./tidy/shared-modules.ts";

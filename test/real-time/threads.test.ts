@@ -7,7 +7,12 @@ import { test } from "node:test";
 import { Worker } from "node:worker_threads";
 import { procText } from "../../runtime/os/processes/proc.ts";
 import { runCommand } from "../../runtime/os/programs/run.ts";
-import { maintainPriority, raisePriority, startUnprotected } from "../../runtime/os/scheduling-priority.ts";
+import {
+  maintainPriority,
+  raisePriority,
+  startUnprotected,
+  withOrdinaryThreads,
+} from "../../runtime/os/scheduling-priority.ts";
 import { startWorker } from "../../runtime/os/threads.ts";
 import { freshSpawner } from "../process/os/programs/spawner-fixture.ts";
 import { PRINT_SETTINGS, skip, threadPriorities } from "./scheduling.ts";
@@ -30,6 +35,15 @@ test("a worker of the node has its priority before the next tick", { skip }, (t)
   t.after(() => worker.terminate());
 
   assert.deepEqual(threadPriorities(process.pid), [10]);
+});
+
+test("the thread of the observers keeps its ordinary priority", { skip }, (t) => {
+  const worker = withOrdinaryThreads(() => new Worker("setInterval(() => {}, 1000)", { eval: true, execArgv: [] }));
+  t.after(() => worker.terminate());
+
+  maintainPriority();
+
+  assert.deepEqual(threadPriorities(process.pid).sort(), [0, 10]);
 });
 
 test("a spawn lowers no thread, and the runaway limit returns after it", { skip }, () => {

@@ -44,7 +44,7 @@ const PATIENT = [
 const KITS = /^conformance\/(?!sandbox\/)/;
 /** They need threads and plugins from the sources, not from dist/. */
 const FROM_SOURCE = [
-  "process/api/assessor-thread.test.ts",
+  "process/api/job-runner.test.ts",
   "process/node/planner/planner.test.ts",
   "process/plugin-host/host.test.ts",
 ];

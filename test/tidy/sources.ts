@@ -11,6 +11,7 @@ export const SCHEDULER = "runtime/services/scheduler/";
 interface Import {
   readonly specifier: string;
   readonly typeOnly: boolean;
+  readonly isDynamic?: true;
 }
 
 export interface Source {
@@ -44,7 +45,7 @@ function read(path: string): Source {
   }
   for (const found of parsed.module.dynamicImports) {
     const literal = /^["'`](.*)["'`]$/.exec(text.slice(found.moduleRequest.start, found.moduleRequest.end));
-    if (literal?.[1] !== undefined) imports.push({ specifier: literal[1], typeOnly: false });
+    if (literal?.[1] !== undefined) imports.push({ specifier: literal[1], typeOnly: false, isDynamic: true });
   }
   new Visitor({
     TSImportType: ({ source }) => void imports.push({ specifier: source.value, typeOnly: true }),

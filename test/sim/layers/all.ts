@@ -1,6 +1,7 @@
 // Everything as in production: kernel, services and scheduler in one machine.
 
 import { createNode } from "../../../runtime/services/node.ts";
+import { machineObservers } from "../../../runtime/services/observers.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { wantedVoters } from "../../../runtime/services/validation.ts";
 import { md5Hex } from "../../../runtime/sim/hashes.ts";
@@ -32,6 +33,7 @@ export const allLayers: Layer = {
       schedule,
       plansInBackground: () => world.dials.planAsideMs !== undefined,
       gatherMonitors: world.dials.gatherMonitors,
+      observers: machineObservers(),
       md5Hex,
       random: () => random.fraction(),
       detectionTimeoutMs: world.dials.detectionTimeoutMs,

@@ -78,7 +78,13 @@ function nodeState(id: number, operation: string, score: string): string {
 }
 
 /** The primary of `db` is on n1, and follows `address`. Its agent vetoes everything. */
-async function moveAsAnn(t: TestContext, tagged: string, score: string, options: MoveOptions) {
+async function moveAsAnn(
+  t: TestContext,
+  tagged: string,
+  score: string,
+  options: MoveOptions,
+  askAgent?: FakeNode["askAgent"],
+) {
   const node = await FakeNode.start();
   t.after(() => node.stop());
   node.cib = withTag(
@@ -94,7 +100,7 @@ async function moveAsAnn(t: TestContext, tagged: string, score: string, options:
   node.described = node.described
     .slice(0, 1)
     .map((one) => ({ ...one, name: "pair", reference: "ocf:systole:pair", verbs: ["veto"] }));
-  node.askAgent = () => ({ outcome: "refused", code: "agent-refused", reason: "it lags" });
+  node.askAgent = askAgent ?? (() => ({ outcome: "refused", code: "agent-refused", reason: "it lags" }));
 
   const configuration = { version: versionOf(node.cib), element: childNamed(node.cib, "configuration") ?? node.cib };
   const handlers: ApiHandlers = { ...node.handlers(), "cib-query": () => configuration };
@@ -114,6 +120,13 @@ test("the node asks for the vetoes that a user with a partial view cannot forese
   // The constraint would start the switchover later.
   const postponed = moveAsAnn(t, "dbs", "-INFINITY", { to: "n2", promoted: true });
   await assert.rejects(postponed, { code: "not-allowed", message: /it lags/ });
+});
+
+test("a veto that throws refuses the change", async (t) => {
+  await assert.rejects(
+    moveAsAnn(t, "address", "10", { to: "n2" }, () => assert.fail("planted")),
+    /planted/,
+  );
 });
 
 /** For a second socket of this node. */
@@ -259,4 +272,14 @@ test("a subscriber with the role of a tag gets events without secrets", async (t
     events.map(({ text }) => text),
     ["web: ******"],
   );
+});
+
+test("an access check that throws refuses the request", async (t) => {
+  const { node, session } = await sessionOfAnn(t, cibForAnn('write xpath="/cib"'));
+  const before = node.cib;
+  t.mock.method(AclGate.prototype, "appliesTo", () => assert.fail("planted"));
+
+  const change = { id: "c1", edits: [], who: "ann", why: "test" };
+  await assert.rejects(session.call("cib-change", { change }), { code: "internal-error" });
+  assert.equal(node.cib, before);
 });

@@ -5,16 +5,15 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { test } from "node:test";
 import { openMetricsServer } from "../../../runtime/api/metrics-server.ts";
-import { Statistics } from "../../../runtime/node/statistics.ts";
+import { ObserverScope } from "../../../runtime/node/observers.ts";
+import { realTimers } from "../../../runtime/os/timers.ts";
 import { freePort } from "../../free-port.ts";
 
 test("a request is served while idle connections exceed the connection limit", async (t) => {
   const port = await freePort();
-  const report = () => Promise.reject(new Error("no node"));
-  const server = openMetricsServer({
+  const server = openMetricsServer(new ObserverScope(realTimers, assert.ifError), {
     at: { address: "127.0.0.1", port },
-    report,
-    statistics: new Statistics(),
+    compute: async () => "",
     log: { write: () => {} },
   });
   const idle: Socket[] = [];
@@ -28,6 +27,5 @@ test("a request is served while idle connections exceed the connection limit", a
     await once(socket, "connect");
     if (count % 2 === 0) socket.write("GET /metr");
   }
-  // The server has requested the report, which this test does not provide.
-  assert.equal((await fetch(`http://127.0.0.1:${port}/metrics`)).status, 500);
+  assert.equal((await fetch(`http://127.0.0.1:${port}/metrics`)).status, 200);
 });

@@ -93,7 +93,7 @@ test("each fence since the start is counted once, also after the history has dro
     { ...done, state: "pending" },
   ];
   const statistics = new Statistics();
-  for (let count = 0; count < 2; count += 1) await formatMetrics({ ...REPORT, fencingHistory }, statistics);
+  for (let count = 0; count < 2; count += 1) statistics.addFences(fencingHistory, REPORT.node.startedEpochMs);
   const text = await formatMetrics(REPORT, statistics);
   const values = (name: RegExp) => series(text, name).map((line) => Number(line.split(" ")[1]));
   assert.deepEqual(values(/^systole_fences_total/), [0, 0, 0, 1, 1, 1]);

@@ -7,8 +7,10 @@ import { element } from "../../../runtime/kernel/cib/element.ts";
 import type { View } from "../../../runtime/kernel/membership/view.ts";
 import type { NetworkLink, NetworkListener } from "../../../runtime/node/network/worker-link.ts";
 import { NodeHost, type NodeHostDeps } from "../../../runtime/node/node-host.ts";
+import { Observers } from "../../../runtime/node/observers.ts";
 import { Planner } from "../../../runtime/node/planner/planner.ts";
 import type { LogLevel } from "../../../runtime/os/log.ts";
+import { realTimers } from "../../../runtime/os/timers.ts";
 import type { PluginHost } from "../../../runtime/plugin-host/types.ts";
 import { createMessageCodec } from "../../../runtime/protocol/codec-message.ts";
 import type { AgentCall } from "../../../runtime/services/calls.ts";
@@ -138,7 +140,8 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
       flush: () => {},
       reopen: () => {},
     },
-    history: { add: () => {}, find: () => Promise.resolve([]) },
+    findEvents: async () => [],
+    observers: new Observers({ timers: realTimers, log: { write: () => {} }, redact: String, onChange: () => {} }),
     ticketFile: { save: () => {}, flush: () => Promise.resolve(undefined) },
     planner: new Planner(assert.fail),
     version: "1",
@@ -157,7 +160,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
   const host = new NodeHost(parts);
   host.start();
   t.after(() => host.bug("the test is over"));
-  return { host, inputs, told, expected, lines, ends, events, kinds: () => inputs.map((input) => input.type) };
+  return { parts, host, inputs, told, expected, lines, ends, events, kinds: () => inputs.map((input) => input.type) };
 }
 
 /** Stalls this thread for that long. */
@@ -285,4 +288,20 @@ test("the death of the network thread and a missing outcome are bugs that termin
   void other.host.change(change);
   await settle();
   assert.match(other.ends[0]?.text ?? "", /a plugin host that rejects/);
+});
+
+test("an exception in deciding code ends the node, although an observer has called it", (t) => {
+  const calls = [
+    (host: NodeHost) => host.attribute("a", "1"),
+    (host: NodeHost) => host.emit({ kind: "transition", code: "because", text: "", severity: "info" }),
+  ];
+  for (const call of calls) {
+    const { host, parts, ends } = makeHost(t);
+    parts.machine.step = () => assert.fail();
+    host.events.listen({ event: () => assert.fail(), changed: () => {} });
+
+    parts.observers.attach("caller", () => call(host));
+
+    assert.deepEqual([ends.map(({ code }) => code), parts.observers.disabled], [[70], []]);
+  }
 });

@@ -62,7 +62,6 @@ function start(cluster, answer = (_id) => ({ result: "ready", paths: [] })) {
       preflights.changed();
     },
     pendingAttribute: () => undefined,
-    bug: assert.ifError,
   };
   const plugins = {
     async secretNames() {
@@ -84,6 +83,7 @@ function start(cluster, answer = (_id) => ({ result: "ready", paths: [] })) {
     host,
     plugins,
     machine: node,
+    onError: assert.ifError,
     secrets: { redact: (text) => text },
     timers: { after, nowMs: () => nowMs },
     moment: () => MOMENT,

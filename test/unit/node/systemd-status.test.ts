@@ -33,7 +33,7 @@ const quorumState = (members: number, quorate: boolean, primary = quorate): Quor
 /** Waits until the callbacks of settled promises have run. */
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
-function begin(t: TestContext, watchdogMs?: number) {
+function begin(t: TestContext, watchdogMs?: number, hasText = true) {
   t.mock.timers.enable({ apis: ["setInterval"] });
   const notified: string[] = [];
   const world = { standing: quorumState(3, true), stopping: false, events: new EventLog(), arrives: true, pulse: true };
@@ -46,7 +46,7 @@ function begin(t: TestContext, watchdogMs?: number) {
       },
     },
     host: world,
-    configuredNodes: [1, 2, 3],
+    statusText: () => (hasText ? statusLine(world, 3) : undefined),
     isNetworkResponsive: async () => world.pulse,
     givenUpMs: 4_000,
   });
@@ -89,6 +89,12 @@ test("keepalives are sent only while the network thread responds, and the watchd
   world.pulse = false;
   turn(2_000);
   assert.deepEqual(await since(), []);
+});
+
+test("without a status text, the node is still ready and feeds the watchdog", async (t) => {
+  const { since, turn } = begin(t, 60_000, false);
+  turn(5_000);
+  assert.deepEqual(await since(), ["READY=1 STATUS=unknown", "WATCHDOG=1"]);
 });
 
 test("a longer watchdog timeout is kept", async (t) => {

@@ -8,6 +8,8 @@ import type { Departure, DepartureCause, NodeId, View } from "../../../runtime/k
 import type { ChangeOutcome } from "../../../runtime/kernel/messages.ts";
 import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import { afterReboot } from "../../../runtime/model/records/ticket-record.ts";
+import { runToCompletion } from "../../../runtime/model/steps.ts";
+import { findOutages } from "../../../runtime/services/alerts/outages.ts";
 import type {
   AgentCall,
   AgentOutcome,
@@ -19,6 +21,7 @@ import type {
 } from "../../../runtime/services/calls.ts";
 import type { ClusterEvent, NodeEffect, NodeInput, RequestOutcome } from "../../../runtime/services/messages.ts";
 import { createNode, type NodeMachine } from "../../../runtime/services/node.ts";
+import { machineObservers } from "../../../runtime/services/observers.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import type { TicketSnapshot } from "../../../runtime/services/tickets/snapshot.ts";
 import { type EventPattern, hasFields } from "../../events.ts";
@@ -106,6 +109,7 @@ export class Cluster implements PluginWorld {
           return schedule(cib, options);
         },
         plansInBackground: () => this.planMs !== undefined,
+        observers: machineObservers(),
         md5Hex,
         random: () => 0.5,
         detectionTimeoutMs: 1_000,
@@ -273,6 +277,9 @@ export class Cluster implements PluginWorld {
         break;
       case "save-tickets":
         this.#tickets.set(node.id, effect.snapshot);
+        break;
+      case "find-outages":
+        back(0, { type: "outages", cib: effect.cib, outages: runToCompletion(findOutages(effect)) });
         break;
       case "plan": {
         const plan = schedule(effect.cib, { nowEpochSeconds: effect.nowEpochSeconds, md5Hex });

@@ -15,7 +15,7 @@ import { Copy, copySteps } from "../../../../runtime/node/planner/copy.ts";
 import { sha256Hex } from "../../../../runtime/node/planner/digests.ts";
 import { Housekeeping } from "../../../../runtime/node/planner/housekeeping.ts";
 import { Planner, REPLY_TIMEOUT_MS, RESTART_DELAY_MS } from "../../../../runtime/node/planner/planner.ts";
-import { BUILD, optionsAt, reasonsOf } from "../../../../runtime/node/planner/plans.ts";
+import { BUILD, optionsAt } from "../../../../runtime/node/planner/plans.ts";
 import { startWorker } from "../../../../runtime/os/threads.ts";
 import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
 import { scaleCib } from "../../../bench/scale-cib.ts";
@@ -52,7 +52,7 @@ test("what two versions share is not sent", () => {
   assert.deepEqual([...copySteps(LARGE, withAttributes(LARGE, { epoch: "9" }))].slice(1), [0, 1, null]);
 });
 
-test("the thread makes the same plans and finds the same reasons, also after a change and after idling", async (t) => {
+test("the thread makes the same plans, also after a change and after idling", async (t) => {
   // The reply timeout assumes real-time priority. Without it, the nodes of other tests can starve this thread.
   t.mock.timers.enable({ apis: ["setTimeout"] });
   let starts = 0;
@@ -74,7 +74,7 @@ test("the thread makes the same plans and finds the same reasons, also after a c
   const [first, second] = await Promise.all([isSame(LARGE), isSame(changed.cib)]);
   assert.ok(second > 1_000 && second !== first, "it comes in pieces");
   await planner.stopThread();
-  assert.deepEqual(await planner.explain(LARGE, NOW), reasonsOf(LARGE, NOW));
+  await isSame(LARGE);
   assert.equal(starts, 2);
 });
 
@@ -93,7 +93,7 @@ test("a thread failure is reported once, and planning continues without it", asy
 test("an unresponsive thread is terminated, and a new one is tried later", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const listens = `const { parentPort } = require("node:worker_threads");
-    parentPort.on("message", ({ type }) => type === "plan" && console.log("asked"));`;
+    parentPort.on("message", ({ request }) => request.type === "plan" && console.log("asked"));`;
   const silent = new Worker(listens, { eval: true, stdout: true, execArgv: [] });
   const planner = new Planner(
     () => {},

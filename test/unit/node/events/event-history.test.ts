@@ -8,8 +8,10 @@ import { mock, type TestContext, test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
 import { EventHistory } from "../../../../runtime/node/events/event-history.ts";
+import { ObserverScope } from "../../../../runtime/node/observers.ts";
 import { PlanCauses } from "../../../../runtime/node/planner/causes.ts";
 import { collectEvents, mergeEvents, serveEvents } from "../../../../runtime/node/rpc/events.ts";
+import { realTimers } from "../../../../runtime/os/timers.ts";
 import type { EventQuery } from "../../../../runtime/protocol/peer/events.ts";
 import type { ClusterEvent } from "../../../../runtime/services/messages.ts";
 import { rpcNetwork } from "../rpc/network.ts";
@@ -136,10 +138,11 @@ test("the reasons of a plan are emitted shortly after, with the plan's time; of 
   mock.timers.enable({ apis: ["setTimeout"] });
   t.after(() => mock.timers.reset());
   const emitted: ClusterEvent[] = [];
+  const scope = new ObserverScope(realTimers, assert.ifError);
   const causes = new PlanCauses({
-    planner: { explain: async (_, seconds) => [{ text: `because ${seconds}`, resource: "web" }] },
+    explain: async ({ epochMs }) => [{ text: `because ${epochMs / 1_000}`, resource: "web" }],
     emit: (one) => emitted.push(one),
-    onBug: assert.ifError,
+    timers: scope.timers,
   });
   for (let epochMs = 1_000; epochMs <= 12_000; epochMs += 1_000)
     causes.add({ type: "disturbing-plan", cib: element("cib"), epochMs });
@@ -158,7 +161,7 @@ test("the reasons of a plan are emitted shortly after, with the plan's time; of 
     resource: "web",
   });
   causes.add({ type: "disturbing-plan", cib: element("cib"), epochMs: 13 });
-  causes.stop();
+  await scope.close();
   mock.timers.tick(2_000);
   await new Promise(setImmediate);
   assert.equal(emitted.length, 10);

@@ -1,0 +1,110 @@
+// The fault boundary: who may import an observer, how an observer starts work, and how much the main thread loads. See
+// docs/internals/observers.md.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Visitor } from "oxc-parser";
+import { byPath, layer, type Source, sources, target } from "./sources.ts";
+
+/** Prefixes of paths below runtime/. */
+const OBSERVERS = [
+  "api/availability-metrics.ts",
+  "api/metrics",
+  "api/observers/",
+  "api/placement-reasons.ts",
+  "api/readiness/",
+  "model/availability/replay",
+  "node/availability/",
+  "node/events/event-history.ts",
+  "node/planner/causes.ts",
+  "node/preflights.ts",
+  "node/primary-reports.ts",
+  "node/remote/preflights.ts",
+  "node/statistics.ts",
+  "services/alerts/",
+  "services/availability/",
+  "services/controller/status/recovery-log.ts",
+  "services/observers.ts",
+];
+
+const DECIDING_LAYERS = ["kernel", "model", "services", "os", "plugin-host", "protocol", "node", "api", "remote"];
+
+/** They read the configuration of alerts, or format and filter within one request. */
+const ALLOWED_IMPORTS = [
+  "runtime/api/alert-test.ts imports runtime/services/alerts/sinks.ts",
+  "runtime/api/alert-test.ts imports runtime/services/alerts/timestamp.ts",
+  "runtime/api/node-api.ts imports runtime/node/events/event-history.ts",
+  "runtime/plugin-host/trust/parameter-fit.ts imports runtime/services/alerts/sinks.ts",
+];
+
+/** Without blank lines and comments. Lower it when the number falls. */
+const MAX_MAIN_THREAD_LINES = 85_300;
+
+const isObserver = (path: string): boolean => OBSERVERS.some((prefix) => path.startsWith(`runtime/${prefix}`));
+
+function loadedBy(source: Source, imports = source.imports): string[] {
+  return imports.flatMap(({ specifier, typeOnly }) => (typeOnly ? [] : (target(source, specifier) ?? [])));
+}
+
+test("deciding code imports no observer", () => {
+  const found = sources
+    .filter(({ path }) => DECIDING_LAYERS.includes(layer(path)) && !isObserver(path))
+    .flatMap((source) =>
+      loadedBy(source)
+        .filter(isObserver)
+        .map((path) => `${source.path} imports ${path}`),
+    );
+  assert.deepEqual(
+    found.filter((line) => !ALLOWED_IMPORTS.includes(line)),
+    [],
+  );
+  for (const prefix of OBSERVERS)
+    assert.ok(
+      sources.some(({ path }) => path.startsWith(`runtime/${prefix}`)),
+      prefix,
+    );
+});
+
+test("an observer has no timer, listener or floating promise outside its scope", () => {
+  // The runner of jobs outlasts every scope.
+  const scoped = sources.filter(({ path }) => isObserver(path) && !path.endsWith("/job-runner.ts"));
+  const wrong: string[] = [];
+
+  for (const { path, text, program } of scoped) {
+    const unscoped =
+      /(?<!\.)\b(setTimeout|setInterval|setImmediate|queueMicrotask)\(|realTimers|events\.listen|rpc\.serve/;
+    if (unscoped.test(text)) wrong.push(`${path}: ${unscoped.exec(text)?.[0]}`);
+
+    const declared = [...text.matchAll(/async (?:function )?(#?\w+)|(\w+) = async/g)].map(
+      (match) => match[1] ?? match[2],
+    );
+    const promising = new RegExp(
+      `(^|\\.)(${["then", "finally", "rpc.call(All)?", "jobs.run", ...declared].join("|")})$`,
+    );
+    new Visitor({
+      UnaryExpression({ operator, start, end }) {
+        if (operator === "void") wrong.push(`${path}: ${text.slice(start, end)}`);
+      },
+      ExpressionStatement({ expression }) {
+        const callee = expression.type === "CallExpression" ? text.slice(expression.start, expression.callee.end) : "";
+        if (promising.test(callee)) wrong.push(`${path}: ${callee}`);
+      },
+    }).visit(program);
+  }
+  assert.deepEqual(wrong, []);
+});
+
+test("the code that the main thread loads at its start does not grow", () => {
+  const loaded = new Set(["runtime/main.ts"]);
+  let lines = 0;
+  for (const path of loaded) {
+    const source = byPath.get(path) ?? assert.fail(path);
+    lines += source.text.split("\n").filter((line) => !/^\s*(\/\/|\/?\*|$)/.test(line)).length;
+    for (const next of loadedBy(
+      source,
+      source.imports.filter(({ isDynamic }) => !isDynamic),
+    ))
+      loaded.add(next);
+  }
+  assert.ok(lines <= MAX_MAIN_THREAD_LINES, `${lines} lines. Load what few nodes need with import().`);
+});
