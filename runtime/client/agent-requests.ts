@@ -12,7 +12,6 @@ const RESPONSE_MARGIN_MS = 10_000;
 /** A session, or a node that asks on behalf of one. */
 export interface AgentCaller {
   readonly who: string;
-  readonly hello: Pick<Connection["hello"], "featureLevel">;
   call<Method extends "plugin-describe" | "agent-request">(
     method: Method,
     params: ApiParams<Method>,

@@ -42,6 +42,7 @@ import type {
   LogSnapshot,
   QuorumState,
 } from "./messages.ts";
+import { nameOf } from "./quorum/votes.ts";
 
 export type { Kernel, KernelConfig, KernelInitial } from "./contract.ts";
 
@@ -355,6 +356,7 @@ class NodeKernel implements Kernel {
         digestOf: this.#digestOf,
         validate: this.#config.validateConfiguration,
         guard: this.#config.guard,
+        nameOf: (id) => nameOf(this.#config.quorum(this.#log.document), id),
         outlet: this.#outlet,
         recentStatus: this.#recentStatus,
         stallTimeoutMs: this.#persistTimeoutMs + Math.max(this.#persistTimeoutMs, this.#config.mainSilenceMs ?? 0),

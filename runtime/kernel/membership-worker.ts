@@ -10,6 +10,7 @@ import { Channel, type ChannelInput } from "./channel/channel.ts";
 import type { EventCode } from "./event-codes.ts";
 import { earliest, type Machine, type Tick } from "./machine.ts";
 import type { MembershipConfig, MembershipInput } from "./membership/contract.ts";
+import { aboutPeer } from "./membership/contract.ts";
 import type { Acknowledge, Datagram, Fragment, LeaseGrant, LeaseRequest } from "./membership/datagram.ts";
 import { Membership } from "./membership/membership.ts";
 import type { BackendView } from "./membership/ring.ts";
@@ -78,6 +79,7 @@ export function createMembershipWorker(config: WorkerConfig): Machine<WorkerInpu
 }
 
 class MembershipWorker implements Machine<WorkerInput, WorkerEffect> {
+  readonly #config: MembershipConfig;
   readonly #membership: Membership;
   readonly #channel: Channel;
   readonly #lease: WatchdogLease;
@@ -96,6 +98,7 @@ class MembershipWorker implements Machine<WorkerInput, WorkerEffect> {
   constructor(config: WorkerConfig) {
     this.#longestPauseMs = 2 * config.heartbeatIntervalMs;
     this.#links = config.links;
+    this.#config = config;
     this.#membership = new Membership(config);
     this.#channel = new Channel(config);
     this.#lease = new WatchdogLease({ id: config.self, incarnation: config.incarnation });
@@ -219,7 +222,12 @@ class MembershipWorker implements Machine<WorkerInput, WorkerEffect> {
           out.push(effect);
           break;
         case "broken":
-          out.push({ type: "note", code: "channel-broken", text: effect.text, node: effect.peer });
+          out.push({
+            type: "note",
+            code: "channel-broken",
+            text: aboutPeer(this.#config, effect.peer, effect.text),
+            node: effect.peer,
+          });
           this.#stepMembership({ type: "exclude", node: effect.peer }, out, nowMs);
           break;
       }

@@ -22,8 +22,6 @@ export const FEATURES = {
   /** A node records its own kept state. */
   keptState: 5,
   dropIns: 5,
-  /** The actions and vetoes of agents. */
-  agentRequests: 5,
   trialPurpose: 5,
 
   /** `tolerates` and `acceptLoss` in a change. */
@@ -32,7 +30,6 @@ export const FEATURES = {
   acls: 6,
   /** A node saves its tickets. */
   tickets: 6,
-  stopVeto: 6,
   /** `plugin-version`, and the purpose `active`. */
   pluginLifecycle: 6,
   serviceOutput: 6,

@@ -9,12 +9,13 @@ import type { Timers } from "../kernel/driver.ts";
 import type { QuorumState } from "../kernel/messages.ts";
 import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
 import type { Moment } from "../model/cib/moment.ts";
+import { nodeState } from "../model/cib/status-section.ts";
 import { bindingOn, virtualIpsOf } from "../model/cib/virtual-ips.ts";
 import { CARRIER_PREFIX, type CarrierState, carrierAttribute, FOLLOW_CARRIER } from "../model/records/carrier.ts";
 import { isTrue } from "../model/values/text.ts";
 import type { Network } from "../os/watch/network.ts";
 import type { Cancel, Source } from "../os/watch/source.ts";
-import { nodeState, transientPairs } from "../services/attributes/edits.ts";
+import { transientPairs } from "../services/attributes/edits.ts";
 
 /** A loss counts after this long. Meanwhile the other nodes behind a rebooting switch report theirs. */
 export const LOSS_DELAY_MS = 150;

@@ -23,7 +23,7 @@ export interface GrantedPriority {
 /**
  * All threads of a node have the same priority, the network thread too. V8 and libuv let threads spin on one another
  * (for the end of a garbage collection, for a handle to close). If the spinning thread had the higher priority, the
- * other would never run, and nothing else either.
+ * other would never run, and nothing else either. The one exception is in docs/internals/observers.md.
  */
 const REAL_TIME: Scheduling = { policy: "real-time", priority: 10, inherited: false };
 const ORDINARY: Scheduling = { policy: "ordinary" };
@@ -137,6 +137,14 @@ export function maintainPriority(): void {
 }
 
 let scheduledThreads: readonly number[] = [];
+
+/** The threads that `start` creates keep their ordinary priority. Nothing that decides may wait for them. */
+export function withOrdinaryThreads<Result>(start: () => Result): Result {
+  maintainPriority();
+  const result = start();
+  scheduledThreads = threadsOf("self");
+  return result;
+}
 
 function scheduleThreads({ granted, nice }: PriorityState): void {
   const threads = threadsOf("self");

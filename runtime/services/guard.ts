@@ -10,6 +10,7 @@ import { elementAt } from "../kernel/cib/version.ts";
 import type { CibEdit, ConfigurationProblem } from "../kernel/messages.ts";
 import { lastWritten } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
+import { nodeState } from "../model/cib/status-section.ts";
 import { withActivations } from "../model/records/activation.ts";
 import { remoteKeyRecords, SECRET_REQUEST } from "../model/records/cluster-secrets.ts";
 import { cleanlyStoppedIncarnation, holdOf } from "../model/records/cluster-stop.ts";
@@ -25,7 +26,6 @@ import {
 } from "../model/records/safety-state.ts";
 import { LEFT_RUNNING } from "../model/status/nodes.ts";
 import { OWN_REQUEST } from "../model/watchdog.ts";
-import { nodeState } from "./attributes/edits.ts";
 import { activeResources } from "./controller/status/history.ts";
 import { BOOT, type ConfiguredNode, DOWN, INCARNATION, isDown, missingNodes } from "./controller/status/node-states.ts";
 import { committedVoters } from "./controller/voters.ts";

@@ -85,8 +85,25 @@ export interface PlanResponse {
   readonly plan: Plan | undefined;
 }
 
+/** Asks which services are down, for the alerts. No response may come. */
+export interface OutageQuery {
+  readonly type: "find-outages";
+  readonly cib: Element;
+  readonly standing: QuorumState;
+  readonly epochMs: number;
+}
+
+export interface OutagesFound {
+  readonly type: "outages";
+  /** That of the query. */
+  readonly cib: Element;
+  /** Top-level resources, each with a reason such as "does not run" or "has no promoted instance". */
+  readonly outages: readonly { readonly resource: string; readonly reason: string }[];
+}
+
 export type NodeInput =
   | Tick
+  | OutagesFound
   | PlanResponse
   | { readonly type: "view"; readonly view: View; readonly detectedAfterMs: Readonly<Record<string, number>> }
   | { readonly type: "message"; readonly from: NodeId; readonly incarnation: Incarnation; readonly message: Message }
@@ -157,6 +174,7 @@ export type NodeEffect =
   | { readonly type: "operation-result"; readonly result: OperationResult }
   | PlanRequest
   | DisturbingPlan
+  | OutageQuery
   /** Reboots the machine at once, because the others count it as off. */
   | { readonly type: "panic"; readonly text: string }
   /** Tells the network thread to leave the view; `exit` follows. */

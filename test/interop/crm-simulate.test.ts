@@ -15,8 +15,8 @@ import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
 import type { Connection } from "../../runtime/client/connection.ts";
 import { formatXml, parseXml } from "../../runtime/formats/xml.ts";
 import { childrenNamed, type Element } from "../../runtime/kernel/cib/element.ts";
+import { nodeState } from "../../runtime/model/cib/status-section.ts";
 import { findProcesses, signalProcess } from "../../runtime/os/processes/find.ts";
-import { nodeState } from "../../runtime/services/attributes/edits.ts";
 import { schedule } from "../../runtime/services/scheduler/schedule.ts";
 import { eventually } from "../eventually.ts";
 

@@ -242,12 +242,4 @@ describe("the commands of the pages", { concurrency: 1 }, () => {
       await followPage(page);
     });
   }
-
-  test("commands that cannot run here are listed with a reason", (t) => {
-    for (const { path, blocks } of pages) {
-      for (const { line, text, note } of blocks) {
-        if (note?.word === "not run") t.diagnostic(`${path}:${line} ${text.split("\n")[0]}: ${note.value}`);
-      }
-    }
-  });
 });

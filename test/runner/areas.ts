@@ -59,7 +59,7 @@ export const AREAS = {
   access: { paths: /access|acl|secret|redact|token|hostile/, gate: ["process/acls", "process/api/secrets"] },
   reports: {
     paths: /observer|availab|readiness|preflight|metrics|alert|timestamp|doctor|report|logs|incident|what-if|explain/,
-    gate: ["process/alerts", "process/metrics", "process/readiness", "process/availability"],
+    gate: ["process/observers", "process/alerts", "process/metrics", "process/readiness", "process/availability"],
   },
   commands: {
     paths: /cli\/|client|api\/|config|verbs|wait|operations|examples|startup|concurrent-writes/,

@@ -15,8 +15,7 @@ const BUNDLED_PACKAGES = /^(systole|typebox|fast-check|pure-rand|cborg|hono|semv
 /** These find threads, plugins and the sandbox's guest beside themselves. Placed in dist/, they use the built ones. */
 const RELEASE_LOCATORS = [
   "runtime/os/threads.ts",
-  "runtime/os/files/helper-process.ts",
-  "runtime/os/programs/spawner/spawner-process.ts",
+  "runtime/os/processes/helpers.ts",
   "runtime/plugin-host/package/release-file.ts",
 ];
 

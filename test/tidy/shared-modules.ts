@@ -86,7 +86,6 @@ const DIRECT_ACCESS: Readonly<Record<string, string>> = {
   "runtime/os/programs/user.ts": "/etc/passwd",
   "runtime/os/programs/child.ts": "the spawn that run.ts has prepared",
   "runtime/os/programs/spawner/main.ts": "the node's descriptors",
-  "runtime/os/programs/spawner/spawner-process.ts": "Node.js",
 };
 
 test("paths that resources name are reached only through os/files and os/programs/run.ts", () => {

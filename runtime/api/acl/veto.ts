@@ -4,7 +4,6 @@
 import { checkVetoes, isVeto } from "../../client/change/veto.ts";
 import type { MoveGoal } from "../../client/wait/goal.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { FEATURE_LEVEL } from "../../kernel/release.ts";
 import { addedPromotion } from "../../model/edits/move.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { Limited } from "./limited.ts";
@@ -14,9 +13,8 @@ export async function requireConsent({ name, privileges, call }: Limited, after:
   const promotion = addedPromotion(privileges.cib, after);
   const goal: MoveGoal | undefined = promotion && { ...promotion, kind: "moved", place: "promoted", promoted: true };
   try {
-    const hello = { featureLevel: FEATURE_LEVEL };
     await checkVetoes(
-      { who: name, hello, call: async (method, params) => await call(method, params) },
+      { who: name, call: async (method, params) => await call(method, params) },
       privileges.cib,
       after,
       {},

@@ -3,6 +3,7 @@
 
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { isConnected } from "../../model/cib/remote-nodes.ts";
+import { traitsOf } from "../../model/plugins/traits.ts";
 import { UNFENCED_REMEDY } from "../../model/two-nodes.ts";
 import { plural } from "../../model/values/wording.ts";
 import { promiseByName, WATCHDOG } from "../../model/watchdog.ts";
@@ -15,9 +16,6 @@ import { mustReadOn } from "../../services/fencer/storage-fencing.ts";
 import { distrustByText } from "../older-texts.ts";
 import { type LostNode, membersOf, type NamedNode, type QuorumInput, type Survivors } from "./survivors.ts";
 import type { FencingCode, FencingOutlook, Finding } from "./types.ts";
-
-/** BMCs, which lose power together with their server. */
-const BMC_TYPES = /^(systole:(ipmi|redfish)|fence_(ipmilan\w*|idrac|drac5?|ilo\w*|imm|redfish|amt\w*))$/;
 
 export interface FenceInput extends QuorumInput {
   /** Without it, the configuration alone is judged. */
@@ -77,7 +75,11 @@ export function deviceProspect(input: FenceInput, target: LostNode, survivors: S
   return {
     outlook: { code: "ready", text: `${target.name} can be fenced by ${how}.`, devices },
     level,
-    warnings: [...skipped, ...(checks[at] ?? []).flatMap(({ warning }) => warning ?? []), ...bmcWarnings(levels)],
+    warnings: [
+      ...skipped,
+      ...(checks[at] ?? []).flatMap(({ warning }) => warning ?? []),
+      ...bmcWarnings(input, levels),
+    ],
     doubts: (checks[at] ?? []).flatMap(({ doubt }) => doubt ?? []),
   };
 }
@@ -89,8 +91,9 @@ export function mustBeOn({ report }: FenceInput, device: string, target: LostNod
   return runs && mustReadOn(report.cib, device, id ?? name);
 }
 
-function bmcWarnings(levels: readonly (readonly FenceDevice[])[]): Finding[] {
-  if (!levels.every((level) => level.some(({ type }) => BMC_TYPES.test(type)))) return [];
+function bmcWarnings({ report }: FenceInput, levels: readonly (readonly FenceDevice[])[]): Finding[] {
+  if (!levels.every((level) => level.some(({ type }) => traitsOf(`stonith:${type}`, report.cib).sharesPower)))
+    return [];
   const text =
     "A BMC cannot fence a server that has lost all power, and nothing fails over then. Add a fencing level with another kind of device.";
   return [{ code: "bmc-only", text }];

@@ -188,10 +188,7 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
     if (link?.sender === undefined) return;
     if (link.sender.submit(bytes, nowMs)) this.#flush(link, nowMs);
     else
-      this.#breakLink(
-        link,
-        `Node ${to} receives messages too slowly: its queue is full, so it is removed from the membership.`,
-      );
+      this.#breakLink(link, "receives messages too slowly: its queue is full, so it is removed from the membership.");
   }
 
   #breakLink(link: Link, text: string): void {
@@ -221,10 +218,7 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
     if (sender === undefined) return;
     for (const datagram of sender.pump(nowMs)) this.#out.push({ type: "send", to: peer, datagram, everywhere });
     if (sender.isStalled(nowMs)) {
-      this.#breakLink(
-        link,
-        `Node ${peer} sends heartbeats but acknowledges no messages, so it is removed from the membership.`,
-      );
+      this.#breakLink(link, "sends heartbeats but acknowledges no messages, so it is removed from the membership.");
     }
   }
 }

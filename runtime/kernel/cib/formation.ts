@@ -20,6 +20,7 @@ import {
 } from "../quorum/node-list-conflicts.ts";
 import type { QuorumReason } from "../quorum/recovery.ts";
 import type { QuorumNode, QuorumVerdict } from "../quorum/types.ts";
+import { nameOf } from "../quorum/votes.ts";
 import { recordFenced } from "./carried.ts";
 import { sanitizeElement } from "./content.ts";
 import { discardedBy, formatDiscarded } from "./discarded.ts";
@@ -251,7 +252,7 @@ export class Formation {
     }
 
     const cause = typeof extended === "string" ? extended : "The digests differ.";
-    outlet.emit({ type: "note", code: "log-mismatch", text: formatMismatch(this.#deps.self, cause) });
+    outlet.emit({ type: "note", code: "log-mismatch", text: formatMismatch(this.#deps, this.#deps.self, cause) });
     this.#refetching = true;
     this.#heldOffer = offer;
     outlet.send(this.#deps.coordinator, { type: "fetch", view: view.id, after: EMPTY_POSITION, status: false });
@@ -277,7 +278,7 @@ export class Formation {
     const isNew = offer.primaryNumber === 0 || offer.primaryNumber > promised;
     if (verdict.primary !== offer.primaryNumber > 0 || !isVoted || !isNew) {
       const text =
-        `Node ${this.#deps.coordinator} says that this view is ${offer.primaryNumber > 0 ? `primary ${offer.primaryNumber}` : "not primary"}, but this node disagrees: ` +
+        `${nameOf(this.#deps.quorum(log.document), this.#deps.coordinator)} says that this view is ${offer.primaryNumber > 0 ? `primary ${offer.primaryNumber}` : "not primary"}, but this node disagrees: ` +
         `${verdict.reason} The view stays as it is; check that all nodes have the same quorum settings and release.`;
       outlet.emit({ type: "note", code: "verdict-differs", text });
       return;

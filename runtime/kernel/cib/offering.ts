@@ -7,6 +7,7 @@ import type { ArbiterOutcome, KernelMessage } from "../messages.ts";
 import { given } from "../objects.ts";
 import { numberAfterRecovery } from "../quorum/era.ts";
 import type { QuorumConfig, QuorumVerdict } from "../quorum/types.ts";
+import { nameOf } from "../quorum/votes.ts";
 import { Arbitration } from "./arbitration.ts";
 import type { CarriedState } from "./carried.ts";
 import type { Element } from "./element.ts";
@@ -104,7 +105,7 @@ export class Offering {
           type: "note",
           code: "log-mismatch",
           node: from,
-          text: formatMismatch(from, extended),
+          text: formatMismatch(this.#deps, from, extended),
         });
         this.#deps.outlet.send(from, { type: "fetch", view: this.#deps.view.id, after: EMPTY_POSITION, status: false });
         return;
@@ -272,6 +273,6 @@ function broadcast({ view, outlet }: Pick<OfferingDeps, "view" | "outlet">, mess
   for (const member of view.members) outlet.send(member.id, message);
 }
 
-export function formatMismatch(node: NodeId, cause: string): string {
-  return `The log of node ${node} cannot be applied: ${cause} Its whole CIB is fetched instead.`;
+export function formatMismatch({ quorum, log }: OfferingDeps, node: NodeId, cause: string): string {
+  return `The log of ${nameOf(quorum(log.document), node)} cannot be applied: ${cause} Its whole CIB is fetched instead.`;
 }

@@ -77,6 +77,7 @@ export interface ReplicationDeps {
   readonly validate: (next: Element, previous: Element) => readonly ConfigurationProblem[];
   /** Admission hook before validation: returns the CIB to use, or a refusal. */
   readonly guard?: ((change: ProposedChange) => Element | ConfigurationProblem) | undefined;
+  readonly nameOf: (id: NodeId) => string;
   readonly outlet: Outlet;
   /** Outlives the view. */
   readonly recentStatus: Map<string, CibVersion>;
@@ -451,7 +452,7 @@ export class Replication {
     this.#stallReported = first.sequence;
     const late = this.#deps.view.members.filter((member) => (this.#storedBy.get(member.id) ?? 0) < first.sequence);
     const text =
-      `A change has waited ${Math.round(nowMs - deadlineMs + this.#deps.stallTimeoutMs)} ms for node ${late.map((member) => member.id).join(", ")} to store it. ` +
+      `A change has waited ${Math.round(nowMs - deadlineMs + this.#deps.stallTimeoutMs)} ms for ${late.map(({ id }) => this.#deps.nameOf(id)).join(", ")} to store it. ` +
       `Changes are acknowledged when all members have stored them, so it is removed from the membership. Check its log and its disk.`;
     this.#deps.outlet.emit({ type: "note", code: "commit-stalled", text, ...(late[0] ? { node: late[0].id } : {}) });
     for (const { id } of late) if (id !== this.#deps.self) this.#deps.outlet.emit({ type: "exclude", node: id });

@@ -45,9 +45,9 @@ export class BackendDetector implements FailureDetector {
     for (const peer of peers) {
       if (!peer.isAlive) continue;
       if (!this.#members.has(peer.id)) {
-        lost.push({ peer, text: `Node ${peer.id} is no longer in the ring of the transport's cluster engine.` });
+        lost.push({ peer, text: "is no longer in the ring of the transport's cluster engine." });
       } else if (nowMs >= Math.max(this.#unsettledSinceMs ?? nowMs, peer.silentFromMs) + this.#timeoutMs) {
-        lost.push({ peer, text: `Node ${peer.id} is in the ring, but Systole does not answer there.` });
+        lost.push({ peer, text: "is in the ring, but Systole does not answer there." });
       }
     }
     return lost;

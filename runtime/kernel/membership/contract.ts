@@ -11,6 +11,8 @@ export interface MembershipConfig {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   readonly featureLevel: number;
+  /** For notes. */
+  readonly nameOf?: (id: NodeId) => string | undefined;
   /** The other configured nodes; updated by the input `peers`. */
   readonly peers: readonly NodeId[];
   /** The number of transport links; heartbeats go out on each. */
@@ -53,3 +55,8 @@ export type MembershipEffect =
   | { readonly type: "late" }
   | { readonly type: "hung"; readonly silenceMs: number }
   | { readonly type: "gone" };
+
+/** The text of a note about a peer. `predicate` follows its name. */
+export function aboutPeer({ nameOf }: Pick<MembershipConfig, "nameOf">, id: NodeId, predicate: string): string {
+  return `${nameOf?.(id) ?? `Node ${id}`} ${predicate}`;
+}

@@ -45,7 +45,7 @@ export class HeartbeatDetector implements FailureDetector {
         continue;
       }
       const silentMs = Math.round(nowMs - peer.lastSeenMs);
-      lost.push({ peer, text: `Node ${peer.id} has not responded on any link for ${silentMs} ms.` });
+      lost.push({ peer, text: `has not responded on any link for ${silentMs} ms.` });
     }
     return lost;
   }

@@ -14,6 +14,7 @@ import { given } from "../objects.ts";
 import { Agreement } from "./agreement.ts";
 import { BackendDetector } from "./backend.ts";
 import type { MembershipConfig, MembershipEffect, MembershipInput } from "./contract.ts";
+import { aboutPeer } from "./contract.ts";
 import type { Datagram, Heartbeat, Leave, MemberRef } from "./datagram.ts";
 import { learnDeparture } from "./departures.ts";
 import type { FailureDetector } from "./failure-detector.ts";
@@ -288,7 +289,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#reachableStale = true;
     this.#agreement.forgetProposer(peer.id);
     if (!this.#table.memberOf.has(peer.id)) return;
-    this.#note("peer-restarted", `Node ${peer.id} has restarted.`, peer.id);
+    this.#note("peer-restarted", "has restarted.", peer.id);
   }
 
   #onHeartbeat(peer: Peer, beat: Heartbeat, nowMs: number): void {
@@ -311,7 +312,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     }
     if (first) {
       this.#detector.found(nowMs);
-      this.#note("peer-heard", `Node ${peer.id} is reachable.`, peer.id);
+      this.#note("peer-heard", "is reachable.", peer.id);
     }
     if (change.reachableChanged || change.viewChanged) {
       if (first) this.#reachableStale = true;
@@ -356,7 +357,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     markFailed(peer);
     this.#reachableStale = true;
     learnDeparture(this.#table.departures, { id: peer.id, incarnation: leave.incarnation, cause: "left" });
-    this.#note("peer-left", `Node ${peer.id} has stopped cleanly and left.`, peer.id);
+    this.#note("peer-left", "has stopped cleanly and left.", peer.id);
   }
 
   #runTimers(nowMs: number): void {
@@ -459,7 +460,9 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#out.push({ type: "view", view, lastHeardMs });
   }
 
-  #note(code: EventCode, text: string, node?: NodeId): void {
+  /** With `node`, the words follow its name. */
+  #note(code: EventCode, words: string, node?: NodeId): void {
+    const text = node === undefined ? words : aboutPeer(this.#config, node, words);
     this.#out.push({ type: "note", code, text, ...given({ node }) });
   }
 

@@ -190,7 +190,7 @@ export class Negotiation {
 
   #giveUpOn(peer: Peer, wanted: readonly MemberRef[], nowMs: number): void {
     this.exclusions.giveUpOn(peer, wanted, this.#shrink.kind === "target", nowMs);
-    const text = `Node ${peer.id} and this node cannot form a cluster at the moment, so this node continues without it. Compare "nodes" in both configuration files, and check the network between them.`;
+    const text = `and this node cannot form a cluster at the moment, so this node continues without it. Compare "nodes" in both configuration files, and check the network between them.`;
     this.#port.note("peer-disagrees", text, peer.id);
   }
 

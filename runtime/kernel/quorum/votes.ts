@@ -343,7 +343,7 @@ function resumingReason(peer: string): string {
   );
 }
 
-function nameOf(config: EffectiveQuorum, id: NodeId): string {
+export function nameOf(config: Pick<EffectiveQuorum, "nodes">, id: NodeId): string {
   return config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
 }
 

@@ -10,10 +10,7 @@ import { historiesOf } from "./entries.ts";
 
 const MAX_REASON_CHARACTERS = 400;
 
-/**
- * Never reword it: the reports in the CIB, also those of earlier releases, record the fact only as this text. The model
- * cannot import `client/older-texts.ts`.
- */
+/** Never reword it: the reports in the CIB record the fact only as this text, which client/older-texts.ts reads. */
 const FAILED = "Reload failed, and the service keeps running";
 
 const RECORDED_AS = ["start", "promote"];
@@ -27,11 +24,6 @@ export function withFailedReload(report: Report | undefined, reason: string): Re
   const cause = oneLine(reason, MAX_REASON_CHARACTERS).replace(/\.$/, "");
   const failure = `${FAILED}: ${cause}. Correct it, then reload or restart.`;
   return { ...report, degraded: report?.degraded === undefined ? failure : `${failure} ${report.degraded}` };
-}
-
-/** Unlike the history, the report survives a cleanup. */
-export function hasFailedReload({ degraded }: Report): boolean {
-  return degraded?.startsWith(FAILED) === true;
 }
 
 export interface FailedReload {

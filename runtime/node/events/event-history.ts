@@ -10,8 +10,8 @@ import { baseId } from "../../model/cib/resources.ts";
 import { pacer } from "../../os/concurrency.ts";
 import { systemCode } from "../../os/errors.ts";
 import type { EventQuery } from "../../protocol/peer/events.ts";
-import { eventSchema } from "../../protocol/peer/services.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
+import { eventSchema } from "../../services/wire/requests.ts";
 
 const FILE = "events.jsonl";
 const OLDER_FILE = "events.older.jsonl";

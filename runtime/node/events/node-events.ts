@@ -36,7 +36,7 @@ export class NodeEvents {
   }
 
   add(raw: OwnEvent): void {
-    const text = redactOrWithhold(raw.kind === "note" ? this.#withNames(raw.text) : raw.text, this.#deps.redact);
+    const text = redactOrWithhold(raw.text, this.#deps.redact);
     // Clients and peers reject a longer one. It is cut after the redaction, which must see each secret whole.
     const event = { ...raw, text: text.slice(0, MESSAGE_LIMITS.textCharacters) };
     this.#deps.observers.notify((listener) => listener.event?.(event));
@@ -45,12 +45,5 @@ export class NodeEvents {
 
   nameOf(id: NodeId): string {
     return nodeName(this.#deps.nodes, id);
-  }
-
-  /** The kernel refers to nodes by id, operators by name. */
-  #withNames(text: string): string {
-    return text.replace(/\b[Nn]ode (\d+)\b/g, (match, id) => {
-      return this.#deps.nodes.find((node) => `${node.id}` === id)?.name ?? match;
-    });
   }
 }

@@ -10,8 +10,8 @@ import type { NodeId } from "../../kernel/membership/view.ts";
 import { closed } from "../../model/values/schema.ts";
 import { createCodec, type Decoded } from "../../protocol/codec.ts";
 import { createDatagramCodec } from "../../protocol/codec-datagram.ts";
-import { count } from "../../protocol/peer/kernel.ts";
 import type { RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
+import { count } from "../../services/wire/fields.ts";
 import { type Decrypted, ENCRYPTION_OVERHEAD_BYTES } from "./encryption.ts";
 
 /** The largest encrypted datagram: 1,280 less the headers of IPv6 (40) and UDP (8). */

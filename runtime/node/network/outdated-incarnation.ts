@@ -7,7 +7,7 @@ import type { Timers } from "../../kernel/driver.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { configuredNodes } from "../../model/cib/sections.ts";
-import { nodeState } from "../../services/attributes/edits.ts";
+import { nodeState } from "../../model/cib/status-section.ts";
 import { lastIncarnation } from "../../services/controller/fencing/fences.ts";
 import type { NetworkLink } from "./worker-link.ts";
 import type { TransportReport } from "./worker-protocol.ts";

@@ -108,6 +108,7 @@ class NetworkThread {
         incarnation,
         featureLevel,
         peers: numbers,
+        nameOf: (number) => this.#names.get(number),
         links: routes.links,
         fragmentBytes: datagramBytes - ENCRYPTION_OVERHEAD_BYTES - FRAGMENT_HEAD_BYTES,
         chain,

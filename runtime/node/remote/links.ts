@@ -4,16 +4,14 @@
 import { daemonCodec, type FromDaemon, type FromOwner } from "../../protocol/remote/messages.ts";
 import type { LinkParams, LinkResult } from "../../protocol/remote/methods.ts";
 import type { LinkEffect, LinkId, LinkInput, RemoteEndpoint } from "../../services/remote/contract.ts";
-import type { Preflights } from "../preflights.ts";
 import type { KeyChange, RemoteKeys } from "./keys.ts";
 import { Link } from "./link.ts";
-import { openPreflights, type RemotePreflightDeps } from "./preflights.ts";
+import type { CheckedNode } from "./preflights.ts";
 import { RemoteSession, type SessionDeps } from "./session.ts";
 
 export interface RemoteLinksDeps extends SessionDeps {
   readonly clusterName: string;
   readonly keys: Pick<RemoteKeys, "get" | "onChange">;
-  readonly preflights: RemotePreflightDeps;
   readonly input: (input: LinkInput) => void;
   readonly onBug: (error: unknown) => void;
 }
@@ -23,7 +21,7 @@ interface Connection {
   readonly dialling: AbortController;
   link?: Link<FromDaemon, FromOwner>;
   session?: RemoteSession;
-  preflights?: Preflights | undefined;
+  checked?: CheckedNode;
   /** Only then is the daemon served. */
   isAttached: boolean;
 }
@@ -58,15 +56,12 @@ export class RemoteLinks {
 
   /** Call after each change of the CIB. */
   changed(): void {
-    for (const { isAttached, session, preflights } of this.#connections.values()) {
-      if (isAttached) session?.changed();
-      preflights?.changed();
-    }
+    for (const { isAttached, session } of this.#connections.values()) if (isAttached) session?.changed();
   }
 
-  /** Those of the nodes that this member owns. */
-  get preflights(): Preflights[] {
-    return [...this.#connections.values()].flatMap(({ preflights }) => preflights ?? []);
+  /** The nodes that this member owns. Each is the same object for as long as its link lasts. */
+  get attached(): CheckedNode[] {
+    return [...this.#connections.values()].flatMap(({ checked }) => checked ?? []);
   }
 
   /** Undefined if this member does not own the node. Rejects if the daemon fails or does not respond. */
@@ -118,13 +113,13 @@ export class RemoteLinks {
 
   #attach(id: LinkId, connection: Connection): void {
     const { node: name, link, session } = connection;
-    const { input, preflights } = this.#deps;
+    const { input } = this.#deps;
     connection.isAttached = true;
     session?.changed();
 
     const setAttribute = (attribute: string, value: string | null): void =>
       input({ type: "link-message", link: id, message: { type: "attribute", name: attribute, value, dampeningMs: 0 } });
-    if (link !== undefined) connection.preflights = openPreflights({ name, link, setAttribute }, preflights);
+    if (link !== undefined) connection.checked = { name, link, setAttribute };
   }
 
   /**
@@ -144,7 +139,6 @@ export class RemoteLinks {
   #forget(id: LinkId): boolean {
     const connection = this.#connections.get(id);
     connection?.dialling.abort();
-    connection?.preflights?.close();
     connection?.link?.close("this member has closed it");
     return this.#connections.delete(id);
   }

@@ -13,8 +13,8 @@ import { resourcesAllowedOn } from "./placement.ts";
 /** Only for a daemon that has gone silent: it ends each check by the agent's own timeout. */
 const CHECK_TIMEOUT_MS = 300_000;
 
-export interface RemotePreflightDeps extends Pick<PreflightDeps, "secrets" | "timers"> {
-  readonly host: Pick<PreflightDeps["host"], "cib" | "standing" | "stopping" | "bug">;
+export interface RemotePreflightDeps extends Pick<PreflightDeps, "secrets" | "timers" | "onError"> {
+  readonly host: Pick<PreflightDeps["host"], "cib" | "standing" | "stopping">;
   readonly plugins: Pick<PreflightDeps["plugins"], "secretNames">;
   readonly machine: PreflightDeps["machine"] & {
     pendingAttribute(name: string, node: string): string | null | undefined;
@@ -59,7 +59,6 @@ export function openPreflights(node: CheckedNode, deps: RemotePreflightDeps): Pr
       },
       attribute: (attribute, value) => node.setAttribute(attribute, value),
       pendingAttribute: (attribute) => machine.pendingAttribute(attribute, name),
-      bug: (error) => host.bug(error),
     },
   });
 }

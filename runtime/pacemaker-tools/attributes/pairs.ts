@@ -4,10 +4,10 @@
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { elementAt } from "../../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { nodeStatePath } from "../../model/cib/status-section.ts";
 import type { OptionTarget } from "../../model/edits/options.ts";
 import { type AnyNode, findAnyNode, findNode, freshId, nodeEntryEdits, stepTo } from "../../model/edits/plan.ts";
 import { isAgentWritten } from "../../model/records/agent-written.ts";
-import { nodeStatePath } from "../../services/attributes/edits.ts";
 import { ToolError } from "../exit-codes.ts";
 
 export const SCOPES = ["crm_config", "rsc_defaults", "op_defaults", "nodes", "status", "tickets"] as const;

@@ -7,9 +7,9 @@ import { childNamed, type Element, element, sameElement } from "../../kernel/cib
 import { statusOf, stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { filterChildren } from "../../model/cib/sections.ts";
-import { nodeStates } from "../../model/cib/status-section.ts";
+import { nodeState, nodeStatePath, nodeStates } from "../../model/cib/status-section.ts";
 import { isSameState, recordsIn, shownState, statesIn } from "../../model/records/ticket-record.ts";
-import { attributeEdit, nodeState, nodeStatePath, transientPairs } from "../../services/attributes/edits.ts";
+import { attributeEdit, transientPairs } from "../../services/attributes/edits.ts";
 import { callFailed } from "./failures.ts";
 
 export interface AttributeChange {

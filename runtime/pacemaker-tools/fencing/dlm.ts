@@ -6,9 +6,9 @@
 // block its file systems until "dlm_tool fence_ack".
 
 import type { CorosyncNode } from "../../../sdk/corosync.ts";
+import { nodeState } from "../../model/cib/status-section.ts";
 import { sameText } from "../../model/values/text.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
-import { nodeState } from "../../services/attributes/edits.ts";
 import { isDown } from "../../services/controller/status/node-states.ts";
 import type { FenceRecord } from "../../services/fencer/types.ts";
 import { addressesOf } from "../corosync/links.ts";

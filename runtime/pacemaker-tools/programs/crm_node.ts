@@ -2,8 +2,8 @@
 
 import { removeMember } from "../../client/members.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { nodeStatePath } from "../../model/cib/status-section.ts";
 import { findNode, plan } from "../../model/edits/plan.ts";
-import { nodeStatePath } from "../../services/attributes/edits.ts";
 import type { LocalNode, ToolContext } from "../context.ts";
 import { ToolError } from "../exit-codes.ts";
 import { defineTool } from "../tool.ts";

@@ -3,7 +3,7 @@
 import * as Type from "typebox";
 import { nodeListSchema } from "../../model/node-list.ts";
 import { closed } from "../../model/values/schema.ts";
-import { text as peerText } from "../peer/kernel.ts";
+import { text as peerText } from "../../services/wire/fields.ts";
 import { secretNameSchema } from "../peer/secrets.ts";
 
 const count = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });

@@ -12,8 +12,8 @@ import {
 import { DropInSchema } from "../../model/status/schema.ts";
 import { closed } from "../../model/values/schema.ts";
 import { MAX_BUNDLE_BYTES, MAX_SHADOW_MS } from "../../plugin-host/contracts.ts";
+import { count, id } from "../../services/wire/fields.ts";
 import { sha512 } from "../peer/bundle.ts";
-import { count, id } from "../peer/kernel.ts";
 
 const texts = Type.Array(Type.String());
 

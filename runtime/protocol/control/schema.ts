@@ -13,7 +13,10 @@ import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import { recordSchema } from "../../model/availability/record.ts";
 import { Revocation, TokenRecord } from "../../model/records/web-tokens.ts";
 import { type ClusterStatus, ClusterStatusSchema } from "../../model/status/schema.ts";
+import type { Immutable } from "../../model/values/schema.ts";
 import { closed } from "../../model/values/schema.ts";
+import { count, id, text } from "../../services/wire/fields.ts";
+import { eventSchema, requestOutcomeSchema, serviceRequestSchema } from "../../services/wire/requests.ts";
 import { activitySchema } from "../peer/activity.ts";
 import { agentRequestSchema } from "../peer/agent-requests.ts";
 import { sha512 } from "../peer/bundle.ts";
@@ -22,21 +25,16 @@ import { healthCheckSchema } from "../peer/health-check.ts";
 import {
   changeOutcomeSchema,
   changeRequestSchema,
-  count,
   elementSchema,
-  id,
   logSnapshotSchema,
   pastChangeSchema,
   quorumStateSchema,
-  text,
   versionSchema,
 } from "../peer/kernel.ts";
 import { heardSchema } from "../peer/links.ts";
 import { nodeReportSchema } from "../peer/node-report.ts";
 import { outputQuerySchema, outputsSchema } from "../peer/output.ts";
 import { observationSchema } from "../peer/readiness.ts";
-import { eventSchema, requestOutcomeSchema, serviceRequestSchema } from "../peer/services.ts";
-import type { Immutable } from "../peer/type-equality.ts";
 import { fencingBoardSchema } from "./fencing-board.ts";
 import { MEMBER_METHODS } from "./members.ts";
 import type { MethodSpec } from "./method.ts";

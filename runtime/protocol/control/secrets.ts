@@ -2,7 +2,7 @@
 
 import * as Type from "typebox";
 import { closed } from "../../model/values/schema.ts";
-import { text } from "../peer/kernel.ts";
+import { text } from "../../services/wire/fields.ts";
 import { secretNameSchema, secretValueSchema } from "../peer/secrets.ts";
 
 const names = Type.Array(Type.String());

@@ -7,8 +7,9 @@ import { ReadinessSchema } from "../../model/status/readiness-schema.ts";
 import { MoveSchema, PluginsSchema } from "../../model/status/schema.ts";
 import { closed } from "../../model/values/schema.ts";
 import type { CallInFlight } from "../../plugin-host/contracts.ts";
-import { count, elementSchema, incarnation, nodeId, quorumStateSchema } from "../peer/kernel.ts";
-import { fenceRecordSchema } from "../peer/services.ts";
+import { fenceRecordSchema } from "../../services/wire/fencer.ts";
+import { count, incarnation, nodeId } from "../../services/wire/fields.ts";
+import { elementSchema, quorumStateSchema } from "../peer/kernel.ts";
 import type { Proven, Same } from "../peer/type-equality.ts";
 
 const milliseconds = Type.Number({ minimum: 0 });

@@ -34,8 +34,6 @@ import {
 import { isElement } from "./element.ts";
 import type { Proven, Same } from "./type-equality.ts";
 
-export { count, id, incarnation, nodeId, text } from "../../services/wire/fields.ts";
-
 export const elementSchema = Type.Refine(Type.Unsafe<Element>({ type: "object" }), isElement);
 
 const nodeIncarnation = closed({ id: nodeId, incarnation });

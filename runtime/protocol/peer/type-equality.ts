@@ -22,5 +22,3 @@ export type Same<A, B> = [Shape<A>] extends [Shape<B>] ? ([Shape<B>] extends [Sh
 
 /** Does not compile unless its argument is `true`. */
 export type Proven<T extends true> = T;
-
-export type { Immutable } from "../../model/values/schema.ts";

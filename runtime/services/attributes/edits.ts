@@ -5,8 +5,6 @@ import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { nodeState, nodeStatePath, transientSets } from "../../model/cib/status-section.ts";
 import { clampScore, parseScore } from "../../model/values/score.ts";
 
-export { nodeState, nodeStatePath } from "../../model/cib/status-section.ts";
-
 export function transientPairs(cib: Element, nodeId: string): Element[] {
   return transientSets(nodeState(cib, nodeId)).flatMap((set) => childrenNamed(set, "nvpair"));
 }

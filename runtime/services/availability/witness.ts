@@ -19,7 +19,7 @@ import { baseId } from "../../model/cib/resources.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
 import { followersOfClone } from "../../model/dependencies.ts";
 import { historiesOf } from "../../model/history/entries.ts";
-import { isAddressAgent } from "../../model/preflight/suppliers.ts";
+import { traitsOf } from "../../model/plugins/traits.ts";
 import { REPORT_PREFIX, readReport } from "../../model/records/resource-report.ts";
 import { Configured } from "../../model/status/configured.ts";
 import { runToCompletion } from "../../model/steps.ts";
@@ -315,7 +315,9 @@ export class Witness {
   #addressesOf({ resource, node }: Pick<Instance, "resource" | "node">): Instance[] {
     if (this.#isPromotable(resource)) return [];
     return followersOfClone(this.#state.cib, baseId(resource))
-      .filter((id) => isAddressAgent(this.#configured.primitives.get(id)?.agent ?? ""))
+      .filter(
+        (id) => traitsOf(this.#configured.primitives.get(id)?.agent ?? "", this.#state.cib).supplies === "address",
+      )
       .flatMap((id) => this.#instances.get(instanceKey(id, node)) ?? [])
       .slice(0, MAX_ADDRESSES);
   }

@@ -19,6 +19,7 @@ import { fenceSetup } from "../fencer/devices.ts";
 import type { FenceRecord } from "../fencer/fencer.ts";
 import { unfencingTasks } from "../fencer/storage-fencing.ts";
 import type { ClusterEvent, RequestOutcome, ServiceRequest } from "../messages.ts";
+import type { Guarded } from "../observers.ts";
 import type { Operation } from "../operation.ts";
 import { admissionEdits, admittedNodes } from "../roster/admission.ts";
 import { cleanUp } from "./cleanup.ts";
@@ -44,7 +45,7 @@ import { recordReport, recordStoppedNodes, sendOrder, sessionEpoch } from "./rem
 import { TakeoverGrace } from "./remote/takeover-grace.ts";
 import { nodeStateEvent } from "./status/node-state-events.ts";
 import { INCARNATION, isLeaving, nodeStateUpdate } from "./status/node-states.ts";
-import { RecoveryLog } from "./status/recovery-log.ts";
+import type { RecoveryLog } from "./status/recovery-log.ts";
 import { abandonedLockEdits } from "./status/shutdown-locks.ts";
 import { MANY_RESULTS, StatusWriter } from "./status/status-writer.ts";
 import { TransitionEngine } from "./transition/engine.ts";
@@ -80,14 +81,15 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   #ownUnclean: Incarnation | undefined;
   readonly #fences: Fences;
   readonly #newPlugins = new NewPlugins();
-  readonly #recovery = new RecoveryLog();
+  readonly #recovery: Guarded<RecoveryLog> | undefined;
   readonly #takeoverGrace = new TakeoverGrace();
   #epochOffsetMs = 0;
   #nowMs = 0;
   #effects: ControllerEffect[] = [];
 
-  constructor(config: ControllerConfig, cib: Element) {
+  constructor(config: ControllerConfig, cib: Element, recovery?: Guarded<RecoveryLog>) {
     this.#config = config;
+    this.#recovery = recovery;
     this.#cib = cib;
     this.#configuration = configurationAt(cib, lastWritten(cib));
     this.#fences = new Fences(config, this.#incarnations, (effect) => this.#effects.push(effect));
@@ -245,8 +247,8 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       isFencingRemote: (name) => this.#fences.isFencingRemote(name),
       send: (to, order) => sendOrder(to, order, context),
       replan: (reason) => this.#planning.atOnce(reason),
-      onResult: (result, isFault, before) => this.#recovery.result(result, isFault, before, context),
-      onLoss: (node, before) => this.#recovery.nodeLost(node, before, context),
+      onResult: (result, isFault, before) => this.#recovery?.run((log) => log.result(result, isFault, before, context)),
+      onLoss: (node, before) => this.#recovery?.run((log) => log.nodeLost(node, before, context)),
     };
     return context;
   }
@@ -289,7 +291,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#quorumState = quorumState;
     this.#startedMs ??= this.#nowMs;
     this.#incarnations.standing(quorumState);
-    this.#recovery.standing(quorumState);
+    this.#recovery?.run((log) => log.standing(quorumState));
     this.#takeoverGrace.setQuorumState(quorumState, this.#nowMs);
     if (quorumState.coordinator !== this.#config.self) {
       if (quorumState.established) this.#stepDown();
@@ -320,7 +322,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#writer = undefined;
     this.#engine.clear();
     this.#planning.clear();
-    this.#recovery.clear();
+    this.#recovery?.run((log) => log.clear());
     this.#fences.giveUpRequests();
   }
 
@@ -369,7 +371,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       this.#fences.record(record, ok, context);
       const target = ok && record.action !== "on" ? nodeNamed(this.#config, record.target) : undefined;
       if (target !== undefined && context.incarnationOf(target.id) === undefined)
-        this.#recovery.nodeLost(target, before, context);
+        this.#recovery?.run((log) => log.nodeLost(target, before, context));
       this.#engine.fenceEnded(record, ok, context);
       if (this.#engine.run === undefined) context.replan(`${record.target} was fenced`);
     });
@@ -430,7 +432,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       // Again after planning: a node that the plan releases must be recorded in the same change.
       recordKeptServices(context);
       recordKeptStates(context);
-      if (this.#planning.isIdle) this.#recovery.idle(context);
+      if (this.#planning.isIdle) this.#recovery?.run((log) => log.idle(context));
     });
     this.#fences.noteTargets(this.#effects, (id) => this.#lastIncarnationOf(id));
     const request = this.#isActing()
@@ -479,7 +481,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
           nodeStateEvent(node, became, quorumState.view, context.writer.working, this.#options.fencingEnabled),
         );
       if (became === "unclean" || became === "restarted" || update.fencedIncarnation !== undefined)
-        this.#recovery.nodeLost(node, before, context);
+        this.#recovery?.run((log) => log.nodeLost(node, before, context));
     }
   }
 

@@ -2,7 +2,8 @@
 // node end with its incarnation, or when the cluster records it as down.
 
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
-import { nodeState, transientAttribute } from "../../../runtime/services/attributes/edits.ts";
+import { nodeState } from "../../../runtime/model/cib/status-section.ts";
+import { transientAttribute } from "../../../runtime/services/attributes/edits.ts";
 import { INCARNATION, isDown } from "../../../runtime/services/controller/status/node-states.ts";
 import type { Checker, Observation } from "../observations.ts";
 

@@ -2,7 +2,7 @@
 // since its boot, and nobody has asked for it. Unlike `needless-fence`, this holds during faults too.
 
 import type { View } from "../../../runtime/kernel/membership/view.ts";
-import { nodeState } from "../../../runtime/services/attributes/edits.ts";
+import { nodeState } from "../../../runtime/model/cib/status-section.ts";
 import { INCARNATION } from "../../../runtime/services/controller/status/node-states.ts";
 import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
 

@@ -254,7 +254,7 @@ test("a member that neither stores nor leaves is excluded, and the change commit
   assert.deepEqual(excluded, []);
   cluster.run(200);
   assert.deepEqual(excluded, [1, 3]);
-  assert.ok(cluster.node(1).notes.some((note) => /^commit-stalled.*node 3.*removed from the membership/.test(note)));
+  assert.ok(cluster.node(1).notes.some((note) => /^commit-stalled.*node3.*removed from the membership/.test(note)));
   assert.deepEqual(answersOf(cluster, 2, "a"), []);
   cluster.view([1, 2]);
   cluster.run(20);

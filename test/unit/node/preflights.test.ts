@@ -4,11 +4,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { parseXml } from "../../../runtime/formats/xml.ts";
+import { nodeState } from "../../../runtime/model/cib/status-section.ts";
 import { withoutPassiveAttributes } from "../../../runtime/model/passive-attributes.ts";
 import { preflightOf } from "../../../runtime/model/records/preflight.ts";
 import { isBookkeeping } from "../../../runtime/model/records/resource-report.ts";
 import { IDLE_ROUNDS, Preflights, ROUND_MS } from "../../../runtime/node/preflights.ts";
-import { nodeState, transientPairs } from "../../../runtime/services/attributes/edits.ts";
+import { transientPairs } from "../../../runtime/services/attributes/edits.ts";
 
 const MOMENT = { nowEpochSeconds: 0, zoneMinutes: 0 };
 

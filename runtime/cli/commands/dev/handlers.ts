@@ -10,7 +10,7 @@ import { commit, type PluginOptions } from "../../../client/plugins/install.ts";
 import { OFFER_TIMEOUT_MS, offerBundle, refuseTakenName, versionOf } from "../../../client/plugins/offer.ts";
 import { requireApproval } from "../../../client/plugins/review.ts";
 import { queryCib, type Session } from "../../../client/session.ts";
-import { addPluginEdits, findLocked, updatePluginEdits, withParameterRecord } from "../../../model/edits/plugin.ts";
+import { addPluginEdits, findLocked, updatePluginEdits, withPluginRecords } from "../../../model/edits/plugin.ts";
 import { permissionChanges } from "../../../model/records/plugin-lock.ts";
 import { errorText } from "../../../os/errors.ts";
 import { codeFrame, openPackage } from "../../../plugin-host/bundling.ts";
@@ -128,7 +128,7 @@ async function deploy(io: CliIo, options: DevFlags, session: Session, spec: stri
   const version = { ...versionOf(signed, offer), unproven: true as const, grants: permissions };
   const changed = await commit(session, applyOptions(io, options), (cib) => {
     const edits = "refused" in findLocked(cib, name, kind) ? addPluginEdits : updatePluginEdits;
-    return withParameterRecord(cib, edits(cib, kind, name, version), offer.plugin);
+    return withPluginRecords(cib, edits(cib, kind, name, version), offer.plugin);
   });
   if (!changed.changed) return undefined;
   const before = "refused" in known ? permissions : known.current.permissions;

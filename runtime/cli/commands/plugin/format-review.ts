@@ -17,6 +17,7 @@ import {
 import { isFlag } from "../../../plugin-host/manifests.ts";
 import type { ApiResult } from "../../../protocol/control/schema.ts";
 import { columns, line, type RenderOptions, type Span, span, wrap } from "../../render/text.ts";
+import { traitLines } from "./format.ts";
 import { parameterChangeLines } from "./format-parameters.ts";
 
 /** Explains each kind of permission to operators. */
@@ -51,13 +52,14 @@ function shortDigest(sha512: string): string {
 }
 
 export function reviewLines(
-  { candidate, installed, grants, parameters, olderNodes, trial, warnings }: Review,
+  { candidate, installed, grants, traits, parameters, olderNodes, trial, warnings }: Review,
   { without, canaryMs }: { readonly without?: readonly string[] | undefined; readonly canaryMs: number },
   options: RenderOptions,
 ): string[] {
   if (candidate === undefined)
     return [
       ...(installed ? grantLines(installed, grants, options) : parameterChangeLines(parameters, options)),
+      ...traitLines(traits, options),
       ...warnings,
     ];
 
@@ -73,6 +75,7 @@ export function reviewLines(
       ? permissionDiffLines(respelled(installed, offer.plugin.permissions, parameters), offer, grants, options)
       : requestLines(offer.plugin.permissions, options)),
     ...(withheld.length === 0 ? [] : [`Not granted: ${withheld.join(", ")}.`]),
+    ...traitLines(offer.plugin.traits, options),
     ...(changes.length === 0 ? [] : ["", ...changes]),
     ...(olderNodes === undefined ? [] : ["", olderNodes]),
     ...(trial === undefined ? [] : ["", ...trialLines(trial, canaryMs, options)]),
@@ -81,7 +84,7 @@ export function reviewLines(
 }
 
 /** For --json. */
-export function reviewData({ name, candidate, installed, grants, parameters }: Review): object {
+export function reviewData({ name, candidate, installed, grants, traits, parameters }: Review): object {
   const requested = candidate?.offer.plugin.permissions ?? installed?.current.permissions ?? grants;
   const before = installed && respelled(installed, requested, parameters).current.permissions;
   return {
@@ -92,6 +95,7 @@ export function reviewData({ name, candidate, installed, grants, parameters }: R
     installedSha512: installed?.current.sha512,
     permissions: permissionChanges(before ?? {}, requested),
     grants,
+    traits: candidate?.offer.plugin.traits ?? traits,
     parameters,
   };
 }

@@ -63,9 +63,16 @@ export function descriptionLines(
     ...pairLines("Permissions", permissions, options),
     ...pairLines("Timeouts", Object.entries(plugin.timeouts), options),
     ...pairLines("Meta attributes that its clones need", Object.entries(plugin.cloneMeta ?? {}), options),
+    ...traitLines(plugin.traits, options),
     ...exclusiveLines(plugin.exclusive, options),
     ...actionLines(plugin.actions ?? [], options),
   ];
+}
+
+export function traitLines(traits: Plugin["traits"], options: RenderOptions): string[] {
+  const pairs = Object.entries(traits ?? {}).map(([name, value]) => [name, `${value}`] as const);
+  const risk = "It declares that it keeps no data, so the unfenced mode may run it on several nodes at once.";
+  return [...pairLines("Traits", pairs, options), ...(traits?.stateless ? wrap(risk, "", options, "warn") : [])];
 }
 
 function reloadableLines(names: readonly string[], options: RenderOptions): string[] {

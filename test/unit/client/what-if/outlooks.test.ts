@@ -9,6 +9,7 @@ import { promiseEdits } from "../../../../runtime/model/watchdog.ts";
 import { NO_TIME } from "../../../../runtime/protocol/peer/power-status.ts";
 import { ARBITER } from "../../../../runtime/services/controller/voters.ts";
 import { formatFalseOff } from "../../../../runtime/services/fencer/trust.ts";
+import { deviceWith, installed } from "../../model/plugins/third-party.ts";
 import { device, lossOf, SETTLE_MS, type Setup, service, setPair, settledCluster, snapshotOf } from "./fixtures.ts";
 
 const WEB = { resources: service("web") };
@@ -120,6 +121,15 @@ test("a node that only its BMC can fence gets a warning", OPTIONS, () => {
   const warnings = (devices: string) =>
     lossOf(snapshotOf(settledCluster({ ...WEB, devices })), "n2").warnings.map(({ code }) => code);
   assert.deepEqual([warnings(bmc), warnings(bmc + device("pdu"))], [["bmc-only"], []]);
+});
+
+test("any fence device can declare that it shares its target's power", OPTIONS, () => {
+  const cluster = settledCluster({ ...WEB, devices: device("bmc").replace("dummy", "acme") });
+  const warnings = [false, true].map((sharesPower) => {
+    const cib = installed(snapshotOf(cluster).report.cib, deviceWith({ sharesPower }));
+    return lossOf(snapshotOf(cluster, { cib }), "n2").warnings.map(({ code }) => code);
+  });
+  assert.deepEqual(warnings, [[], ["bmc-only"]]);
 });
 
 test("the reading of the node that would call a device decides", OPTIONS, () => {

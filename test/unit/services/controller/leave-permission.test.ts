@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
-import { nodeState } from "../../../../runtime/services/attributes/edits.ts";
+import { nodeState } from "../../../../runtime/model/cib/status-section.ts";
 import { INCARNATION, isLeaving } from "../../../../runtime/services/controller/status/node-states.ts";
 import { StatusWriter } from "../../../../runtime/services/controller/status/status-writer.ts";
 import { clusterAction } from "../../../../runtime/services/controller/transition/cluster-actions.ts";

@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { hasFailedReloadByText } from "../../../../runtime/client/older-texts.ts";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
-import { failedReloads, hasFailedReload } from "../../../../runtime/model/history/failed-reload.ts";
+import { failedReloads } from "../../../../runtime/model/history/failed-reload.ts";
 import type { AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { recordResult } from "../../../../runtime/services/executor/history.ts";
 import type { ExitStatus } from "../../../../runtime/services/executor/ocf.ts";
@@ -96,5 +97,5 @@ test("scripts, and agents that cannot reload, fail as under Pacemaker", () => {
 
 test("a failed reload is recognised in the report that an earlier release has stored", () => {
   const degraded = "Reload failed, and the service keeps running: typo. Correct it, then reload or restart.";
-  assert.equal(hasFailedReload({ degraded }), true);
+  assert.equal(hasFailedReloadByText({ degraded }), true);
 });

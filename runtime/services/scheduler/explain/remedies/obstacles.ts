@@ -7,17 +7,13 @@ import { attributesReadBy } from "../../../../model/cib/elements.ts";
 import { lastWritten } from "../../../../model/cib/moment.ts";
 import { nodeAttributes } from "../../../../model/cib/node-attributes.ts";
 import { propertiesIn, propertiesOf } from "../../../../model/cib/properties.ts";
-import {
-  fenceDevicesOf,
-  isResource,
-  primitivesOf,
-  readParameters,
-  readResource,
-} from "../../../../model/cib/resources.ts";
+import { agentOf, fenceDevicesOf, readParameters } from "../../../../model/cib/resources.ts";
 import { nodeState } from "../../../../model/cib/status-section.ts";
 import { commandLine } from "../../../../model/command-line.ts";
 import { findAnyNode } from "../../../../model/edits/plan.ts";
+import { traitsOf, traitValues } from "../../../../model/plugins/traits.ts";
 import { carrierAttribute } from "../../../../model/records/carrier.ts";
+import { primitivesById } from "../../../../model/records/preflight.ts";
 import { startsNeedQuorum } from "../../../../model/standstill.ts";
 import { NO_FENCE_DEVICE } from "../../../../model/status/format.ts";
 import { isTrue } from "../../../../model/values/text.ts";
@@ -114,9 +110,11 @@ export function pingObstacle(
 
 /** The ids of the ping resources, by the attribute that each writes. */
 function pingResources(configuration: Configuration): Map<string, string> {
-  const written = childNamed(configuration.element, "resources")?.children.filter(isResource) ?? [];
-  const pings = written
-    .flatMap((top) => primitivesOf(readResource(configuration, top)))
-    .filter(({ config }) => ["ping", "pingd"].includes(config.attributes["type"] ?? ""));
-  return new Map(pings.map((ping) => [readParameters(ping, configuration.input).get("name") ?? "pingd", ping.id]));
+  const pings = new Map<string, string>();
+  for (const [id, resource] of primitivesById(configuration)) {
+    const traits = traitsOf(agentOf(resource), configuration);
+    const [attribute] = traitValues(traits, "pingParameter", readParameters(resource, configuration.input));
+    if (attribute !== undefined) pings.set(attribute, id);
+  }
+  return pings;
 }

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { reportOn } from "../../../../../../runtime/client/explain.ts";
 import { reportLines } from "../../../../../../runtime/services/scheduler/explain/format-report.ts";
 import { cibFromLines } from "../../../../../golden/scheduler/cib-text.ts";
+import { agentWith, installed } from "../../../../model/plugins/third-party.ts";
 
 const primitive = (id: string, type = "Dummy"): string =>
   `<primitive id="${id}" class="ocf" provider="pacemaker" type="${type}"/>`;
@@ -38,6 +39,16 @@ test("a ping rule is never offered for deletion", () => {
     assert.match(text, wanted);
     assert.doesNotMatch(text, /constraint remove/);
   }
+});
+
+test("any plugin can declare that it publishes the ping result", () => {
+  const ping = PING.replace('provider="pacemaker" type="ping"', 'provider="systole" type="acme"');
+  const cib = cibFromLines(["nodes n1", primitive("web"), UNFENCED, ping, RULE].join("\n"));
+  const isPending = [{}, { pingParameter: "target" }].map((traits) => {
+    const report = reportOn(installed(cib, agentWith(traits)), 1_000_600, { resource: "web", brief: true });
+    return JSON.stringify(report).includes('"ping-pending"');
+  });
+  assert.deepEqual(isPending, [false, true]);
 });
 
 test("a lost carrier is named, and no ban is offered against it", () => {
