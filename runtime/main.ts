@@ -13,7 +13,7 @@ import { RemoteInvitations } from "./api/joining/remote-invitations.ts";
 import { JoinServer } from "./api/joining/server.ts";
 import { observeMetrics } from "./api/metrics-server.ts";
 import { type NodeApiDeps, nodeApi } from "./api/node-api.ts";
-import { attachObservers } from "./api/observers/attach.ts";
+import { attachMachineChecks, attachObservers } from "./api/observers/attach.ts";
 import { JobRunner } from "./api/observers/job-runner.ts";
 import { startRemoteService } from "./api/remote/service.ts";
 import { type ApiServerOptions, openApiServer } from "./api/server.ts";
@@ -35,8 +35,7 @@ import type { NodeConfig } from "./node/config/config.ts";
 import { KeyFiles } from "./node/config/key-files.ts";
 import { NodeSettings } from "./node/config/node-settings.ts";
 import { pluginSettings } from "./node/config/plugin-settings.ts";
-import { freeMiB, watchDiskSpace } from "./node/diagnostics/disk-space.ts";
-import { watchForeignManagers } from "./node/diagnostics/foreign-cluster-manager.ts";
+import { refuseForeignManager } from "./node/diagnostics/foreign-cluster-manager.ts";
 import { checkMachine } from "./node/diagnostics/health-check.ts";
 import { KnownSecrets } from "./node/diagnostics/known-secrets.ts";
 import { collectNodeReport } from "./node/diagnostics/node-report.ts";
@@ -324,14 +323,6 @@ function observerFindings({ disabled }: Observers): Finding[] {
   }));
 }
 
-/** Returns a function that stops watching. */
-function warnOfForeignManagers(machine: NodeMachine, log: Log): () => void {
-  return watchForeignManagers(
-    () => machine.cib,
-    (level, text) => log.write(level, text, { code: "other-cluster" }),
-  );
-}
-
 interface ServerDeps extends Omit<NodeApiDeps, "invitations" | "remoteInvitations" | "formation"> {
   readonly subscribers: EventLog;
   readonly jobs: JobRunner;
@@ -426,7 +417,7 @@ async function assemble(
   parts: ProcessParts,
   closers: Closers,
 ): Promise<Pick<RunningNode, "shutdown" | "ended" | "reopenFiles">> {
-  const { self, nodes, mainSilenceMs, stateDirectory } = config;
+  const { self, nodes, mainSilenceMs } = config;
   const { log, secrets } = parts;
 
   const store = await openNodeStore(config, log, closers);
@@ -435,7 +426,7 @@ async function assemble(
   const machine = createMachine(config, start, store.initial, planner, observers);
   secrets.track(machine);
   const files = await loadSecretFiles(config, log, secrets);
-  closers.push(warnOfForeignManagers(machine, log));
+  refuseForeignManager(machine.cib);
 
   const network = await openNetwork(config, parts, () =>
     networkStart(config, keys.read(), start.incarnation, FEATURE_LEVEL, machine.chain, machine.cib),
@@ -516,10 +507,8 @@ async function assemble(
   closers.push(watchPeers(host, network, losses), restartForOlderPeers(host));
 
   host.start();
-  closers.push(
-    watchDiskSpace({ self: self.id, host, freeMiB: () => freeMiB(stateDirectory) }),
-    followVirtualIps(config, host, log),
-  );
+  attachMachineChecks(served);
+  closers.push(followVirtualIps(config, host, log));
   closers.push(scheduleOutputExpiry({ host, plugins, timers: realTimers }), endIfOutdated(start, host, network));
 
   log.write("info", formatStarted(config, start), { code: "started", ...here });

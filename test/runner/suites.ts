@@ -12,10 +12,35 @@ export const SYSTEM = ["process/", "interop/", "lab/", "conformance/sandbox/"];
 
 export const REAL_TIME = ["real-time/"];
 
+/** The costliest tests within one process. The gate runs them, so that `npm test` stays within three minutes. */
+const COSTLY = [
+  "conformance/plugins.test.ts",
+  "conformance/container.test.ts",
+  "conformance/virtual-machine.test.ts",
+  "conformance/tcp-transport.test.ts",
+  "unit/cli/deferred-restarts.test.ts",
+  "unit/cli/migrate/handover.test.ts",
+  "unit/client/what-if/reality.test.ts",
+  "unit/kernel/cib/content.test.ts",
+  "unit/model/availability/faults.test.ts",
+  "unit/model/incidents/incidents.test.ts",
+  "unit/model/validate/incremental.test.ts",
+  "unit/node/deleted-resources.test.ts",
+  "unit/node/diagnostics/known-secrets.test.ts",
+  "unit/node/store/store.test.ts",
+  "unit/options/effects.test.ts",
+  "unit/pacemaker-tools/cib/cluster.test.ts",
+  "unit/plugin-host/package/bundler.test.ts",
+  "unit/services/cleanup-touches-nothing.test.ts",
+  "unit/services/nothing-pending.test.ts",
+  "unit/services/remote/remote-nodes.test.ts",
+];
+
 /** Left out of `npm test`: these are slow, or need root, Debian's programs or ../shared. */
 const SLOW = [
   ...SYSTEM,
   ...REAL_TIME,
+  ...COSTLY,
   "conformance/templates.test.ts",
   "conformance/ec2.test.ts",
   "conformance/from-ocf.test.ts",
@@ -59,7 +84,7 @@ export const SUITES = {
   /** The tests that `quick` leaves out. A property that has run there is not repeated with more runs. */
   system: { includes: (file) => !isQuick(file) || hasSlowTests(file), quick: false },
   /** The part of `system` that .ci/run has without `--full`. */
-  gate: { includes: (file) => GATE_FILES.includes(file), quick: false },
+  gate: { includes: (file) => isIn(file, [...GATE_FILES, ...COSTLY]), quick: true },
   golden: { includes: (file) => isIn(file, ["golden/", "docs/"]), quick: false },
   /** A full run repeats these on another day, in another time zone, and on the Node.js release that the package ships. */
   dated: { includes: (file) => isIn(file, DATED) && !isIn(file, TIMELESS), quick: true },

@@ -5,6 +5,8 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { recordSince } from "../../model/availability/totals.ts";
 import { NOT_ASSESSED } from "../../model/status/readiness.ts";
 import { Recorder } from "../../node/availability/recorder.ts";
+import { freeMiB, watchDiskSpace } from "../../node/diagnostics/disk-space.ts";
+import { watchForeignManagers } from "../../node/diagnostics/foreign-cluster-manager.ts";
 import { EventHistory } from "../../node/events/event-history.ts";
 import type { EventLog } from "../../node/events/event-log.ts";
 import type { ObserverScope, Observers } from "../../node/observers.ts";
@@ -55,6 +57,17 @@ export async function attachObservers(deps: ReportingDeps) {
     findEvents: (query: EventQuery) =>
       history.ask((events) => events.find(query, (text) => secrets.redact(text))).catch(() => undefined),
   };
+}
+
+/** Call after the host has started. */
+export function attachMachineChecks(deps: Pick<ReportingDeps, "observers" | "config" | "host" | "log">): void {
+  const { observers, config, host, log } = deps;
+  const report = (level: "warn" | "error", text: string) => log.write(level, text, { code: "other-cluster" });
+
+  observers.attach("other-managers", ({ timers }) => watchForeignManagers(timers, () => host.cib, report));
+  observers.attach("disk-space", ({ timers }) =>
+    watchDiskSpace({ self: config.self.id, host, timers, freeMiB: () => freeMiB(config.stateDirectory) }),
+  );
 }
 
 function logEvent(log: Log, event: OwnEvent): void {

@@ -5,7 +5,6 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { DISK_LOW_ATTRIBUTE } from "../../model/status/disk.ts";
-import { realTimers } from "../../os/timers.ts";
 import { transientAttribute } from "../../services/attributes/edits.ts";
 
 /** Several times the store of a large cluster. */
@@ -26,18 +25,15 @@ export interface DiskWatchOptions {
   readonly self: NodeId;
   readonly host: { readonly cib: Element; attribute(name: string, value: string | null): void };
   readonly freeMiB: () => Promise<number>;
-  readonly timers?: Pick<Timers, "after">;
+  readonly timers: Pick<Timers, "after">;
 }
 
-/** Returns a function that stops monitoring. */
-export function watchDiskSpace({ self, host, freeMiB: measure, timers = realTimers }: DiskWatchOptions): () => void {
+export function watchDiskSpace({ self, host, freeMiB: measure, timers }: DiskWatchOptions): void {
   let below: number | undefined;
-  let isEnded = false;
-  let cancel = (): void => undefined;
+
   const poll = async (): Promise<void> => {
     // A disk that cannot be measured keeps its last value; the store reports it when a write fails.
     const free = await measure().catch(() => undefined);
-    if (isEnded) return;
     const before = below;
     if (free !== undefined) {
       below = THRESHOLDS_MIB.find((mib) => free < (before !== undefined && mib >= before ? mib * HYSTERESIS : mib));
@@ -46,11 +42,7 @@ export function watchDiskSpace({ self, host, freeMiB: measure, timers = realTime
     const published = transientAttribute(host.cib, `${self}`, DISK_LOW_ATTRIBUTE);
     if (below !== before || published !== below?.toString())
       host.attribute(DISK_LOW_ATTRIBUTE, below?.toString() ?? null);
-    cancel = timers.after(DISK_POLL_MS, () => void poll());
+    timers.after(DISK_POLL_MS, poll);
   };
-  void poll();
-  return () => {
-    isEnded = true;
-    cancel();
-  };
+  timers.after(0, poll);
 }

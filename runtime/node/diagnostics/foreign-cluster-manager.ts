@@ -4,6 +4,7 @@
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { parseXml, XmlError } from "../../formats/xml.ts";
 import type { Element } from "../../kernel/cib/element.ts";
+import type { Timers } from "../../kernel/driver.ts";
 import { eachInSteps, runToCompletion, type Steps } from "../../model/steps.ts";
 import type { Problem } from "../../model/validate.ts";
 import { runInSlices } from "../../os/concurrency.ts";
@@ -126,27 +127,24 @@ export function refuseForeignManager(cib: Element, probe?: MachineProbe): string
   throw new SystoleError("other-cluster", `The node does not start: ${text}`);
 }
 
-/**
- * Checks now and then periodically, because the other manager may start later during boot. Reports each finding once.
- * Returns a function that stops the checks.
- * @throws SystoleError `other-cluster` when both would run the same resources.
- */
+/** Checks periodically, because the other manager may start later during boot. Reports each finding once. */
 export function watchForeignManagers(
+  timers: Pick<Timers, "after">,
   cib: () => Element,
   report: (level: "warn" | "error", text: string) => void,
   probe?: MachineProbe,
-): () => void {
-  let reported = refuseForeignManager(cib(), probe);
-  if (reported !== undefined) report("warn", reported);
-  function* again(): Steps<void> {
-    const manager = yield* searchForeignManager(cib(), probe);
+): void {
+  let reported: string | undefined;
+
+  const check = async (): Promise<void> => {
+    const manager = await runInSlices(searchForeignManager(cib(), probe));
     const text = manager && formatConflict(manager);
     if (manager !== undefined && text !== undefined && text !== reported)
       report(manager.shared.length === 0 ? "warn" : "error", text);
     reported = text;
-  }
-  const timer = setInterval(() => void runInSlices(again()), RECHECK_INTERVAL_MS).unref();
-  return () => clearInterval(timer);
+    timers.after(RECHECK_INTERVAL_MS, check);
+  };
+  timers.after(0, check);
 }
 
 /** The check for a configuration that is about to be applied. */

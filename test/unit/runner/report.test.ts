@@ -52,7 +52,7 @@ test("the pool runs each job once, and only patient ones in the background", asy
 test("every file is in one job, and in a suite that CI runs", () => {
   const files = testFiles();
   const inJobs = (suite: Suite) => jobsOf(files, suite).flatMap((job) => job.files);
-  const suites = [SUITES.quick, SUITES["real-time"], SUITES.system];
+  const suites = [SUITES.quick, SUITES.system];
   const forgotten = files.filter((file) => !suites.some((suite) => suite.includes(file)));
 
   for (const suite of suites) assert.deepEqual(inJobs(suite).sort(), files);

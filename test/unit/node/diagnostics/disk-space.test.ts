@@ -25,7 +25,7 @@ async function published(polls: readonly (number | "error" | "rejoin")[]): Promi
   };
   let free: number | "error" = 10_000;
   let poll = (): void => undefined;
-  const end = watchDiskSpace({
+  watchDiskSpace({
     self: 1,
     host,
     freeMiB: async () => (free === "error" ? Promise.reject(new Error("EIO")) : free),
@@ -43,7 +43,6 @@ async function published(polls: readonly (number | "error" | "rejoin")[]): Promi
     poll();
     await turn();
   }
-  end();
   return values;
 }
 

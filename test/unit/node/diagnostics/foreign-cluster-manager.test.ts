@@ -148,30 +148,37 @@ test("a process is detected by any user, but not in a container or after its exi
   assert.ok(!runsHere(""));
 });
 
-test("a Pacemaker that starts after the node is reported once, and again when it restarts", (t) => {
-  t.mock.timers.enable({ apis: ["setInterval"] });
+test("a Pacemaker that starts after the node is reported once, and again when it restarts", async () => {
+  const due: (() => unknown)[] = [];
+  const after = (_delayMs: number, call: () => unknown) => {
+    due.push(call);
+    return () => undefined;
+  };
+  const check = async (times: number) => {
+    for (let done = 0; done < times; done += 1) await (due.shift() ?? assert.fail("no check is due"))();
+  };
   const reported: string[] = [];
   let running: string | undefined;
   const files = { [PACEMAKER_FILE]: cib(resource("vip", "ocf:heartbeat:IPaddr2", { ip: "192.0.2.1" })) };
   const probe: MachineProbe = { ...machine(undefined, files), processOf: (name) => machine(running).processOf(name) };
-  const end = watchForeignManagers(
+  watchForeignManagers(
+    { after },
     () => OURS,
     (level, text) => reported.push(`${level} ${text}`),
     probe,
   );
-  t.mock.timers.tick(60_000);
+  await check(2);
   assert.deepEqual(reported, []);
   running = "pacemakerd";
-  t.mock.timers.tick(90_000);
+  await check(3);
   assert.equal(reported.length, 1);
   assert.match(
     String(reported),
     /^error Pacemaker \(process 12\) runs on this machine and has the resource address, too\./,
   );
   running = undefined;
-  t.mock.timers.tick(30_000);
+  await check(1);
   running = "pacemakerd";
-  t.mock.timers.tick(30_000);
+  await check(1);
   assert.equal(reported.length, 2);
-  end();
 });
