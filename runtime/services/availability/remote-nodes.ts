@@ -1,5 +1,5 @@
-// Marks about remote and guest nodes. They keep no record: the owner of a connection notes its loss, and one member
-// reads their histories.
+// Marks about remote and guest nodes. They keep no record: the owner of a connection and the coordinator note its loss,
+// and one member reads their histories.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -10,6 +10,7 @@ import { historiesOf } from "../../model/history/entries.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
 import { activeResources } from "../controller/status/history.ts";
 import { isFailure } from "../executor/history.ts";
+import type { ClusterEvent } from "../messages.ts";
 import type { OperationResult } from "../operation.ts";
 import { remoteStates } from "../remote/node-state.ts";
 import { shortestIntervalMs } from "./members.ts";
@@ -17,24 +18,33 @@ import { shortestIntervalMs } from "./members.ts";
 /** The timeout of an implicit connection's monitor. */
 const DEFAULT_SILENCE_MS = 30_000;
 
-export interface Observer {
+interface Viewpoint {
   readonly name: string;
   readonly cib: Element;
   readonly isQuorate: boolean;
 }
 
 /** What a result of its connection shows about a node. The connection itself is no service. */
-export function connectionMarks(result: OperationResult, { name: by, cib, isQuorate }: Observer): Mark[] {
+export function connectionMarks(result: OperationResult, viewpoint: Viewpoint): Mark[] {
+  const by = viewpoint.name;
   const { action, intervalMs, timeoutMs, resource } = result.operation;
   const node = resource.id;
   const epochMs = Math.round(result.startedEpochMs + result.execTimeMs);
   if (result.status === "cancelled" || action !== "monitor" || intervalMs === 0) return [];
   if (!isFailure(result)) return [{ kind: "joined", node, by, earliestEpochMs: epochMs, epochMs }];
 
-  // The monitor fails when the daemon has been silent for its timeout, or sooner.
-  const times = { earliestEpochMs: Math.max(0, epochMs - timeoutMs), epochMs };
-  const overdueEpochMs = epochMs + shortestIntervalMs(cib, node);
   const text = `${by} lost the connection to ${node}: ${result.reason}`;
+  return lossMarks({ node, text, epochMs }, viewpoint, timeoutMs);
+}
+
+/** A connection is lost when its daemon has been silent for the timeout, or sooner, also while it has no monitor. */
+export function lossMarks(
+  { node = "", text, epochMs }: Pick<ClusterEvent, "node" | "text" | "epochMs">,
+  { name: by, cib, isQuorate }: Viewpoint,
+  timeoutMs = silenceTimeoutMs(cib, node),
+): Mark[] {
+  const times = { earliestEpochMs: Math.max(0, Math.round(epochMs - timeoutMs)), epochMs: Math.round(epochMs) };
+  const overdueEpochMs = times.epochMs + shortestIntervalMs(cib, node);
   return [{ kind: "lost", node, by, text, ...times, overdueEpochMs, ...given({ isQuorate: isQuorate || undefined }) }];
 }
 
@@ -99,8 +109,12 @@ export class RemoteHistories {
  * the timeout.
  */
 function offMark(cib: Element, node: string, epochMs: number): Mark {
+  const earliestEpochMs = Math.max(0, epochMs - silenceTimeoutMs(cib, node));
+  return { kind: "started", node, boot: "", isReboot: true, earliestEpochMs, epochMs };
+}
+
+function silenceTimeoutMs(cib: Element, node: string): number {
   const operations = childrenNamed(childNamed(resourcePlaces(cib).get(node)?.element, "operations"), "op");
   const timeout = operations.find(({ attributes }) => attributes["name"] === "monitor")?.attributes["timeout"];
-  const earliestEpochMs = Math.max(0, epochMs - (parseIntervalMs(timeout) || DEFAULT_SILENCE_MS));
-  return { kind: "started", node, boot: "", isReboot: true, earliestEpochMs, epochMs };
+  return parseIntervalMs(timeout) || DEFAULT_SILENCE_MS;
 }

@@ -28,7 +28,7 @@ import type { FenceRecord } from "../fencer/types.ts";
 import type { ClusterEvent } from "../messages.ts";
 import type { OperationResult } from "../operation.ts";
 import { MemberWitness, type MemberWitnessConfig } from "./members.ts";
-import { connectionMarks, guestOf, RemoteHistories, withLostGuests } from "./remote-nodes.ts";
+import { connectionMarks, guestOf, lossMarks, RemoteHistories, withLostGuests } from "./remote-nodes.ts";
 import { recordedSighting, type Sighting, sightingOf } from "./sightings.ts";
 import { Triggers } from "./triggers.ts";
 
@@ -85,9 +85,10 @@ export class Witness {
     this.#state = { cib, standing: undefined, fencingHistory: [] };
   }
 
-  event(event: ClusterEvent): void {
+  event(event: ClusterEvent): Mark[] {
     this.#isStopping ||= event.code === "shutdown";
     this.#members.event(event);
+    return event.code === "remote-lost" ? this.#withGuests(lossMarks(event, this.#viewpoint)) : [];
   }
 
   changed(state: ClusterState, epochMs: number): Mark[] {
@@ -109,12 +110,8 @@ export class Witness {
     this.#lastCallId = result.callId;
 
     const { class: agentClass, provider, type } = result.operation.resource;
-    if (`${agentClass}:${provider}:${type}` === REMOTE_AGENT) {
-      const { cib, standing } = this.#state;
-      return this.#withGuests(
-        connectionMarks(result, { name: this.#config.name, cib, isQuorate: standing?.quorate === true }),
-      );
-    }
+    if (`${agentClass}:${provider}:${type}` === REMOTE_AGENT)
+      return this.#withGuests(connectionMarks(result, this.#viewpoint));
 
     const sighting = sightingOf(result, this.#config.name);
     if (sighting === undefined) return [];
@@ -205,6 +202,11 @@ export class Witness {
   get #configured(): Configured {
     const { cib } = this.#state;
     return runToCompletion(Configured.of(configurationAt(cib, lastWritten(cib))));
+  }
+
+  get #viewpoint() {
+    const { cib, standing } = this.#state;
+    return { name: this.#config.name, cib, isQuorate: standing?.quorate === true };
   }
 
   get #isSpeaker(): boolean {

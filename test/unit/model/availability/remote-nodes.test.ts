@@ -59,6 +59,10 @@ function witnessed(...states: string[]) {
     } as const;
     marks.add(witness.result({ ...result, operation, node: 1, incarnation: 1 }));
   };
+  const announceLoss = (seconds: number): void => {
+    const event = { kind: "view", code: "remote-lost", severity: "error", text: "", node: "r1" } as const;
+    marks.add(witness.event({ ...event, epochMs: seconds * 1_000 }));
+  };
   const summary = () => {
     const { incidents, services } = replayer.record;
     const outages = services.flatMap(({ id, outages }) =>
@@ -71,16 +75,26 @@ function witnessed(...states: string[]) {
   };
 
   show(10, states);
-  return { show, perform, summary };
+  return { show, perform, announceLoss, summary };
 }
 
 test("a lost remote node is one incident, with the downtime of its services", () => {
-  const { show, perform, summary } = witnessed(member(1, ["r1"]), remote("r1", ["web"]));
+  const { show, perform, announceLoss, summary } = witnessed(member(1, ["r1"]), remote("r1", ["web"]));
   perform(100, "r1", "monitor", 1);
+  announceLoss(100.01);
   show(100, [member(1, ["r1!"]), remote("r1", ["web"], LOST)]);
   show(102, [member(1), remote("r1", [], OFF)]);
   perform(103, "web", "start");
   assert.deepEqual(summary(), { faults: [["node-lost r1"]], outages: ["web 95-103 unplanned"] });
+});
+
+test("a node that is lost while its connection has no monitor is recorded as lost", () => {
+  const { show, perform, announceLoss, summary } = witnessed(member(1, ["r1"]), remote("r1", ["web"]));
+  announceLoss(100);
+  show(100, [member(1, ["r1!"]), remote("r1", ["web"], LOST)]);
+  show(102, [member(1), remote("r1", [], OFF)]);
+  perform(103, "web", "start");
+  assert.deepEqual(summary(), { faults: [["node-lost r1"]], outages: ["web 70-103 unplanned"] });
 });
 
 test("neither a move nor the loss of the connection's owner is an outage", () => {
