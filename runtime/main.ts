@@ -23,14 +23,11 @@ import { emptyCib } from "./kernel/cib/version.ts";
 import { longestLeaveMs } from "./kernel/membership/leave-time.ts";
 import type { Incarnation } from "./kernel/membership/view.ts";
 import { given } from "./kernel/objects.ts";
-import { runsServices } from "./kernel/quorum/unfenced.ts";
 import { FEATURE_LEVEL } from "./kernel/release.ts";
 import { operationParameterNames } from "./model/cib/operation-parameters.ts";
 import { sharedRecord } from "./model/records/shared-record.ts";
 import { nodeAttribute, runningInstances } from "./model/status/instances.ts";
 import { NodeLosses } from "./model/status/losses.ts";
-import { AddressAnnouncer } from "./node/address-announcer.ts";
-import { Carriers } from "./node/carriers.ts";
 import type { NodeConfig } from "./node/config/config.ts";
 import { KeyFiles } from "./node/config/key-files.ts";
 import { NodeSettings } from "./node/config/node-settings.ts";
@@ -40,11 +37,10 @@ import { checkMachine } from "./node/diagnostics/health-check.ts";
 import { KnownSecrets } from "./node/diagnostics/known-secrets.ts";
 import { collectNodeReport } from "./node/diagnostics/node-report.ts";
 import { Redactor } from "./node/diagnostics/redactor.ts";
+import { endIfOutdated, followVirtualIps, restartForOlderPeers, watchPeers } from "./node/essential-listeners.ts";
 import { EventLog } from "./node/events/event-log.ts";
 import { refuseBeforeReset } from "./node/fencing/watchdog-device.ts";
 import { openNetwork } from "./node/network/address-wait.ts";
-import { refuseOutdatedPeers, watchIncarnation } from "./node/network/outdated-incarnation.ts";
-import type { NetworkLink } from "./node/network/worker-link.ts";
 import { networkStart } from "./node/network/worker-settings.ts";
 import { NodeHost } from "./node/node-host.ts";
 import type { NodeEnd } from "./node/node-host-deps.ts";
@@ -62,18 +58,15 @@ import { TicketFile } from "./node/store/ticket-file.ts";
 import { SystemdStatus, statusLine } from "./node/systemd-status.ts";
 import { machineBootId } from "./os/boot-id.ts";
 import { epochMs, nowMs } from "./os/clock.ts";
-import { EXIT } from "./os/errors.ts";
 import { type Log, logFailedRequest, openLog, type ProcessLog } from "./os/log.ts";
 import { md5Hex } from "./os/md5.ts";
 import { nativeProblem } from "./os/native.ts";
-import { announceAddress } from "./os/neighbours.ts";
 import { type ServiceManager, takeServiceManager } from "./os/sd-notify.ts";
 import { lockStateDirectory } from "./os/state-directory.ts";
 import { findGroups } from "./os/system-names.ts";
 import { localZone, momentNow } from "./os/time-zone.ts";
 import { realTimers } from "./os/timers.ts";
 import { buildVersion, releaseVersion } from "./os/version.ts";
-import { watchNetwork } from "./os/watch/network.ts";
 import { type Audit, openAudit } from "./plugin-host/audit.ts";
 import type { ClusterView } from "./plugin-host/contracts.ts";
 import { createPluginHost, recordedResources } from "./plugin-host/mod.ts";
@@ -242,64 +235,6 @@ async function openAccess({ access }: NodeConfig, log: Log): Promise<Access> {
 function memberPluginSettings(config: NodeConfig) {
   const { self, alertFolders, fenceFolders, dropInDirectory, arbiter } = config;
   return { ...pluginSettings(config, self.name), alertFolders, fenceFolders, dropInDirectory, ...given({ arbiter }) };
-}
-
-/** Returns a function that stops watching. */
-function endIfOutdated({ incarnation, startedMs }: NodeStart, host: NodeHost, network: NetworkLink): () => void {
-  const text =
-    "The clock was wrong when this node started, so the other nodes ignore it. It restarts with the time that is set now.";
-  const { changed, stop } = watchIncarnation({
-    incarnation,
-    startByClock: () => epochMs() - (nowMs() - startedMs),
-    isAdmitted: () => host.standing !== undefined && (host.standing.primary || host.standing.view.members.length > 1),
-    report: () => network.report(),
-    timers: realTimers,
-    onOutdated: () => host.stopping || host.abandon({ code: EXIT.system, text, withServices: false, restarts: true }),
-  });
-  host.events.listen({ event: () => undefined, changed });
-  return stop;
-}
-
-/** Notes the loss of peers, and tells the network which to refuse. Returns a function that stops it. */
-function watchPeers(host: NodeHost, network: NetworkLink, losses: NodeLosses): () => void {
-  return host.events.listen({ event: (event) => losses.note(event), changed: refuseOutdatedPeers(host, network) });
-}
-
-/**
- * A node that hears an older peer only after its first view may be about to fence it. Unless it has been a member, it
- * starts over, and then waits (node/network/older-peers.ts). Returns a function that stops watching.
- */
-function restartForOlderPeers(host: NodeHost): () => void {
-  const text = "This node has not joined a cluster yet, and hears a node of an older release. It restarts, and waits.";
-  let wasMember = false;
-
-  const changed = (): void => {
-    wasMember ||= runsServices(host.standing) || (host.standing?.view.members.length ?? 0) > 1;
-  };
-  const restart = (): void => {
-    if (!wasMember && !host.stopping) host.abandon({ code: EXIT.system, text, withServices: false, restarts: true });
-  };
-  return host.events.listen({
-    changed,
-    event: ({ code }) => {
-      if (code === "node-too-old" && host.standing !== undefined) realTimers.soon(restart);
-    },
-  });
-}
-
-/** Returns a function that stops it. */
-function followVirtualIps({ self }: NodeConfig, host: NodeHost, log: Log): () => void {
-  const deps = { self, host, timers: realTimers, moment: momentNow };
-  const warn = (text: string) => log.write("warn", text, { code: "not-announced" });
-  const followers = [
-    new Carriers({ ...deps, network: watchNetwork }),
-    new AddressAnnouncer({ ...deps, announce: announceAddress, warn }),
-  ];
-  const stops = followers.map((one) => host.events.listen({ event: () => undefined, changed: () => one.changed() }));
-  return () => {
-    for (const stop of stops) stop();
-    for (const one of followers) one.close();
-  };
 }
 
 /** Opens the fault boundary, and what the observers share. */

@@ -2,13 +2,22 @@
 
 import { given } from "../kernel/objects.ts";
 import { hasRunningMember } from "../kernel/quorum/effective.ts";
+import { PREVIOUS_RELEASE } from "../kernel/release.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
 import { momentAt } from "../model/cib/moment.ts";
 import { sharedAddresses } from "../model/cib/virtual-ips.ts";
+import { named } from "../model/status/format.ts";
 import { failedFences } from "../model/status/problems/nodes.ts";
 import type { Problem } from "../model/status/problems/problem.ts";
 import { problem } from "../model/status/problems/table.ts";
-import type { ClusterStatus, InFlight, PluginsStatus, StatusEvent, TransitionStatus } from "../model/status/schema.ts";
+import type {
+  ClusterStatus,
+  InFlight,
+  NodeStatus,
+  PluginsStatus,
+  StatusEvent,
+  TransitionStatus,
+} from "../model/status/schema.ts";
 import { type StatusExtras, statusSteps } from "../model/status.ts";
 import { runToCompletion, type Steps } from "../model/steps.ts";
 import { nodeName } from "../model/values/wording.ts";
@@ -59,7 +68,8 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
   const status = yield* statusSteps(report.cib, report.standing, extras);
   return {
     ...status,
-    quorum: { ...status.quorum, ...given({ waitingFor: awaitedAtStart(report) }) },
+    quorum: { ...status.quorum, ...given({ reason: reasonWithoutView(report), waitingFor: awaitedAtStart(report) }) },
+    nodes: status.nodes.map((node) => withOlderRelease(node, report)),
     ...given({ advice: report.advice, readiness: report.readiness }),
     problems: [
       ...status.problems,
@@ -67,6 +77,22 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
       ...(report.readiness?.faults ?? []).map(({ text }) => text),
     ],
   };
+}
+
+/** Before a node has its first view, the quorum in its CIB says nothing. */
+function reasonWithoutView({ standing, node, transport }: StatusReport): string | undefined {
+  if (standing !== undefined) return undefined;
+
+  const older = transport.peers.filter(({ isTooOld }) => isTooOld).map(({ name }) => name);
+  if (older.length === 0) return `${node.name} is starting.`;
+  return `${node.name} cannot join the cluster, because a release before ${PREVIOUS_RELEASE} runs on ${named(older)}.`;
+}
+
+/** The CIB knows only what such a node ran when it was last a member. */
+function withOlderRelease(node: NodeStatus, { transport }: StatusReport): NodeStatus {
+  if (!transport.peers.some(({ name, isTooOld }) => isTooOld && name === node.name)) return node;
+  const { version: _, ...known } = node;
+  return { ...known, reason: `it runs a release before ${PREVIOUS_RELEASE}` };
 }
 
 function pluginsOf({ plugins: { used, fullTrust, dropIns, ...rest } }: StatusReport): PluginsStatus {

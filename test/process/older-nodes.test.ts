@@ -24,10 +24,11 @@ export default defineResourceAgent({
 
 const skip = releaseMissing("7e4af94", LATEST_RELEASE);
 
-async function stop(cluster: Cluster, node: ClusterNode, ...flags: string[]): Promise<void> {
+async function stop(cluster: Cluster, node: ClusterNode, ...flags: string[]): Promise<string> {
   const { code, err } = await cluster.systole(node, "stop", ...flags);
   assert.equal(code, 0, err);
   assert.equal(await cluster.ended(node), 0);
+  return err;
 }
 
 /** Resolves when the node has had no view for at least this many datagrams of its only peer. */
@@ -41,6 +42,7 @@ async function waits(cluster: Cluster, node: ClusterNode, datagrams: number): Pr
     return dropped >= datagrams && status?.standing === undefined ? status : undefined;
   }, `${node.name} waits`);
   assert.match(statusOfReport(report).problems.join(), /Node n1 .* through 0\.2\.0/);
+  assert.match(statusOfReport(report).quorum.reason, /0\.2\.0 runs on n1/);
 }
 
 test("a node that skips a release waits, keeps its services, and can go back", { skip }, async (t) => {
@@ -65,7 +67,13 @@ test("a node that skips a release waits, keeps its services, and can go back", {
   await waits(cluster, fresh, 40);
   assert.match((await cluster.systole(fresh, "status")).out, /through\s+0\.2\.0/);
   assert.match(cluster.log(fresh, 100), /"node-too-old"/);
-  await stop(cluster, fresh);
+  const { findings } = JSON.parse((await cluster.systole(fresh, "doctor", "--json")).out);
+  assert.doesNotMatch(JSON.stringify(findings), /systemctl start/);
+  assert.match(await stop(cluster, fresh), /keep running/);
+
+  cluster.start(fresh);
+  await waits(cluster, fresh, 1);
+  await stop(cluster, fresh, "--keep-services");
   assert.deepEqual(await oldView(), before);
 
   cluster.start(fresh, {}, releaseProgram(LATEST_RELEASE));
@@ -138,4 +146,20 @@ test("a site of one node keeps its ticket through an upgrade", { skip: releaseMi
   const { element } = await cluster.client(node).call("cib-query", {});
   assert.equal(ticketsOf(element)[0]?.granted, true);
   await cluster.runs(node, "app");
+});
+
+test("adding a plugin warns that a node of 0.2.0 ignores or drops its traits", { skip }, async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 2 });
+  const [old, fresh] = [cluster.node("n1"), cluster.node("n2")];
+  cluster.start(old, {}, releaseProgram("83d274e"));
+  cluster.start(fresh);
+  await cluster.together(old, fresh);
+
+  const add = async (node: ClusterNode, name: string) => {
+    const source = LEGACY_AGENT.replace('"newer",', `"${name}", traits: { stateless: true },`);
+    writeFileSync(join(cluster.directory, `${name}.ts`), source);
+    return (await cluster.systole(node, "plugin", "add", `./${name}.ts`, "--yes")).out;
+  };
+  assert.match(await add(fresh, "first"), /n1 ignores the traits/);
+  assert.match(await add(old, "second"), /n1 records no traits/);
 });

@@ -4,6 +4,7 @@
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { findingsOf } from "../../model/status/check.ts";
+import { isKnownToRun } from "../../model/status/problems/cluster.ts";
 import type { Problem } from "../../model/status/problems/problem.ts";
 import { problemsOf } from "../../model/status/problems/problems.ts";
 import type { ProblemCode } from "../../model/status/problems/table.ts";
@@ -82,7 +83,8 @@ async function deprecationsIn(connection: Connection, cib: Element): Promise<str
 }
 
 export function healthFindings(status: StatusReport, reports: HealthReports): readonly NodeFinding[] {
-  const absent = absentNodes(status);
+  const derived = statusOfReport(status);
+  const absent = absentNodes(status).filter(({ node }) => !isKnownToRun(derived, { name: node }));
   const reported = reports.flatMap((report) => nodeFindings(report, status));
 
   // The checks of the machines are more recent than the status, and say more.
@@ -92,7 +94,7 @@ export function healthFindings(status: StatusReport, reports: HealthReports): re
     reported.some((finding) => finding.text === message || (finding.node === node && finding.topic === topic));
   // Before the assessment is current, the cluster has not settled, and a service may be about to start.
   const isSettled = status.readiness?.isCurrent === true;
-  const faults = problemsOf(statusOfReport(status))
+  const faults = problemsOf(derived)
     .filter((problem) => !problem.isBenign && !isCovered(problem) && (isSettled || !OUTAGES.has(problem.code)))
     .map((problem) => findingOf(problem, status.node.name));
 

@@ -36,6 +36,8 @@ export interface StopNodeOptions extends PreviewOptions, Pick<ApplyOptions, "onD
 
 export interface StoppingNode {
   readonly node: string;
+  /** The node waits beside nodes of an older release. It manages no services, so it stops and moves none. */
+  readonly isWaiting?: boolean;
   /** The unmanaged resources that keep running. */
   readonly leftRunning: readonly string[];
   /** The services that stop and wait for the node (shutdown-lock). */
@@ -52,13 +54,17 @@ export interface StoppingNode {
 /** Resolves once the node has accepted the request. */
 export async function stopNode(session: Session, options: StopNodeOptions = {}): Promise<StoppingNode> {
   const { node } = session.hello;
-  await (options.keepServices ? unmanageServices : warnOfStop)(session, options);
+  const report = await reportIfAvailable(session);
+  const isWaiting = report?.standing === undefined && report?.transport.peers.some(({ isTooOld }) => isTooOld) === true;
+  if (!isWaiting) await (options.keepServices ? unmanageServices : warnOfStop)(session, report, options);
+
   const cib = await cibIfAvailable(session);
   if (cib !== undefined && !options.keepServices) await checkVetoes(session, cib, withShutdown(cib, node), options);
   const kept = (cib && leftRunning(cib))?.find((left) => left.node === node)?.resources ?? [];
   await session.call("shutdown", { who: session.who }, { timeoutMs: QUERY_TIMEOUT_MS });
   return {
     node,
+    isWaiting,
     leftRunning: kept,
     locked: cib === undefined ? [] : lockableOn(cib, node).filter((id) => !kept.includes(id)),
     async announced() {
@@ -81,9 +87,12 @@ function lockableOn(cib: Element, node: string): string[] {
   return activeResources(cib, nodeId ?? "").filter((id) => lockable.has(id));
 }
 
-async function warnOfStop(session: Session, { onDanger }: StopNodeOptions): Promise<void> {
-  const report = onDanger && (await reportIfAvailable(session));
-  if (report !== undefined) await warnOfDeparture(session, report, session.hello.node, onDanger);
+async function warnOfStop(
+  session: Session,
+  report: StatusReport | undefined,
+  { onDanger }: StopNodeOptions,
+): Promise<void> {
+  if (onDanger && report) await warnOfDeparture(session, report, session.hello.node, onDanger);
 }
 
 async function cibIfAvailable(session: Session): Promise<Element | undefined> {
@@ -95,7 +104,11 @@ function reportIfAvailable(session: Session): Promise<StatusReport | undefined> 
 }
 
 /** Sets maintenance as a transient attribute, so that it ends when the node returns. */
-async function unmanageServices(session: Session, { force = false, onProgress }: StopNodeOptions): Promise<void> {
+async function unmanageServices(
+  session: Session,
+  report: StatusReport | undefined,
+  { force = false, onProgress }: StopNodeOptions,
+): Promise<void> {
   const { node } = session.hello;
   const older = (await membersBelow(session, STOP_LEVEL)).filter((name) => name === node);
   refuseOlderNodes(
@@ -104,7 +117,6 @@ async function unmanageServices(session: Session, { force = false, onProgress }:
     'Use "systole stop": the services then move to other nodes first.',
   );
   const warn = (text: string): void => onProgress?.({ kind: "warning", text: `Warning: ${text}` });
-  const report = await reportIfAvailable(session);
   let quorumWarnings = report === undefined ? [] : await checkQuorumLoss(session, report, force);
   await announce(session, "true");
   quorumWarnings = (await confirmAnnouncement(session, report?.standing?.quorate === true && !force)) ?? quorumWarnings;

@@ -2,6 +2,7 @@
 // and `config apply` share them.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import type { EditResult } from "../../model/edits/plan.ts";
 import {
   addPluginEdits,
@@ -19,7 +20,7 @@ import {
   type PluginVersion,
 } from "../../model/records/plugin-lock.ts";
 import { orThrow } from "../../os/errors.ts";
-import { checkOlderNodes } from "../older-nodes.ts";
+import { checkOlderNodes, membersBelow } from "../older-nodes.ts";
 import type { Session } from "../session.ts";
 import type { SignedBundle } from "./bundle.ts";
 import { grantsWithout, keepWithheld, respelled, withdrawalWarnings } from "./grants.ts";
@@ -69,13 +70,23 @@ export async function proposeAddition(
     return proposeSameVersion(cib, facts, edit);
 
   orThrow(edit(cib));
-  const review = { ...facts, olderNodes: await checkOlderNodes(session, plugin, options) };
+  const review = { ...facts, olderNodes: await olderNodesWarning(session, plugin, options) };
   const admit = async (approve: Approver | undefined): Promise<Review> => {
     await checkAddition(session, plugin, version);
     if (!pending) await requireApproval(approve, review);
     return review;
   };
   return { review, edit, admit };
+}
+
+async function olderNodesWarning(session: Session, plugin: Offer["plugin"], options: ProposalOptions) {
+  const warning = await checkOlderNodes(session, plugin, options);
+  const older = await membersBelow(session, FEATURES.traits);
+  if (older.length === 0 || warning !== undefined) return warning;
+
+  if (older.includes(session.hello.node))
+    return `Warning: the older release on ${session.hello.node} records no traits. If ${plugin.name} declares any, add it again after the upgrade.`;
+  return plugin.traits && `Warning: the older release on ${older.join(", ")} ignores the traits of ${plugin.name}.`;
 }
 
 /** Changes at most the record of the traits, which needs approval. */
@@ -123,7 +134,7 @@ export async function proposeUpdate(
   };
   if (isSame) return proposeSameVersion(cib, facts, edit);
 
-  const olderNodes = await checkOlderNodes(session, plugin, options);
+  const olderNodes = await olderNodesWarning(session, plugin, options);
   const warnings = withdrawalWarnings(before, entry, usersOf(cib, kind, name));
   const review = { ...facts, installed, olderNodes, warnings };
   return { review, edit, admit: (approve) => admitUpdate(session, review, version, approve, options) };

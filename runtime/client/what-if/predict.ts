@@ -4,9 +4,12 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { isConnected } from "../../model/cib/remote-nodes.ts";
+import { baseId } from "../../model/cib/resources.ts";
 import { configSection } from "../../model/cib/sections.ts";
 import { BLOT } from "../../model/secrets.ts";
+import { withMembers } from "../../model/status/kinds.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
+import { statusSteps } from "../../model/status.ts";
 import type { Steps } from "../../model/steps.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { type InstanceExplanation, mergedReasons, type Reason, scheduleCluster } from "../../services/scheduler/mod.ts";
@@ -111,9 +114,19 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
       ...report.nodes.filter((node) => !members.includes(node)),
       ...fencedRemotes(report.cib).filter(({ name }) => !isConnected(report.cib, name)),
     ].map(({ name }) => name),
-    alreadyDown: [...services.values()].filter(isDown).map(({ id }) => id),
+    alreadyDown: yield* servicesKnownDown(baseline),
     notes: notesOf(baseline),
   };
+}
+
+/** A service that a node has yet to probe may be running there. */
+function* servicesKnownDown({ services, report: { cib, standing, nodes, epochMs } }: Baseline): Steps<string[]> {
+  const down = [...services.values()].filter(isDown).map(({ id }) => id);
+  if (down.length === 0) return down;
+
+  const { resources } = yield* statusSteps(cib, standing, { nodes, epochMs, zoneMinutes: localZone });
+  const unprobed = new Set(resources.flatMap(withMembers).flatMap(({ id, unprobedOn }) => (unprobedOn ? id : [])));
+  return down.filter((id) => !unprobed.has(baseId(id)));
 }
 
 function isDown({ wanted, running, promoted }: Service): boolean {

@@ -57,6 +57,11 @@ export class OlderPeers {
     else this.#deps.post(message);
   }
 
+  /** A peer of the previous release stays with the older nodes, so its refusal is no fault of the network. */
+  explains(code: string): boolean {
+    return this.#isWaiting && code === "peer-disagrees";
+  }
+
   close(): void {
     this.#cancelTimer();
   }

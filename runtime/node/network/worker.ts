@@ -326,7 +326,7 @@ class NetworkThread {
         break;
       }
       default:
-        post(effect);
+        if (effect.type !== "note" || !this.#olderPeers.explains(effect.code)) post(effect);
     }
   }
 

@@ -53,3 +53,23 @@ test("doctor finds a service that is down once the cluster has settled", () => {
   assert.match(findings({ ...NOT_ASSESSED, verdict: "survives", isCurrent: true }).join(), /^web /);
   assert.deepEqual(findings(NOT_ASSESSED), []);
 });
+
+test("no node that is known to run is told to start", () => {
+  const peer = {
+    id: 2,
+    name: "n2",
+    links: [],
+    sent: 0,
+    received: 0,
+    dropped: {},
+    lastDrop: "Upgrade.",
+    isTooOld: true,
+  };
+  const { standing: _, ...waiting } = { ...report, transport: { ...report.transport, peers: [peer] } };
+
+  const toStart = healthFindings(waiting, []).filter(({ command }) => command === "systemctl start systole");
+  assert.deepEqual(
+    toStart.map(({ node }) => node),
+    ["n3"],
+  );
+});

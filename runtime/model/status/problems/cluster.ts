@@ -37,7 +37,16 @@ function quorumProblems(status: ClusterStatus): Problem[] {
   if (!lacksQuorum(status)) return [problem("not-primary", status, localNode)];
 
   const absent = nodes.filter(({ kind, state }) => kind === "member" && (state === "offline" || state === "unclean"));
-  return [problem("no-quorum", status, localNode, quorum.waitingFor ?? absent.map(({ name }) => name))];
+  const missing = absent.filter((node) => !isKnownToRun(status, node)).map(({ name }) => name);
+  return [problem("no-quorum", status, localNode, quorum.waitingFor ?? missing)];
+}
+
+/** The node is no member, but it must not be advised to start: it answers, or is heard. */
+export function isKnownToRun(
+  { localNode, reportedProblems = [] }: ClusterStatus,
+  { name }: { readonly name: string },
+): boolean {
+  return name === localNode || reportedProblems.some(({ code, node }) => code === "node-too-old" && node === name);
 }
 
 function fencingProblems({ fencing, quorum }: ClusterStatus): Problem[] {

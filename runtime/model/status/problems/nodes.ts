@@ -3,7 +3,7 @@
 import { isDisabledNode } from "../kinds.ts";
 import { needsFence } from "../nodes.ts";
 import type { ClusterStatus, FenceAdvice, FencingRecord, NodeStatus, ResourceStatus } from "../schema.ts";
-import { lacksQuorum } from "./cluster.ts";
+import { isKnownToRun, lacksQuorum } from "./cluster.ts";
 import { newestFirst } from "./phrases.ts";
 import type { Problem } from "./problem.ts";
 import { failedFenceMessage, problem } from "./table.ts";
@@ -33,7 +33,7 @@ function stateProblems(status: ClusterStatus, node: NodeStatus): Problem[] {
   // The problem of the quorum names the missing nodes, and nobody here can fence them.
   if (lacksQuorum(status)) return [];
   if (state === "unclean") return [isGuest ? problem("node-unclean", node, []) : uncleanProblem(status, node)];
-  return isDisabledNode(node) ? [] : offlineProblems(status, node);
+  return isDisabledNode(node) || isKnownToRun(status, node) ? [] : offlineProblems(status, node);
 }
 
 function restrictions({ leftBehind, maintenance }: ClusterStatus, node: NodeStatus): Problem[] {

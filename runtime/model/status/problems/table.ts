@@ -270,7 +270,7 @@ const PROBLEMS = {
   "node-stopping": () => advice("This node is stopping"),
   "alert-failing": quoting("An alert recipient is not notified"),
   "fencing-impaired": quoting("Fencing needs attention"),
-  "priority-missing": quoting("This node lacks scheduling priority"),
+  "priority-missing": quoting("This node lacks priority over other programs"),
   "observer-disabled": (node: string, observer: string, error: string) =>
     advice(
       `The observer "${observer}" is disabled on ${node} after an internal error: ${error}`,
@@ -286,7 +286,11 @@ const PROBLEMS = {
     const title = `No packets from ${peer} at ${address} ${since}, so redundancy is reduced`;
     return advice(title, "Check the cable, interface and firewall of that network.");
   },
-  "node-too-old": (peer: string, text: string) => quoting(`The release of ${peer} is too old`)(`From ${peer}: ${text}`),
+  "node-too-old": (node: string, text: string) => ({
+    ...quoting(`The release of ${node} is too old`)(text),
+    command: "systole --version",
+    node,
+  }),
   "packets-dropped": (peer: string, text: string) => quoting(`Packets of ${peer} are dropped`)(`From ${peer}: ${text}`),
   "sandbox-missing": (node: string, runtime: string) =>
     advice(

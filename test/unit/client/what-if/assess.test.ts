@@ -4,7 +4,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { assess } from "../../../../runtime/client/what-if/assess.ts";
-import type { Snapshot } from "../../../../runtime/client/what-if/predict.ts";
+import { predict, type Snapshot } from "../../../../runtime/client/what-if/predict.ts";
+import { editNodeState } from "../../../../runtime/formats/simulate/status-edit.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { runToCompletion } from "../../../../runtime/model/steps.ts";
 import { ARBITER } from "../../../../runtime/services/controller/voters.ts";
@@ -38,6 +39,15 @@ test("a loss is survived only if all that it depends on is verified", OPTIONS, (
     outcome(snapshot, () => time.pop() ?? false),
     "survives unknown unknown",
   );
+});
+
+test("a service counts as down only when every node has probed it", OPTIONS, () => {
+  const constraints = ["n1", "n2", "n3"].map((node) => location("web", node, "-INFINITY")).join("");
+  const snapshot = observedSnapshot(settledCluster({ ...WEB, constraints }));
+  assert.deepEqual(runToCompletion(predict(snapshot)).alreadyDown, ["web"]);
+
+  const cib = editNodeState(snapshot.report.cib, "n2", (state) => ({ ...state, children: [] }));
+  assert.deepEqual(runToCompletion(predict({ ...snapshot, report: { ...snapshot.report, cib } })).alreadyDown, []);
 });
 
 const RETRIED = { "start-failure-is-fatal": false };

@@ -43,6 +43,15 @@ test("a node listens before it acts alone, unless it has no peers", () => {
   assert.deepEqual([posted, start(false).posted], [["300 1"], ["0 1"]]);
 });
 
+test("only a node that waits has an explanation for a peer's refusal", () => {
+  const { peers, runTo } = start();
+  peers.heard("n2");
+  runTo(900);
+  assert.deepEqual([peers.explains("peer-disagrees"), peers.explains("shared-disk")], [true, false]);
+  runTo(2_000);
+  assert.equal(peers.explains("peer-disagrees"), false);
+});
+
 test("it waits until the older peer has gone, and logs it once", () => {
   const { peers, posted, runTo } = start();
   for (let atMs = 100; atMs <= 4_000; atMs += 900) {

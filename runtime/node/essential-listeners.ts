@@ -1,0 +1,81 @@
+// Listeners that act on what a node learns. They are no observers: an exception in one ends the node. Each function
+// returns one that stops listening.
+
+import type { Incarnation } from "../kernel/membership/view.ts";
+import { runsServices } from "../kernel/quorum/unfenced.ts";
+import type { NodeLosses } from "../model/status/losses.ts";
+import { epochMs, nowMs } from "../os/clock.ts";
+import { EXIT } from "../os/errors.ts";
+import type { Log } from "../os/log.ts";
+import { announceAddress } from "../os/neighbours.ts";
+import { momentNow } from "../os/time-zone.ts";
+import { realTimers } from "../os/timers.ts";
+import { watchNetwork } from "../os/watch/network.ts";
+import { AddressAnnouncer } from "./address-announcer.ts";
+import { Carriers } from "./carriers.ts";
+import type { NodeConfig } from "./config/config.ts";
+import { refuseOutdatedPeers, watchIncarnation } from "./network/outdated-incarnation.ts";
+import type { NetworkLink } from "./network/worker-link.ts";
+import type { NodeHost } from "./node-host.ts";
+
+export function endIfOutdated(
+  { incarnation, startedMs }: { readonly incarnation: Incarnation; readonly startedMs: number },
+  host: NodeHost,
+  network: NetworkLink,
+): () => void {
+  const text =
+    "The clock was wrong when this node started, so the other nodes ignore it. It restarts with the time that is set now.";
+  const { changed, stop } = watchIncarnation({
+    incarnation,
+    startByClock: () => epochMs() - (nowMs() - startedMs),
+    isAdmitted: () => host.standing !== undefined && (host.standing.primary || host.standing.view.members.length > 1),
+    report: () => network.report(),
+    timers: realTimers,
+    onOutdated: () => host.stopping || host.abandon({ code: EXIT.system, text, withServices: false, restarts: true }),
+  });
+  host.events.listen({ event: () => undefined, changed });
+  return stop;
+}
+
+/** Notes the loss of peers, and tells the network which to refuse. */
+export function watchPeers(host: NodeHost, network: NetworkLink, losses: NodeLosses): () => void {
+  return host.events.listen({ event: (event) => losses.note(event), changed: refuseOutdatedPeers(host, network) });
+}
+
+/**
+ * A node that hears an older peer only after its first view may be about to fence it. Unless it has been a member, it
+ * starts over, and then waits (node/network/older-peers.ts).
+ */
+export function restartForOlderPeers(host: NodeHost): () => void {
+  const text = "This node has not joined a cluster yet, and hears a node of an older release. It restarts, and waits.";
+  let wasMember = false;
+
+  const changed = (): void => {
+    wasMember ||= runsServices(host.standing) || (host.standing?.view.members.length ?? 0) > 1;
+  };
+  const restart = (): void => {
+    if (!wasMember && !host.stopping) host.abandon({ code: EXIT.system, text, withServices: false, restarts: true });
+  };
+  return host.events.listen({
+    changed,
+    event: ({ code }) => {
+      if (code === "node-too-old" && host.standing !== undefined) realTimers.soon(restart);
+    },
+  });
+}
+
+export function followVirtualIps({ self }: NodeConfig, host: NodeHost, log: Log): () => void {
+  const deps = { self, host, timers: realTimers, moment: momentNow };
+  const warn = (text: string) => log.write("warn", text, { code: "not-announced" });
+  const followers = [
+    new Carriers({ ...deps, network: watchNetwork }),
+    new AddressAnnouncer({ ...deps, announce: announceAddress, warn }),
+  ];
+  const stops = followers.map((follower) =>
+    host.events.listen({ event: () => undefined, changed: () => follower.changed() }),
+  );
+  return () => {
+    for (const stop of stops) stop();
+    for (const follower of followers) follower.close();
+  };
+}
