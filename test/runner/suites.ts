@@ -14,12 +14,22 @@ export const REAL_TIME = ["real-time/"];
 
 /** The costliest tests within one process. The gate runs them, so that `npm test` stays within three minutes. */
 const COSTLY = [
-  "conformance/plugins.test.ts",
   "conformance/container.test.ts",
-  "conformance/virtual-machine.test.ts",
+  "conformance/plugins.test.ts",
   "conformance/tcp-transport.test.ts",
+  "conformance/virtual-machine.test.ts",
+  "unit/cli/apply-records.test.ts",
+  "unit/cli/cib-file.test.ts",
   "unit/cli/deferred-restarts.test.ts",
+  "unit/cli/explain/advice.test.ts",
   "unit/cli/migrate/handover.test.ts",
+  "unit/cli/session.test.ts",
+  "unit/cli/side-effects.test.ts",
+  "unit/cli/switchover.test.ts",
+  "unit/cli/unmanaged-stops.test.ts",
+  "unit/client/cleanup.test.ts",
+  "unit/client/pending-operations.test.ts",
+  "unit/client/verdict.test.ts",
   "unit/client/what-if/reality.test.ts",
   "unit/kernel/cib/content.test.ts",
   "unit/model/availability/faults.test.ts",
@@ -27,13 +37,21 @@ const COSTLY = [
   "unit/model/validate/incremental.test.ts",
   "unit/node/deleted-resources.test.ts",
   "unit/node/diagnostics/known-secrets.test.ts",
+  "unit/node/preflights.test.ts",
   "unit/node/store/store.test.ts",
   "unit/options/effects.test.ts",
+  "unit/options/shutdown-lock.test.ts",
   "unit/pacemaker-tools/cib/cluster.test.ts",
   "unit/plugin-host/package/bundler.test.ts",
+  "unit/plugin-host/package/closed.test.ts",
+  "unit/runner/run-job.test.ts",
+  "unit/services/away-node.test.ts",
   "unit/services/cleanup-touches-nothing.test.ts",
   "unit/services/nothing-pending.test.ts",
-  "unit/services/remote/remote-nodes.test.ts",
+  "unit/services/remote/",
+  "unit/services/returning.test.ts",
+  "unit/testing/cluster.test.ts",
+  "unit/testing/third-parties.test.ts",
 ];
 
 /** Left out of `npm test`: these are slow, or need root, Debian's programs or ../shared. */
@@ -102,7 +120,7 @@ function hasSlowTests(file: string): boolean {
   const modules = new Set([file]);
   for (const module of modules) {
     const text = readFileSync(join(TEST_DIRECTORY, module), "utf8");
-    if (module !== "runs.ts" && /\b(skipIfQuick|IS_QUICK)\b/.test(text)) return true;
+    if (/^import \{[^}]*\b(skipIfQuick|IS_QUICK)\b/m.test(text)) return true;
     for (const [, specifier = ""] of text.matchAll(/^(?:import|export|\}).* from "(\.[^"]+\.ts)";$/gm)) {
       const imported = join(dirname(module), specifier);
       // Test files also hold plugin sources as strings, whose imports do not resolve.
