@@ -10,8 +10,9 @@ import { keyStateOf, replacementOf, rosterOf } from "../model/records/roster.ts"
 import { type AddressRequest, completeLinks, refuseOtherBackend } from "../node/config/addresses.ts";
 import { readConfigText } from "../node/config/config.ts";
 import { readKeyFile } from "../node/config/key.ts";
-import { withNode, withNodes, withReleasedKeys } from "../node/config/node-file.ts";
+import { withNode, withNodes } from "../node/config/node-file.ts";
 import { epochMs } from "../os/clock.ts";
+import { concurrencyLimit } from "../os/concurrency.ts";
 import { SystoleError } from "../os/errors.ts";
 import type { Log } from "../os/log.ts";
 import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
@@ -53,7 +54,7 @@ export class Invitations {
   /** Closes the open invitation. */
   #closeCurrent: (() => void) | undefined;
   /** Serializes invitations and joins. */
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #enqueue = concurrencyLimit(1);
 
   constructor(deps: InvitationsDeps) {
     this.#deps = deps;
@@ -72,12 +73,6 @@ export class Invitations {
       await commit(this.#deps, request.who, { command: "replace", node });
       return this.#open(request, node);
     });
-  }
-
-  #enqueue<Result>(work: () => Promise<Result>): Promise<Result> {
-    const done = this.#queue.then(work);
-    this.#queue = done.catch(() => undefined);
-    return done;
   }
 
   close(): void {
@@ -106,7 +101,7 @@ export class Invitations {
       wasCurrent = isCurrent;
     };
     changed();
-    const stopListening = host.events.listen({ event: () => undefined, changed });
+    const stopListening = host.events.listen({ changed });
     this.#closeCurrent = () => {
       clearTimeout(timer);
       stopListening();
@@ -131,7 +126,7 @@ export class Invitations {
     else await this.#takeOver(joining, invitation);
 
     const generation = this.#generationOf(joining.name);
-    const text = withNodes(withReleasedKeys(readConfigText(config.file), config.file), clusterNodes(this.#deps));
+    const text = withNodes(readConfigText(config.file), clusterNodes(this.#deps));
     const key = Buffer.from(readKeyFile(config.keyFile)).toString("hex");
     return { cluster: config.cluster, key, config: withNode(text, joining.name), ...given({ generation }) };
   }

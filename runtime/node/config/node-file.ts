@@ -3,6 +3,7 @@
 
 import { parse } from "@humanwhocodes/momoa";
 import { assert } from "../../kernel/assert.ts";
+import { given } from "../../kernel/objects.ts";
 import type { NodeList } from "../../model/node-list.ts";
 import { type ConfiguredNode, parseConfigFile } from "./config.ts";
 
@@ -19,8 +20,7 @@ export function formatNodeFile(content: object): string {
   const lines = Object.entries(content)
     .filter(([, value]) => value !== undefined)
     .map(([key, value]) => {
-      const isList = key === "nodes" && Array.isArray(value);
-      const text = isList ? `[\n${value.map((node) => `    ${inlineJson(node)}`).join(",\n")}\n  ]` : inlineJson(value);
+      const text = key === "nodes" && Array.isArray(value) ? formatList(value, "  ") : inlineJson(value);
       return `  ${JSON.stringify(key)}: ${text}`;
     });
   return `{\n${lines.join(",\n")}\n}\n`;
@@ -28,7 +28,7 @@ export function formatNodeFile(content: object): string {
 
 /** Replaces the existing node list. */
 export function withNodes(text: string, nodes: NodeList): string {
-  return replaced(text, "nodes", (indent) => formatList(nodes, indent));
+  return replaced(text, "nodes", (indent) => formatList(nodes.map(inFileOrder), indent));
 }
 
 /** Replaces the node list. Metrics that were served at an address of the local node follow it. */
@@ -47,21 +47,6 @@ export function withNode(text: string, name: string): string {
   return replaced(text, "node", () => JSON.stringify(name));
 }
 
-/**
- * Spells `access.readOnly` and `sandbox.bubblewrap` the old way, for a joining node whose release may not know them.
- */
-export function withReleasedKeys(text: string, file: string): string {
-  const config = parseConfigFile(text, file);
-  const { readOnly, ...access } = config.access ?? {};
-  const { bubblewrap, ...sandbox } = config.sandbox ?? {};
-  if (readOnly === undefined && bubblewrap === undefined) return text;
-  return formatNodeFile({
-    ...config,
-    ...(readOnly !== undefined && { access: { ...access, look: readOnly } }),
-    ...(bubblewrap !== undefined && { sandbox: { ...sandbox, wall: bubblewrap } }),
-  });
-}
-
 function replaced(text: string, key: "node" | "nodes" | "metrics", valueText: (indent: string) => string): string {
   const { body } = parse(text, { ranges: true });
   const member =
@@ -77,21 +62,15 @@ function replaced(text: string, key: "node" | "nodes" | "metrics", valueText: (i
 
 /** Converts to the form in the file, without defaults. */
 export function listOf(nodes: readonly ConfiguredNode[]): NodeList {
-  return nodes.map(({ id, name, votes, links }) => ({
-    id,
-    name,
-    ...(votes === 1 ? {} : { votes }),
-    links: links.map(({ address, port }) => ({ address, port })),
-  }));
+  return nodes.map((node) => inFileOrder({ ...node, votes: node.votes === 1 ? undefined : node.votes }));
 }
 
-function formatList(nodes: NodeList, indent: string): string {
-  const lines = nodes.map((node) => `${indent}  ${formatNode(node)}`);
+function formatList(nodes: readonly unknown[], indent: string): string {
+  const lines = nodes.map((node) => `${indent}  ${inlineJson(node)}`);
   return `[\n${lines.join(",\n")}\n${indent}]`;
 }
 
-function formatNode({ id, name, votes, links }: NodeList[number]): string {
-  const votesText = votes === undefined ? "" : `"votes": ${votes}, `;
-  const linkTexts = links.map(({ address, port }) => `{ "address": ${JSON.stringify(address)}, "port": ${port} }`);
-  return `{ "id": ${id}, "name": ${JSON.stringify(name)}, ${votesText}"links": [${linkTexts.join(", ")}] }`;
+/** Puts the keys in the order of the file. */
+function inFileOrder({ id, name, votes, links }: Omit<ConfiguredNode, "votes"> & { votes?: number | undefined }) {
+  return { id, name, ...given({ votes }), links: links.map(({ address, port }) => ({ address, port })) };
 }

@@ -6,7 +6,7 @@ import type { ClusterEvent } from "../../services/messages.ts";
 const KEPT_EVENTS = 500;
 
 export interface EventListener {
-  event(event: ClusterEvent): void;
+  event?(event: ClusterEvent): void;
   /** The CIB or the quorum state has changed. */
   changed(): void;
 }
@@ -29,7 +29,7 @@ export class EventLog {
   add(event: ClusterEvent): void {
     this.#kept.push(event);
     if (this.#kept.length >= 2 * KEPT_EVENTS) this.#kept = this.#kept.slice(-KEPT_EVENTS);
-    for (const listener of this.#listeners) listener.event(event);
+    for (const listener of this.#listeners) listener.event?.(event);
   }
 
   changed(): void {

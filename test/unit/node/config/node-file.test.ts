@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseConfig } from "../../../../runtime/node/config/config.ts";
-import { withNode, withNodes, withReleasedKeys } from "../../../../runtime/node/config/node-file.ts";
+import { withNode, withNodes } from "../../../../runtime/node/config/node-file.ts";
 
 const link = (end: number) => ({ address: `192.0.2.${end}`, port: 7405 });
 const ONE = { id: 1, name: "n1", links: [link(1)] };
@@ -22,7 +22,7 @@ test("the same file for another node", () => {
   assert.equal(withNode(`{"cluster":"node","node":"n1"}`, "n2"), `{"cluster":"node","node":"n2"}`);
 });
 
-test("the new and the old spelling of a key mean the same, and a joining node gets the old one", () => {
+test("the new and the old spelling of a key mean the same", () => {
   const nodes = [{ id: 1, name: "n1", links: [{ address: "192.0.2.1", port: 7405 }] }];
   const textWith = (keys: object) =>
     JSON.stringify({ cluster: "shop", node: "n1", nodes, keyFile: "/key", stateDirectory: "/state", ...keys });
@@ -31,7 +31,5 @@ test("the new and the old spelling of a key mean the same, and a joining node ge
   for (const text of [old, modern]) {
     const { access, sandbox } = parseConfig(text, "/node.json");
     assert.deepEqual([access, sandbox.wall], [{ readOnly: "ops", change: "admins" }, false]);
-    assert.deepEqual(JSON.parse(withReleasedKeys(text, "/node.json")), JSON.parse(old));
   }
-  assert.equal(withReleasedKeys(old, "/node.json"), old);
 });
