@@ -34,7 +34,6 @@ import { UnfencingDevices } from "./fencing/unfencing-devices.ts";
 import { Inbox } from "./network/inbox.ts";
 import { MainThreadKeepalive } from "./network/main-thread-keepalive.ts";
 import { Outbox, type OutboxOptions } from "./network/outbox.ts";
-import { forwardToNetwork } from "./network/worker-effects.ts";
 import type { NetworkMessage } from "./network/worker-link.ts";
 import type { NodeEnd, NodeHostDeps } from "./node-host-deps.ts";
 import type { ObserverListener } from "./observers.ts";
@@ -78,7 +77,7 @@ export class NodeHost {
     const onBug = (error: unknown) => this.bug(error);
     this.#recorder = new NodeEvents(deps, this.events);
 
-    const submit: OutboxOptions["submit"] = (messages) => network.submit(messages);
+    const submit: OutboxOptions["submit"] = (messages) => network.post({ type: "submit", messages });
     const codec = createMessageCodec();
     this.#outbox = new Outbox({ codec, submit, timers: realTimers, machine });
     this.rpc = new PeerRpc({
@@ -111,7 +110,7 @@ export class NodeHost {
       change: (request) => this.change(request),
     });
     this.#demand = new PluginDemand(deps.plugins);
-    this.events.listen({ event: () => undefined, changed: () => this.#notify((listener) => listener.changed?.()) });
+    this.events.listen({ changed: () => this.#notify((listener) => listener.changed?.()) });
     this.#housekeeping = new Housekeeping({ self, machine, planner, timers: realTimers, onBug });
 
     this.#driver = new NodeDriver({
@@ -121,7 +120,7 @@ export class NodeHost {
       timers: realTimers,
       clock: runClock,
       mainSilenceMs: deps.mainSilenceMs,
-      confirm: (id) => network.confirm(id),
+      confirm: (id) => network.post({ type: "confirm", id }),
       onGap: (gapMs) => this.#logStall(gapMs),
     });
     this.#keepalive = new MainThreadKeepalive(network, this.#driver, () => this.#tick());
@@ -276,9 +275,14 @@ export class NodeHost {
 
   #perform(effect: NodeEffect): void {
     const { network, plugins } = this.#deps;
-    if (forwardToNetwork(network, effect)) return;
 
     switch (effect.type) {
+      case "chain":
+      case "exclude":
+      case "watch":
+      case "watchdog":
+        network.post(effect);
+        break;
       case "send":
         this.#outbox.send(effect.to, effect.message);
         break;
@@ -330,7 +334,7 @@ export class NodeHost {
       case "leave":
         this.#leaving = true;
         this.#outbox.flush();
-        network.leave();
+        network.post({ type: "leave" });
         break;
       case "exit":
         this.#outbox.flush();

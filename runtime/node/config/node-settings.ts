@@ -20,7 +20,7 @@ import { listOf, withNodes, withNodesAndMetrics } from "./node-file.ts";
 export interface NodeSettingsDeps {
   readonly config: NodeConfig;
   readonly keys: KeyFiles;
-  readonly network: Pick<NetworkLink, "configure" | "announce" | "notifyRemoved" | "takesPeers">;
+  readonly network: Pick<NetworkLink, "configure" | "post" | "takesPeers">;
 }
 
 /** The reason for a failure, phrased to follow the node's name; undefined on success. */
@@ -65,10 +65,10 @@ export class NodeSettings {
         this.#runAndReport(() => keys[order.step](order.fingerprint) ?? this.#configureNetwork(keys.read()));
         break;
       case "announce":
-        network.announce(order);
+        network.post({ type: "announce", announcement: order.announcement, to: order.to });
         break;
       case "notify-removed":
-        network.notifyRemoved(order.node, order.version);
+        network.post({ type: "notify-removed", node: order.node, version: order.version });
         break;
     }
   }
@@ -175,11 +175,7 @@ export class NodeSettings {
     // A backend with its own node list is opened once, for the nodes in the file. The other nodes of the roster can
     // still be fenced.
     const peers = networkPeers(network.takesPeers ? config.nodes : this.#file, config.self.id, this.#contacts);
-    const removed = networkPeers(
-      this.#removed.map((node) => ({ ...node, votes: 0 })),
-      config.self.id,
-      [],
-    );
+    const removed = networkPeers(this.#removed, config.self.id, []);
     const problem = await network.configure({
       ...keys,
       self: networkNode(config.self, this.#contacts),

@@ -78,7 +78,7 @@ export class MainThreadKeepalive {
     const atMs = nowMs();
     this.#measure(atMs);
     this.#lastTickMs = atMs;
-    this.#network.alive();
+    this.#network.post({ type: "alive" });
     this.#onTick();
   }
 

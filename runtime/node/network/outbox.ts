@@ -3,6 +3,7 @@
 
 import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
+import { append } from "../../kernel/objects.ts";
 import { bundle, compress, type MessageCodec, type WireMessage } from "../../protocol/codec-message.ts";
 import type { NodeMachine } from "../../services/node.ts";
 
@@ -47,9 +48,7 @@ export class Outbox {
     }
     const bytes = this.#options.codec.encode(message);
     this.#hasHuge ||= bytes.length > HUGE_BYTES;
-    const others = this.#waiting.get(to);
-    if (others === undefined) this.#waiting.set(to, [bytes]);
-    else others.push(bytes);
+    append(this.#waiting, to, bytes);
   }
 
   /** Call before anything that must follow the queued messages. */

@@ -69,7 +69,7 @@ export function watchIncarnation(watch: IncarnationWatch): { changed(): void; st
  */
 export function refuseOutdatedPeers(
   node: { readonly cib: Element; readonly standing: QuorumState | undefined },
-  network: Pick<NetworkLink, "refuseBefore">,
+  network: Pick<NetworkLink, "post">,
 ): () => void {
   const told = new Map<NodeId, Incarnation>();
 
@@ -85,7 +85,7 @@ export function refuseOutdatedPeers(
       const last = lastIncarnation(standing, nodeState(cib, `${id}`), id);
       if (last > (told.get(id) ?? 0)) {
         told.set(id, last);
-        network.refuseBefore(id, last);
+        network.post({ type: "refuse-before", node: id, incarnation: last });
       }
     }
   };

@@ -116,30 +116,20 @@ export class PeerCounters {
   }
 
   #formatDrop(cause: DropCause, where: string, head: Uint8Array): string {
-    switch (cause) {
-      case "wrong-key":
-        return `The node at ${where} uses another cluster key, so it cannot join. Copy the key file of this cluster to it and restart it.`;
-      case "foreign-cluster":
-        return `The node at ${where} belongs to another cluster than "${this.#cluster}", so it cannot join. Give one of the two clusters other ports, or both nodes the same cluster name.`;
-      case "too-new":
-        return `The node at ${where} uses wire version ${head[1]}, and this release supports ${WIRE_VERSION} at most, so it cannot join. Upgrade this node, or run this node's release there.`;
-      case "too-old":
-        return `The node at ${where} uses wire version ${head[1]}, which this release (${WIRE_VERSION}) no longer supports, so it cannot join. Upgrade it.`;
-      case "not-systole":
-        return `The sender at ${where} is ${foreignProtocol(head)}, not Systole. Stop it there, or give this cluster another port.`;
-      case "unknown-node":
-        return `The node at ${where} has an id that is not in this node's configuration. Make "nodes" the same in the configuration of every node.`;
-      case "misnumbered":
-        return `The node at ${where} has the id of another node in its own configuration, so it cannot join. Make "nodes" the same in the configuration of every node.`;
-      case "misdirected":
-        return `The node at ${where} mistakes this node for another one. Make "nodes" the same in the configuration of every node.`;
-      case "old-life":
-        return `Old datagrams come from ${where}: from before the last restart of that node, or from a second node with the same id. If the node does not join, check that its id is used once and that its clock is right.`;
-      case "replayed":
-        return `A datagram came from ${where} twice, or far too late. Networks do this sometimes. If it happens often, somebody may replay recorded traffic.`;
-      default:
-        return `The node at ${where} sent an invalid datagram (${cause}) with this cluster's key. It runs an incompatible release, or has a bug.`;
-    }
+    const texts: Partial<Record<DropCause, string>> = {
+      "wrong-key": `The node at ${where} uses another cluster key, so it cannot join. Copy the key file of this cluster to it and restart it.`,
+      "foreign-cluster": `The node at ${where} belongs to another cluster than "${this.#cluster}", so it cannot join. Give one of the two clusters other ports, or both nodes the same cluster name.`,
+      "too-new": `The node at ${where} uses wire version ${head[1]}, and this release supports ${WIRE_VERSION} at most, so it cannot join. Upgrade this node, or run this node's release there.`,
+      "too-old": `The node at ${where} uses wire version ${head[1]}, which this release (${WIRE_VERSION}) no longer supports, so it cannot join. Upgrade it.`,
+      "not-systole": `The sender at ${where} is ${foreignProtocol(head)}, not Systole. Stop it there, or give this cluster another port.`,
+      "unknown-node": `The node at ${where} has an id that is not in this node's configuration. Make "nodes" the same in the configuration of every node.`,
+      misnumbered: `The node at ${where} has the id of another node in its own configuration, so it cannot join. Make "nodes" the same in the configuration of every node.`,
+      misdirected: `The node at ${where} mistakes this node for another one. Make "nodes" the same in the configuration of every node.`,
+      "old-life": `Old datagrams come from ${where}: from before the last restart of that node, or from a second node with the same id. If the node does not join, check that its id is used once and that its clock is right.`,
+      replayed: `A datagram came from ${where} twice, or far too late. Networks do this sometimes. If it happens often, somebody may replay recorded traffic.`,
+    };
+    const invalid = `The node at ${where} sent an invalid datagram (${cause}) with this cluster's key. It runs an incompatible release, or has a bug.`;
+    return texts[cause] ?? invalid;
   }
 }
 

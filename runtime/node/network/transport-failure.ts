@@ -1,8 +1,8 @@
 // Maps a transport's failure to open to an error code, and names the process that holds a port in use.
 
-import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { basename } from "node:path";
 import { type ErrorCode, errorText, systemCode } from "../../os/errors.ts";
+import { allPids, descriptorsOf, procLink, procText } from "../../os/processes/proc.ts";
 import { PluginError } from "../../plugin-host/plugin-error.ts";
 
 const CLUSTER_STACKS: Readonly<Record<string, string>> = {
@@ -48,28 +48,25 @@ export function transportFailure(
   }
 }
 
-interface Holder {
-  readonly pid: number;
-  readonly name: string;
-}
-
 /** The process that holds the UDP port named in a `bind` error, if it is visible. */
-function portHolder(error: unknown): Holder | undefined {
+function portHolder(error: unknown): { readonly pid: number; readonly name: string } | undefined {
   if (!(error instanceof Error && "port" in error && typeof error.port === "number")) return undefined;
-  try {
-    const inodes = socketsOf(error.port);
-    return inodes.size === 0 ? undefined : ownerOf(inodes);
-  } catch {
-    return undefined;
-  }
+  const inodes = socketsOf(error.port);
+  if (inodes.size === 0) return undefined;
+
+  const holdsPort = (pid: number): boolean =>
+    descriptorsOf(pid).some((descriptor) => inodes.has(procLink(`${pid}/fd/${descriptor}`) ?? ""));
+  const pid = allPids().find(holdsPort);
+  const name = pid && processName(pid);
+  return pid && name ? { pid, name } : undefined;
 }
 
 /** Inodes of the sockets that are bound to a port. Source: the columns of /proc/net/udp, proc(5). */
 function socketsOf(port: number): Set<string> {
   const inodes = new Set<string>();
   const hex = port.toString(16).toUpperCase().padStart(4, "0");
-  for (const file of ["/proc/net/udp", "/proc/net/udp6"]) {
-    for (const line of readFileSync(file, "utf8").split("\n").slice(1)) {
+  for (const file of ["net/udp", "net/udp6"]) {
+    for (const line of procText(file)?.split("\n").slice(1) ?? []) {
       const columns = line.trim().split(/\s+/);
       if (columns[1]?.endsWith(`:${hex}`) === true && columns[9] !== undefined) inodes.add(`socket:[${columns[9]}]`);
     }
@@ -77,22 +74,8 @@ function socketsOf(port: number): Set<string> {
   return inodes;
 }
 
-function processName(pid: string): string {
-  const name = readFileSync(`/proc/${pid}/comm`, "utf8").trim();
+function processName(pid: number): string | undefined {
+  const name = procText(`${pid}/comm`)?.trim();
   // Node.js 24 gives all its processes this name.
-  return name === "MainThread" ? basename(readlinkSync(`/proc/${pid}/exe`)) : name;
-}
-
-function ownerOf(inodes: ReadonlySet<string>): Holder | undefined {
-  for (const pid of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {
-    try {
-      for (const descriptor of readdirSync(`/proc/${pid}/fd`)) {
-        if (!inodes.has(readlinkSync(`/proc/${pid}/fd/${descriptor}`))) continue;
-        return { pid: Number(pid), name: processName(pid) };
-      }
-    } catch {
-      // Already gone, or owned by another user.
-    }
-  }
-  return undefined;
+  return name === "MainThread" ? basename(procLink(`${pid}/exe`) ?? "") : name;
 }

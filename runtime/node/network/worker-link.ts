@@ -1,18 +1,11 @@
 // The main thread's handle to the network thread: starts the worker and exchanges messages with it.
 
 import type { Worker } from "node:worker_threads";
-import type { ChainPosition, Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import type { WatchdogOrder } from "../../kernel/watchdog/types.ts";
+import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { isErrorCode, SystoleError } from "../../os/errors.ts";
+import { stackOf } from "../../os/log.ts";
 import { startWorker } from "../../os/threads.ts";
-import type {
-  AnnounceOrder,
-  FromNetwork,
-  NetworkSettings,
-  NetworkStart,
-  ToNetwork,
-  TransportReport,
-} from "./worker-protocol.ts";
+import type { FromNetwork, NetworkSettings, NetworkStart, ToNetwork, TransportReport } from "./worker-protocol.ts";
 
 /** A transport that has not opened by then is hung. Opening can be slow if the node lacks scheduling priority. */
 const OPEN_TIMEOUT_MS = 60_000;
@@ -37,31 +30,15 @@ export interface NetworkListener {
 }
 
 export interface NetworkLink {
-  readonly links: number;
   /** Whether the node list may change while the transport is open. */
   readonly takesPeers: boolean;
   /** Resolves when there is a first view, or a reason why there is none (older-peers.ts). */
   readonly surveyed: Promise<void>;
   /** Sets the listener, and delivers earlier messages at once. */
   listen(events: NetworkListener): void;
-  alive(): void;
-  /** Messages for members of the view, in order. */
-  submit(messages: readonly { readonly to: NodeId; readonly bytes: Uint8Array }[]): void;
-  chain(chain: ChainPosition): void;
-  /** Forms a view without this member. */
-  exclude(node: NodeId): void;
-  /** Checks whether this incarnation is still reachable. The reply is the message `watched`. */
-  watch(node: NodeId, incarnation: Incarnation): void;
-  /** Drops the datagrams of earlier incarnations, as if this one had been heard. */
-  refuseBefore(node: NodeId, incarnation: Incarnation): void;
-  watchdog(order: WatchdogOrder): void;
-  /** The reply is the message `gone`. */
-  leave(): void;
-  /** The reply is the message `confirmed` with this id, which follows all pending changes. */
-  confirm(id: number): void;
+  /** Messages arrive in order. A reply goes to the listener. */
+  post(message: Exclude<ToNetwork, { type: "report" | "settings" | "close" }>): void;
   report(): Promise<TransportReport>;
-  announce(order: AnnounceOrder): void;
-  notifyRemoved(node: NodeId, version?: number): void;
   /** Resolves when the settings apply, or with the reason why the old ones remain. Calls must not overlap. */
   configure(settings: NetworkSettings): Promise<string | undefined>;
   /** Whether the thread responds. */
@@ -90,18 +67,11 @@ const EXITED = -1;
  * Waits a bounded time for the worker to exit by itself. `terminate` is avoided: it waits for a hung native call, and
  * aborts the process if a native library is about to call back into the worker.
  */
-function waitForExit(worker: Worker): Promise<void> {
-  if (worker.threadId === EXITED) return Promise.resolve();
-  return new Promise((resolve) => {
-    const timer = setTimeout(() => {
-      worker.unref();
-      resolve();
-    }, CLOSE_TIMEOUT_MS);
-    worker.once("exit", () => {
-      clearTimeout(timer);
-      resolve();
-    });
-  });
+async function waitForExit(worker: Worker): Promise<void> {
+  if (worker.threadId === EXITED) return;
+
+  const exited = new Promise((resolve) => worker.once("exit", resolve));
+  await withDeadline(CLOSE_TIMEOUT_MS, (signal) => unlessAborted(exited, signal)).catch(() => worker.unref());
 }
 
 class Link implements NetworkLink {
@@ -110,8 +80,7 @@ class Link implements NetworkLink {
   readonly #early: NetworkMessage[] = [];
   readonly #reports = new Map<number, (report: TransportReport) => void>();
   #nextReport = 1;
-  #links = 0;
-  #takesPeers = false;
+  takesPeers = false;
   #configured: ((problem: string | undefined) => void) | undefined;
   #opening: { readonly resolve: () => void; readonly reject: (error: SystoleError) => void } | undefined;
   #closed = false;
@@ -124,16 +93,8 @@ class Link implements NetworkLink {
   constructor(worker: Worker) {
     this.#worker = worker;
     worker.on("message", (message: FromNetwork) => this.#receive(message));
-    worker.on("error", (error) => this.#died(error instanceof Error ? (error.stack ?? error.message) : String(error)));
+    worker.on("error", (error) => this.#died(stackOf(error)));
     worker.on("exit", (code) => this.#died(`The network thread exited with code ${code}.`));
-  }
-
-  get links(): number {
-    return this.#links;
-  }
-
-  get takesPeers(): boolean {
-    return this.#takesPeers;
   }
 
   opened(): Promise<void> {
@@ -164,42 +125,6 @@ class Link implements NetworkLink {
     if (this.#death !== undefined) events.died(this.#death);
   }
 
-  alive(): void {
-    this.#post({ type: "alive" });
-  }
-
-  submit(messages: readonly { readonly to: NodeId; readonly bytes: Uint8Array }[]): void {
-    this.#post({ type: "submit", messages });
-  }
-
-  chain(chain: ChainPosition): void {
-    this.#post({ type: "chain", chain });
-  }
-
-  exclude(node: NodeId): void {
-    this.#post({ type: "exclude", node });
-  }
-
-  watch(node: NodeId, incarnation: Incarnation): void {
-    this.#post({ type: "watch", node, incarnation });
-  }
-
-  refuseBefore(node: NodeId, incarnation: Incarnation): void {
-    this.#post({ type: "refuse-before", node, incarnation });
-  }
-
-  watchdog(order: WatchdogOrder): void {
-    this.#post(order);
-  }
-
-  leave(): void {
-    this.#post({ type: "leave" });
-  }
-
-  confirm(id: number): void {
-    this.#post({ type: "confirm", id });
-  }
-
   report(): Promise<TransportReport> {
     if (this.#closed) return Promise.resolve(NO_REPORT);
     const id = this.#nextReport++;
@@ -211,23 +136,15 @@ class Link implements NetworkLink {
       };
       const timer = setTimeout(() => settle(NO_REPORT), REPORT_TIMEOUT_MS);
       this.#reports.set(id, settle);
-      this.#post({ type: "report", id });
+      this.post({ type: "report", id });
     });
-  }
-
-  announce({ announcement, to }: AnnounceOrder): void {
-    this.#post({ type: "announce", announcement, to });
-  }
-
-  notifyRemoved(node: NodeId, version?: number): void {
-    this.#post({ type: "notify-removed", node, version });
   }
 
   configure(settings: NetworkSettings): Promise<string | undefined> {
     if (this.#closed) return Promise.resolve("the node is stopping");
     return new Promise((resolve) => {
       this.#configured = resolve;
-      this.#post({ type: "settings", settings });
+      this.post({ type: "settings", settings });
     });
   }
 
@@ -237,13 +154,13 @@ class Link implements NetworkLink {
 
   async close(): Promise<void> {
     if (this.#closed) return;
-    this.#post({ type: "close" });
+    this.post({ type: "close" });
     this.#closed = true;
     for (const settle of [...this.#reports.values()]) settle(NO_REPORT);
     await waitForExit(this.#worker);
   }
 
-  #post(message: ToNetwork): void {
+  post(message: ToNetwork): void {
     if (!this.#closed) this.#worker.postMessage(message);
   }
 
@@ -251,8 +168,7 @@ class Link implements NetworkLink {
     if (this.#closed) return;
     switch (message.type) {
       case "ready":
-        this.#links = message.links;
-        this.#takesPeers = message.takesPeers;
+        this.takesPeers = message.takesPeers;
         this.#opening?.resolve();
         break;
       case "failed": {

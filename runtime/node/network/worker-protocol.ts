@@ -2,9 +2,8 @@
 // The network thread keeps running while the main thread is busy, so only `confirm` and `report` wait for a reply.
 
 import type { TransportPeer } from "../../../sdk/mod.ts";
-import type { EventCode } from "../../kernel/event-codes.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../../kernel/membership/view.ts";
-import type { WorkerConfig } from "../../kernel/membership-worker.ts";
+import type { WorkerConfig, WorkerEffect, WorkerInput } from "../../kernel/membership-worker.ts";
 import type { WatchdogOrder, WatchdogReport } from "../../kernel/watchdog/types.ts";
 import type { PluginLogLine } from "../../plugin-host/contracts.ts";
 import type { RosterHostInput, RosterOrder } from "../../services/roster/contract.ts";
@@ -48,16 +47,12 @@ export interface NetworkStart extends NetworkSettings {
 export type AnnounceOrder = Extract<RosterOrder, { order: "announce" }>;
 
 export type ToNetwork =
-  | { readonly type: "alive" }
+  | Extract<WorkerInput, { type: "alive" | "chain" | "exclude" | "watch" | "confirm" | "leave" }>
+  /** Messages for members of the view, in order. */
   | { readonly type: "submit"; readonly messages: readonly { readonly to: NodeId; readonly bytes: Uint8Array }[] }
-  | { readonly type: "chain"; readonly chain: ChainPosition }
-  | { readonly type: "exclude"; readonly node: NodeId }
-  | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation }
+  /** Drops the datagrams of earlier incarnations, as if this one had been heard. */
   | { readonly type: "refuse-before"; readonly node: NodeId; readonly incarnation: Incarnation }
-  | { readonly type: "leave" }
   | WatchdogOrder
-  /** Checks that the last reported view still holds. Any change is sent before the reply `confirmed`. */
-  | { readonly type: "confirm"; readonly id: number }
   | { readonly type: "report"; readonly id: number }
   | ({ readonly type: "announce" } & Omit<AnnounceOrder, "order">)
   | { readonly type: "notify-removed"; readonly node: NodeId; readonly version: number | undefined }
@@ -97,15 +92,8 @@ export type FromNetwork =
   /** The transport cannot be opened. An expected failure. */
   | { readonly type: "failed"; readonly code: string; readonly message: string }
   | { readonly type: "view"; readonly view: View; readonly detectedAfterMs: Readonly<Record<string, number>> }
-  | { readonly type: "deliver"; readonly from: NodeId; readonly incarnation: Incarnation; readonly bytes: Uint8Array }
-  | { readonly type: "note"; readonly code: EventCode; readonly text: string; readonly node?: NodeId }
-  | { readonly type: "watched"; readonly node: NodeId; readonly incarnation: Incarnation; readonly heard: boolean }
-  /** A peer's heartbeats are late: it may be about to fail. */
-  | { readonly type: "late" }
-  | { readonly type: "hung"; readonly silenceMs: number }
-  | { readonly type: "gone" }
+  | Extract<WorkerEffect, { type: "deliver" | "note" | "watched" | "late" | "hung" | "confirmed" | "gone" }>
   | WatchdogReport
-  | { readonly type: "confirmed"; readonly id: number }
   | { readonly type: "report"; readonly id: number; readonly report: TransportReport }
   | { readonly type: "log"; readonly line: PluginLogLine }
   | { readonly type: "bug"; readonly text: string };

@@ -13,6 +13,8 @@ import { listOf } from "../config/node-file.ts";
 import type { ClusterKeys } from "./encryption.ts";
 import type { NetworkNode, NetworkStart } from "./worker-protocol.ts";
 
+type Addressed = Pick<ConfiguredNode, "id" | "name" | "links">;
+
 /** `stored` has the roster: after a restart during a change of address, only the second address may work. */
 export function networkStart(
   config: NodeConfig,
@@ -44,14 +46,14 @@ export function networkStart(
 }
 
 export function networkPeers(
-  nodes: readonly ConfiguredNode[],
+  nodes: readonly Addressed[],
   self: number,
   contacts: readonly Contact[],
 ): readonly NetworkNode[] {
   return nodes.filter((node) => node.id !== self).map((node) => networkNode(node, contacts));
 }
 
-export function networkNode({ id, name, links }: ConfiguredNode, contacts: readonly Contact[]): NetworkNode {
+export function networkNode({ id, name, links }: Addressed, contacts: readonly Contact[]): NetworkNode {
   const { second, retired, generation } = contacts.find(({ node }) => node === id) ?? {};
   return {
     number: id,

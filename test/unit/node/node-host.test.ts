@@ -41,24 +41,19 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
   const ends: { code: number; text: string }[] = [];
   let events: NetworkListener = { message: () => {}, died: () => {} };
   const networkLink: NetworkLink = {
-    links: 1,
     takesPeers: true,
-    announce: () => undefined,
-    notifyRemoved: () => undefined,
     configure: () => Promise.resolve(undefined),
     listen: (listener) => {
       events = listener;
     },
-    alive: () => {},
-    refuseBefore: () => {},
     surveyed: Promise.resolve(),
-    submit: (messages) => void told.push(...messages.map(({ to, bytes }) => `submit ${to} ${bytes.length}`)),
-    chain: () => told.push("chain"),
-    exclude: (node) => told.push(`exclude ${node}`),
-    watch: (node) => told.push(`watch ${node}`),
-    leave: () => told.push("leave"),
-    watchdog: () => told.push("watchdog"),
-    confirm: (id) => told.push(`confirm ${id}`),
+    post: (message) => {
+      if (message.type === "submit")
+        told.push(...message.messages.map(({ to, bytes }) => `submit ${to} ${bytes.length}`));
+      else if (message.type === "confirm") told.push(`confirm ${message.id}`);
+      else if ("node" in message) told.push(`${message.type} ${message.node}`);
+      else if (message.type !== "alive") told.push(message.type);
+    },
     report: () => Promise.resolve({ peers: [] }),
     isResponsive: () => Promise.resolve(true),
     close: () => Promise.resolve(),
