@@ -47,7 +47,7 @@ export function watchForBooth(
     );
   };
 
-  const stopListening = host.events.listen({ event: () => {}, changed });
+  const stopListening = host.events.listen({ changed });
   changed();
   return () => {
     isWatching = false;

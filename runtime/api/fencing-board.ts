@@ -3,7 +3,7 @@
 
 import type { Element } from "../kernel/cib/element.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
-import { given } from "../kernel/objects.ts";
+import { given, groupBy } from "../kernel/objects.ts";
 import { lastWritten } from "../model/cib/moment.ts";
 import { nodeName } from "../model/values/wording.ts";
 import type { PowerView } from "../node/rpc/power-status.ts";
@@ -22,21 +22,13 @@ export function fencingBoard(
   const namesOf = (hasResponded: boolean): string[] =>
     views.filter(({ readings }) => (readings !== undefined) === hasResponded).map(({ from }) => nameOf(from));
   const all = views.flatMap(({ from, readings = [] }) => readings.map((reading) => ({ from: nameOf(from), reading })));
+  const readingsByNode = groupBy(all, ({ reading }) => reading.node);
+  const memberNames = nodes.map(({ name }) => name);
 
   return {
-    nodes: fenceTargets(
-      cib,
-      lastWritten(cib),
-      nodes.map(({ name }) => name),
-    ).map((name) => {
+    nodes: fenceTargets(cib, lastWritten(cib), memberNames).map((name) => {
       const self = views.find(({ from }) => nameOf(from) === name)?.self ?? {};
-      return {
-        name,
-        devices: devicesOf(
-          all.filter(({ reading }) => reading.node === name),
-          self,
-        ),
-      };
+      return { name, devices: devicesOf(readingsByNode.get(name) ?? [], self) };
     }),
     readers: namesOf(true),
     silent: namesOf(false),
@@ -47,21 +39,19 @@ function devicesOf(
   readings: readonly { readonly from: string; readonly reading: PowerReading }[],
   self: MachineIdentity,
 ): FencingBoard["nodes"][number]["devices"] {
-  const ids = [...new Set(readings.map(({ reading }) => reading.device))];
-  return ids.map((id) => {
-    const own = readings.filter(({ reading }) => reading.device === id);
-    return {
-      id,
-      type: own[0]?.reading.type ?? "",
-      ...given({ machine: verdict(own.map(({ reading }) => reading.machine && isSameMachine(self, reading.machine))) }),
-      readings: own.map(
-        ({ from, reading: { node: _node, device: _device, type: _type, machine: _machine, ...rest } }) => ({
-          from,
-          ...rest,
-        }),
-      ),
-    };
-  });
+  return [...groupBy(readings, ({ reading }) => reading.device)].map(([id, ofDevice]) => ({
+    id,
+    type: ofDevice[0]?.reading.type ?? "",
+    ...given({
+      machine: verdict(ofDevice.map(({ reading }) => reading.machine && isSameMachine(self, reading.machine))),
+    }),
+    readings: ofDevice.map(
+      ({ from, reading: { node: _node, device: _device, type: _type, machine: _machine, ...rest } }) => ({
+        from,
+        ...rest,
+      }),
+    ),
+  }));
 }
 
 /** A single mismatch decides. */

@@ -24,6 +24,7 @@ import {
   pendingRosterChanges,
   rosterOf,
 } from "../model/records/roster.ts";
+import { nodeName } from "../model/values/wording.ts";
 import { completeLinks, refuseOtherBackend } from "../node/config/addresses.ts";
 import type { NodeConfig } from "../node/config/config.ts";
 import { keyFingerprint, newKey } from "../node/config/key.ts";
@@ -88,10 +89,6 @@ export async function waitUntil(condition: () => boolean, timeoutMs = STAGE_TIME
   return (await poll(condition, { intervalMs: POLL_INTERVAL_MS, timeoutMs })) === true;
 }
 
-function nameOf({ config }: MembersDeps, id: NodeId): string {
-  return config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
-}
-
 function memberIds({ host }: MembersDeps): NodeId[] {
   return host.standing?.view.members.map(({ id }) => id) ?? [];
 }
@@ -117,7 +114,7 @@ export function existingNode(deps: MembersDeps, name: string): NodeEntry {
 async function runOnMembers(deps: MembersDeps, step: SettingsStep): Promise<string | undefined> {
   const failures = (await deps.host.rpc.callAll("settings", { step })).flatMap(({ from, result }) => {
     const { problem } = result ?? { problem: "does not answer. It may be busy" };
-    return problem === undefined ? [] : [`${nameOf(deps, from)}: ${problem.replace(/\.$/, "")}.`];
+    return problem === undefined ? [] : [`${nodeName(deps.config.nodes, from)}: ${problem.replace(/\.$/, "")}.`];
   });
   return failures.length === 0 ? undefined : failures.join(" ");
 }
@@ -236,13 +233,8 @@ export async function changeAddresses(
   const members = memberIds(deps);
   const online = wanted.filter(({ id }) => members.includes(id));
   const roster = rosterOf(host.cib);
-  const stranded = roster
-    ? strandedNodes(
-        roster,
-        online.map(({ id }) => id),
-        members,
-      )
-    : [];
+  const onlineIds = online.map(({ id }) => id);
+  const stranded = roster ? strandedNodes(roster, onlineIds, members) : [];
   const isVerified = () => stranded.length > 0 || online.every(isDone);
   if (!(await waitUntil(isVerified, VERIFY_TIMEOUT_MS + config.detectionTimeoutMs))) {
     const cause = await request(wanted);

@@ -1,6 +1,7 @@
 // Spreads the work for clients with full access over turns of the event loop. Hundreds of calls can become ready at
 // once, and a main thread that serves them all without a break counts as hung.
 
+import { append } from "../kernel/objects.ts";
 import { SLICE_MS } from "../os/concurrency.ts";
 import type { Pool } from "./access.ts";
 
@@ -29,9 +30,7 @@ export function noteConnection(): void {
  */
 export function takeTurn(pool: Pool): Promise<void> {
   return new Promise((resolve) => {
-    const queue = waiting.get(pool) ?? [];
-    queue.push(resolve);
-    waiting.set(pool, queue);
+    append(waiting, pool, resolve);
     void release();
   });
 }

@@ -23,7 +23,7 @@ export class ViewFormation {
   constructor(node: FormingNode, timers: Pick<Timers, "after">) {
     this.#node = node;
     this.#timers = timers;
-    node.events.listen({ event: () => {}, changed: () => this.#update() });
+    node.events.listen({ changed: () => this.#update() });
   }
 
   /** Resolves when quorum is known, or when the formation has outlasted its grace period. */

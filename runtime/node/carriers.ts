@@ -157,13 +157,11 @@ export class Carriers {
       this.#followed.map(({ attribute, link }) => [attribute, this.#links.get(link)?.stateAt(nowMs)]),
     );
 
-    const pairs = transientPairs(host.cib, `${self.id}`).map(({ attributes: { name = "", value } }) => ({
-      name,
-      value,
-    }));
-    const published = new Map(
-      pairs.flatMap(({ name, value }) => (name.startsWith(CARRIER_PREFIX) ? [[name, value]] : [])),
-    );
+    const published = new Map<string, string | undefined>();
+    for (const { attributes } of transientPairs(host.cib, `${self.id}`)) {
+      const { name = "", value } = attributes;
+      if (name.startsWith(CARRIER_PREFIX)) published.set(name, value);
+    }
     for (const name of new Set([...wanted.keys(), ...published.keys(), ...this.#sent.keys()]))
       this.#send(name, wanted.get(name), published.get(name));
 

@@ -1,6 +1,8 @@
 // Prepares the process of a node or of a remote node's daemon for running services, and ends it at a bug.
 
+import { once } from "node:events";
 import { writeSync } from "node:fs";
+import { withDeadline } from "../os/deadline.ts";
 import { EXIT, errorText, systemCode } from "../os/errors.ts";
 import { openFileHelper } from "../os/files/helper-process.ts";
 import { Mounts } from "../os/files/mounts.ts";
@@ -59,12 +61,7 @@ export async function prepareProcess(stateDirectory: string): Promise<(log: Proc
 }
 
 export async function closeInTime(close: () => Promise<void>): Promise<void> {
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<void>((resolve) => {
-    timer = setTimeout(resolve, CLOSE_TIMEOUT_MS);
-  });
-  await Promise.race([close(), late]);
-  clearTimeout(timer);
+  await withDeadline(CLOSE_TIMEOUT_MS, (signal) => Promise.race([close(), once(signal, "abort")]));
 }
 
 export function exitForBug(log: ProcessLog, error: unknown): never {

@@ -1,8 +1,9 @@
 // Tells the plugin host which plugins the configuration uses, and when resources may move: idle agents then start while
 // the old node still stops them.
 
-import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
+import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { QuorumState } from "../kernel/messages.ts";
+import { nodeStates } from "../model/cib/status-section.ts";
 import { CARRIER_PREFIX } from "../model/records/carrier.ts";
 import { resourcesOf, usedPlugins } from "../plugin-host/cib-support.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
@@ -28,12 +29,6 @@ function signsOf(cib: Element, state: Element): string {
   return signs;
 }
 
-function attributeSigns(cib: Element): string {
-  return childrenNamed(childNamed(cib, "status"), "node_state")
-    .map((state) => signsOf(cib, state))
-    .join("");
-}
-
 export class PluginDemand {
   readonly #plugins: Pick<PluginHost, "keepReady" | "expectResources">;
   #resources: Element | undefined;
@@ -50,7 +45,8 @@ export class PluginDemand {
     this.#resources = resources;
     if (isNew) this.#plugins.keepReady(usedPlugins(resources));
 
-    const signs = [childNamed(cib, "configuration"), standing?.view.id.number, standing?.primary, attributeSigns(cib)];
+    const ofNodes = nodeStates(cib).map((state) => signsOf(cib, state));
+    const signs = [childNamed(cib, "configuration"), standing?.view.id.number, standing?.primary, ofNodes.join("")];
     if (signs.some((sign, index) => sign !== this.#signs[index])) this.#plugins.expectResources();
     this.#signs = signs;
     return isNew;

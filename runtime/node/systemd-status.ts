@@ -45,10 +45,7 @@ export class SystemdStatus {
     this.#watchdogMs = manager.watchdogMs && Math.max(manager.watchdogMs, 2 * givenUpMs);
     const tickMs = Math.min(RETRY_INTERVAL_MS, (this.#watchdogMs ?? Number.POSITIVE_INFINITY) / KEEPALIVES_PER_PERIOD);
     this.#timer = setInterval(() => void this.#tick(), tickMs);
-    this.#stopListening = host.events.listen({
-      event: () => {},
-      changed: () => this.#enqueue(() => this.#notifyState()),
-    });
+    this.#stopListening = host.events.listen({ changed: () => this.#enqueue(() => this.#notifyState()) });
     this.#enqueue(() => this.#begin());
   }
 

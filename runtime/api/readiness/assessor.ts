@@ -6,9 +6,9 @@
 
 import { isSkewed } from "../../client/what-if/clocks.ts";
 import type { Snapshot } from "../../client/what-if/predict.ts";
-import type { Element } from "../../kernel/cib/element.ts";
 import type { Timers } from "../../kernel/driver.ts";
 import { isLarge } from "../../model/capacity.ts";
+import { subtree } from "../../model/cib/elements.ts";
 import { configSection } from "../../model/cib/sections.ts";
 import { NOT_ASSESSED } from "../../model/status/readiness.ts";
 import type { Readiness } from "../../model/status/readiness-schema.ts";
@@ -118,13 +118,10 @@ export class Assessor {
 
 /** All that an assessment depends on besides the CIB and the view, without the jitter of measurements. */
 function keyOf({ report, observations = [], board }: Snapshot, nowMs: number): string {
-  const period = hasDateRule(configSection(report.cib, "constraints")) ? Math.floor(nowMs / DATE_RULES_MS) : 0;
+  const hasDateRule = subtree(configSection(report.cib, "constraints")).some(({ name }) => name === "date_expression");
+  const period = hasDateRule ? Math.floor(nowMs / DATE_RULES_MS) : 0;
   const members = observations.map(({ clockAheadMs, ageMs: _, ...rest }) => [rest, isSkewed(clockAheadMs)]);
   return JSON.stringify([period, members, board, report.arbiter?.votes], (name, value: unknown) =>
     name === "tookMs" ? undefined : value,
   );
-}
-
-function hasDateRule(part: Element | undefined): boolean {
-  return part !== undefined && (part.name === "date_expression" || part.children.some(hasDateRule));
 }

@@ -2,8 +2,9 @@
 // where it can.
 
 import { reportedFailover } from "../../client/what-if/candidates.ts";
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
+import { nodeStates } from "../../model/cib/status-section.ts";
 import { isPassiveAttribute } from "../../model/passive-attributes.ts";
 import { PREFLIGHT_ATTRIBUTE } from "../../model/records/preflight.ts";
 import { REPORT_PREFIX } from "../../model/records/resource-report.ts";
@@ -19,9 +20,8 @@ export function viewKey(standing: QuorumState | undefined): string {
 export function differsForAssessment(before: Element, after: Element): boolean {
   if (childNamed(before, "configuration") !== childNamed(after, "configuration")) return true;
 
-  const statesOf = (cib: Element) => childrenNamed(childNamed(cib, "status"), "node_state");
-  const earlier = statesOf(before);
-  const later = statesOf(after);
+  const earlier = nodeStates(before);
+  const later = nodeStates(after);
   return earlier.length !== later.length || later.some((state, at) => differs(earlier[at], state, after));
 }
 

@@ -59,7 +59,7 @@ export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
     links.changed();
     replicas.changed();
   };
-  const stopListening = host.events.listen({ event: () => undefined, changed });
+  const stopListening = host.events.listen({ changed });
   const addressed = (effect: LinkEffect): LinkEffect =>
     effect.type === "link-dial"
       ? { ...effect, endpoint: reachableEndpoint(effect.endpoint, host.cib, config.nodes) }

@@ -117,10 +117,11 @@ export function loadConfig(file: string): NodeConfig {
 
 /** @throws SystoleError `config-unreadable`, `config-not-json` */
 export function readConfigText(file: string): string {
-  let bytes: Uint8Array;
   try {
-    bytes = readFileBounded(file, MAX_CONFIG_BYTES);
+    return readText(readFileBounded(file, MAX_CONFIG_BYTES), MAX_CONFIG_BYTES);
   } catch (error) {
+    if (error instanceof TextError) throw notJson(file, `it ${error.message}`);
+
     const remedy =
       systemCode(error) === "ENOENT" || error instanceof TooLargeError
         ? "Check the path."
@@ -129,16 +130,6 @@ export function readConfigText(file: string): string {
       "config-unreadable",
       `The configuration ${file} cannot be read, so the node does not start (${errorText(error)}). ${remedy}`,
     );
-  }
-  return decodeConfig(bytes, file);
-}
-
-function decodeConfig(bytes: Uint8Array, file: string): string {
-  try {
-    return readText(bytes, MAX_CONFIG_BYTES);
-  } catch (error) {
-    if (error instanceof TextError) throw notJson(file, `it ${error.message}`);
-    throw error;
   }
 }
 

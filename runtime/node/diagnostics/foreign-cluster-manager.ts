@@ -88,10 +88,6 @@ function objectsOfPacemaker(text: string, localCib: Element, { resolve }: Machin
   }
 }
 
-export function findForeignManager(cib: Element, probe?: MachineProbe): ForeignManager | undefined {
-  return runToCompletion(searchForeignManager(cib, probe));
-}
-
 function* searchForeignManager(cib: Element, probe: MachineProbe = thisMachine): Steps<ForeignManager | undefined> {
   const pacemaker = yield* probe.processOf("pacemakerd");
   if (pacemaker !== undefined)
@@ -116,15 +112,13 @@ function formatConflict({ who, shared }: ForeignManager): string {
 }
 
 /**
- * The check at startup. Returns a warning, if any.
+ * The check at startup.
  * @throws SystoleError `other-cluster` when both would run the same resources.
  */
-export function refuseForeignManager(cib: Element, probe?: MachineProbe): string | undefined {
-  const manager = findForeignManager(cib, probe);
-  if (manager === undefined) return undefined;
-  const text = formatConflict(manager);
-  if (manager.shared.length === 0) return text;
-  throw new SystoleError("other-cluster", `The node does not start: ${text}`);
+export function refuseForeignManager(cib: Element, probe?: MachineProbe): void {
+  const [problem] = foreignManagerProblems(cib, probe);
+  if (problem?.severity === "error")
+    throw new SystoleError("other-cluster", `The node does not start: ${problem.text}`);
 }
 
 /** Checks periodically, because the other manager may start later during boot. Reports each finding once. */
@@ -149,7 +143,7 @@ export function watchForeignManagers(
 
 /** The check for a configuration that is about to be applied. */
 export function foreignManagerProblems(cib: Element, probe?: MachineProbe): readonly Problem[] {
-  const manager = findForeignManager(cib, probe);
+  const manager = runToCompletion(searchForeignManager(cib, probe));
   if (manager === undefined) return [];
   const severity = manager.shared.length === 0 ? ("warning" as const) : ("error" as const);
   return [{ severity, code: "other-cluster", element: "cib", path: "/cib", text: formatConflict(manager) }];

@@ -7,6 +7,7 @@ import { createInterface } from "node:readline";
 import pino from "pino";
 import { Compile } from "typebox/compile";
 import { baseId } from "../../model/cib/resources.ts";
+import { tryParseJson } from "../../model/values/text.ts";
 import { pacer } from "../../os/concurrency.ts";
 import { systemCode } from "../../os/errors.ts";
 import type { EventQuery } from "../../protocol/peer/events.ts";
@@ -118,19 +119,11 @@ async function* eventsIn(path: string): AsyncGenerator<ClusterEvent> {
   try {
     for await (const line of lines) {
       await pace();
-      const event = parsed(line);
+      const event = tryParseJson(line);
       if (event !== undefined && record.Check(event)) yield event;
     }
   } catch (error) {
     // The older file does not exist at first, and a disk error only loses history.
     if (systemCode(error) === "") throw error;
-  }
-}
-
-function parsed(line: string): unknown {
-  try {
-    return JSON.parse(line);
-  } catch {
-    return undefined;
   }
 }

@@ -26,10 +26,6 @@ export interface OutputDeps {
   readonly redact: (text: string) => string;
 }
 
-export function serveOutput(rpc: PeerRpc, deps: OutputDeps): void {
-  rpc.serve("output", ({ query }) => awaitOutput(query, deps));
-}
-
 /** Resolves when there are new lines, or after the query's `waitMs`. */
 export async function awaitOutput(query: Query, deps: OutputDeps): Promise<RpcResult<"output">> {
   const untilMs = performance.now() + (query.waitMs ?? 0);

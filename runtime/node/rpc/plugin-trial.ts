@@ -20,10 +20,6 @@ export interface PeerTrial {
 
 type RunTrial = (trial: TrialRequest) => Promise<RpcResult<"proof">>;
 
-export function serveTrials(rpc: PeerRpc, run: RunTrial): void {
-  rpc.serve("proof", trialRunner(run));
-}
-
 /** Limits the concurrent trials. If `run` rejects, the version is refused with the error's text. */
 export function trialRunner(run: RunTrial): RunTrial {
   let running = 0;

@@ -16,10 +16,6 @@ export interface PowerView {
   readonly self: MachineIdentity;
 }
 
-export function servePowers(rpc: PeerRpc, self: MachineIdentity, read: () => Promise<readonly PowerReading[]>): void {
-  rpc.serve("powers", async () => powersMessage(self, await read()));
-}
-
 export function powersMessage(self: MachineIdentity, all: readonly PowerReading[]): RpcResult<"powers"> {
   return {
     self,

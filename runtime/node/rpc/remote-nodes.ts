@@ -20,11 +20,7 @@ export interface RemoteRoute {
   readonly owner: NodeId | undefined;
 }
 
-export interface RemoteTrial {
-  readonly node: string;
-  readonly state: "proven" | "refused" | "silent" | "absent";
-  readonly text: string;
-}
+type RemoteTrial = NonNullable<ApiResult<"plugin-prove">["nodes"]>[number];
 
 function routeTo({ cib, rpc }: OwnerDirectory, name: string): RemoteRoute {
   const member = ownerOf(cib, name)?.member;

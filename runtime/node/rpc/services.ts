@@ -17,10 +17,10 @@ import { serveBundles } from "./bundles.ts";
 import { type EventSearch, serveEvents } from "./events.ts";
 import { serveHealthCheck } from "./health-check.ts";
 import { serveLinks } from "./links.ts";
-import { serveOutput } from "./output.ts";
+import { awaitOutput } from "./output.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
-import { serveTrials } from "./plugin-trial.ts";
-import { servePowers } from "./power-status.ts";
+import { trialRunner } from "./plugin-trial.ts";
+import { powersMessage } from "./power-status.ts";
 
 /** None of these functions rejects. */
 export interface RpcServiceDeps {
@@ -52,13 +52,17 @@ export function serveAll(rpc: PeerRpc, deps: RpcServiceDeps): void {
     }),
   }));
   serveBundles(rpc, (sha512) => plugins.trust.bundle(sha512), logError);
-  serveTrials(rpc, async (trial) => plugins.trust.prove(trial));
+
+  const runTrial = trialRunner(async (trial) => plugins.trust.prove(trial));
+  rpc.serve("proof", runTrial);
   serveEvents(rpc, deps.findEvents);
   serveHealthCheck(rpc, deps.version, () => deps.checkHealth(cib()));
   serveLinks(rpc, () => deps.network.report());
-  serveOutput(rpc, deps);
-  servePowers(rpc, thisMachine(), deps.readPowers);
+  rpc.serve("output", ({ query }) => awaitOutput(query, deps));
+  const machine = thisMachine();
+  rpc.serve("powers", async () => powersMessage(machine, await deps.readPowers()));
   rpc.serve("settings", async ({ step }) => given({ problem: await deps.settings.runStep(step) }));
+
   // A report is expensive, so concurrent requests share one.
   let report: Promise<readonly NodeReportFile[]> | undefined;
   rpc.serve("account", async () => {

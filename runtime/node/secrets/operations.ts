@@ -146,7 +146,7 @@ export class SecretOperations {
     });
   }
 
-  /** The members of a primary view, which all know secrets. */
+  /** The members of the view, which must be primary. */
   #requireMembers(): readonly number[] {
     const { standing } = this.#deps.host;
     if (standing?.established !== true)

@@ -75,7 +75,7 @@ export function startSecretService(deps: SecretServiceDeps): SecretService {
     remoteKeys.changed();
     recovery.changed();
   };
-  const stopListening = deps.host.events.listen({ event: () => undefined, changed });
+  const stopListening = deps.host.events.listen({ changed });
 
   return {
     replica,

@@ -6,7 +6,7 @@
 // A restore needs a stopped node. model/restore.ts defines what it takes from the backup.
 
 import { createHash } from "node:crypto";
-import { promises as fs } from "node:fs";
+import { existsSync, promises as fs } from "node:fs";
 import { dirname, join } from "node:path";
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
@@ -16,12 +16,14 @@ import type { LogSnapshot } from "../../kernel/messages.ts";
 import type { NodeList } from "../../model/node-list.ts";
 import { restoredSnapshot } from "../../model/restore.ts";
 import { closed } from "../../model/values/schema.ts";
+import { tryParseJson } from "../../model/values/text.ts";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { readFileBounded } from "../../os/bounded-read.ts";
 import { epochMs } from "../../os/clock.ts";
 import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
 import { lockStateDirectory } from "../../os/state-directory.ts";
 import { logSnapshotSchema } from "../../protocol/peer/kernel.ts";
+import type { Infer } from "../../services/wire/fields.ts";
 import { diskError, realFiles } from "./files.ts";
 import { recover } from "./recover.ts";
 import { openStore } from "./store.ts";
@@ -34,14 +36,6 @@ const ONLY_OWNER = 0o600;
 /** Relative to the state directory. */
 export const STORE_DIRECTORY = "cib";
 
-export interface Backup {
-  readonly cluster: string;
-  readonly node: string;
-  readonly release: string;
-  readonly takenEpochMs: number;
-  readonly snapshot: LogSnapshot;
-}
-
 const headSchema = closed({ format: Type.Literal(FORMAT), version: Type.Integer(), sha256: Type.String() });
 const bodySchema = closed({
   cluster: Type.String(),
@@ -50,6 +44,8 @@ const bodySchema = closed({
   takenEpochMs: Type.Integer({ minimum: 0 }),
   snapshot: logSnapshotSchema,
 });
+
+export type Backup = Infer<typeof bodySchema>;
 
 function checksum(text: string): string {
   return createHash("sha256").update(text).digest("hex");
@@ -60,23 +56,19 @@ function checksum(text: string): string {
  * @throws SystoleError `backup-exists`, `backup-unwritable`.
  */
 export async function writeBackup(file: string, backup: Backup, overwrite: boolean): Promise<void> {
+  if (!overwrite && existsSync(file)) {
+    const text = `${file} exists already and was left as it is. Choose another name, or use --overwrite.`;
+    throw new SystoleError("backup-exists", text);
+  }
+
   const body = JSON.stringify(backup);
   const head = JSON.stringify({ format: FORMAT, version: BACKUP_VERSION, sha256: checksum(body) });
   try {
-    if (!overwrite) await refuseExisting(file);
     writeFileAtomic(file, `${head}\n${body}\n`, { mode: ONLY_OWNER, durable: true, concurrent: true });
   } catch (error) {
-    if (error instanceof SystoleError) throw error;
     const text = `No backup was made: ${file} cannot be written (${systemCode(error) || errorText(error)}). Choose a writable directory with enough free space.`;
     throw new SystoleError("backup-unwritable", text);
   }
-}
-
-async function refuseExisting(file: string): Promise<void> {
-  const found = await fs.stat(file).catch(() => undefined);
-  if (found === undefined) return;
-  const text = `${file} exists already and was left as it is. Choose another name, or use --overwrite.`;
-  throw new SystoleError("backup-exists", text);
 }
 
 /**
@@ -85,7 +77,7 @@ async function refuseExisting(file: string): Promise<void> {
 export async function readBackup(file: string): Promise<Backup> {
   const text = readText(file);
   const [first = "", body = "", ...rest] = text.split("\n");
-  const head = parse(first);
+  const head = tryParseJson(first);
   if (!Compile(headSchema).Check(head)) {
     throw new SystoleError(
       "backup-invalid",
@@ -96,7 +88,7 @@ export async function readBackup(file: string): Promise<Backup> {
     const text = `${file} has version ${head.version} of the backup format and this release knows ${BACKUP_VERSION}. Restore it with the release that wrote it.`;
     throw new SystoleError("backup-version", text);
   }
-  const value = parse(body);
+  const value = tryParseJson(body);
   if (checksum(body) !== head.sha256 || rest.join("") !== "" || !Compile(bodySchema).Check(value)) {
     const text = `${file} is damaged: its checksum does not match, so nothing was restored. Use another copy of it.`;
     throw new SystoleError("backup-invalid", text);
@@ -110,14 +102,6 @@ function readText(file: string): string {
   } catch (error) {
     const text = `${file} cannot be read (${errorText(error)}), so nothing was restored. Check the path.`;
     throw new SystoleError("backup-unreadable", text);
-  }
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
   }
 }
 

@@ -18,16 +18,6 @@ import { logEntrySchema, logSnapshotSchema } from "../../protocol/peer/kernel.ts
 export const STORE_VERSION = 2;
 const FORMAT = "systole-cib-store";
 
-/** The base of a log: a snapshot, an empty store, or a damaged one. */
-export type LogBase = "snapshot" | "empty" | "damaged";
-
-export interface FileHeader {
-  readonly format: string;
-  readonly version: number;
-  readonly generation: number;
-  readonly base: LogBase;
-}
-
 const whole = Type.Integer({ minimum: 0 });
 const nodeIncarnation = closed({ id: whole, incarnation: whole });
 const recordsSchema = Type.Array(
@@ -44,6 +34,10 @@ const headerSchema = Type.Object({
   generation: whole,
   base: Type.Union([Type.Literal("snapshot"), Type.Literal("empty"), Type.Literal("damaged")]),
 });
+
+export type FileHeader = Type.Static<typeof headerSchema>;
+/** The base of a log: a snapshot, an empty store, or a damaged one. */
+export type LogBase = FileHeader["base"];
 
 /** The large validators are needed while a store is read, and may be collected afterwards. */
 function weaklyKept<Value extends object>(make: () => Value): () => Value {

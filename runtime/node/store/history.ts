@@ -49,11 +49,10 @@ const changeTimeCache = new WeakMap<readonly PastChange[], Map<string, number | 
 export function changedAt({ stored }: HistorySource, ids: readonly string[]): Record<string, number> {
   const times = changeTimeCache.get(stored.history) ?? new Map<string, number | undefined>();
   changeTimeCache.set(stored.history, times);
-  for (const id of ids) {
-    if (!times.has(id)) times.set(id, stored.history.findLast((change) => touches(change, id))?.epochMs);
-  }
+
   const found: Record<string, number> = {};
   for (const id of ids) {
+    if (!times.has(id)) times.set(id, stored.history.findLast((change) => touches(change, id))?.epochMs);
     const epochMs = times.get(id);
     if (epochMs !== undefined) found[id] = epochMs;
   }

@@ -12,16 +12,10 @@ import { assert } from "../../kernel/assert.ts";
 import { discardedBy } from "../../kernel/cib/discarded.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { type DurableLog, snapshotOf } from "../../kernel/cib/log.ts";
+import type { KernelInitial } from "../../kernel/contract.ts";
 import type { Timers } from "../../kernel/driver.ts";
 import type { EventCode } from "../../kernel/event-codes.ts";
-import type {
-  CompletedRequest,
-  LogEntry,
-  LogPosition,
-  LogSnapshot,
-  PastChange,
-  StoreRecord,
-} from "../../kernel/messages.ts";
+import type { LogSnapshot, StoreRecord } from "../../kernel/messages.ts";
 import { isUnfenced } from "../../model/cib/unfenced-mode.ts";
 import { realTimers } from "../../os/timers.ts";
 import { diskError, realFiles, type StoreFile, type StoreFiles } from "./files.ts";
@@ -39,13 +33,9 @@ const MAX_DAMAGED_FILES = 6;
 const DAMAGED = "damaged-";
 
 /** The state that was recovered at startup. */
-export interface StoreInitial {
+export interface StoreInitial extends Omit<KernelInitial, "cib"> {
   /** The durable document (no status section); undefined when the store is empty or damaged. */
   readonly cib: Element | undefined;
-  readonly position: LogPosition;
-  readonly recentRequests: readonly CompletedRequest[];
-  readonly entries: readonly LogEntry[];
-  readonly history: readonly PastChange[];
   /** Log messages about what was repaired or set aside. */
   readonly notes: readonly { readonly code: EventCode; readonly text: string }[];
 }

@@ -43,9 +43,15 @@ const OURS = parseXml(
   ),
 );
 
+/** Throws if the node may not start. */
+function warningAtStart(probe: MachineProbe): string | undefined {
+  refuseForeignManager(OURS, probe);
+  return foreignManagerProblems(OURS, probe)[0]?.text;
+}
+
 test("nothing is reported without another cluster manager, or when only its files exist", () => {
   assert.equal(
-    refuseForeignManager(OURS, machine(undefined, { [PACEMAKER_FILE]: cib(resource("x", "ocf:heartbeat:Dummy")) })),
+    warningAtStart(machine(undefined, { [PACEMAKER_FILE]: cib(resource("x", "ocf:heartbeat:Dummy")) })),
     undefined,
   );
   assert.deepEqual(foreignManagerProblems(OURS, machine("heartbeat", { "/etc/ha.d/haresources": "# nothing\n" })), []);
@@ -60,10 +66,7 @@ test("Pacemaker with other resources, or without any, is a warning", () => {
   );
   for (const text of [others, "", "<broken", "<cib/>"]) {
     const probe = machine("pacemakerd", { [PACEMAKER_FILE]: text });
-    assert.match(
-      refuseForeignManager(OURS, probe) ?? "",
-      /^Pacemaker \(process 12\) runs services on this machine, too\./,
-    );
+    assert.match(warningAtStart(probe) ?? "", /^Pacemaker \(process 12\) runs services on this machine, too\./);
     assert.equal(foreignManagerProblems(OURS, probe)[0]?.severity, "warning");
   }
 });
@@ -90,7 +93,7 @@ test("Pacemaker with the same address or service is refused, whatever the ids an
 
 test("Heartbeat with services of its own is a warning", () => {
   const probe = machine("heartbeat", { "/etc/ha.d/haresources": "n1 192.0.2.2\n" });
-  assert.match(refuseForeignManager(OURS, probe) ?? "", /^Heartbeat \(process 12\) runs services/);
+  assert.match(warningAtStart(probe) ?? "", /^Heartbeat \(process 12\) runs services/);
 });
 
 /** The resources of Systole that Pacemaker manages too. */

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { PowerCheck } from "../../../../runtime/node/fencing/power-check.ts";
-import { collectPowers, servePowers } from "../../../../runtime/node/rpc/power-status.ts";
+import { collectPowers, powersMessage } from "../../../../runtime/node/rpc/power-status.ts";
 import { runClock } from "../../../../runtime/os/clock.ts";
 import { NO_TIME, type PowerReading } from "../../../../runtime/protocol/peer/power-status.ts";
 import type { DeviceCall } from "../../../../runtime/services/calls.ts";
@@ -92,7 +92,7 @@ test("the queried node queries the others, and an unresponsive one has no readin
   });
   let readings: readonly PowerReading[] = [reading("n1")];
   const rpc = node(2);
-  servePowers(rpc, { hostName: "two" }, async () => readings);
+  rpc.serve("powers", async () => powersMessage({ hostName: "two" }, readings));
   const lastRequest = () => sent.findLast(({ to }) => to === 1)?.message["request"];
   const views = collectPowers(rpc);
   const request = lastRequest();

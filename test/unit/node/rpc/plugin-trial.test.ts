@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { collectTrials, MAX_TRIALS, serveTrials } from "../../../../runtime/node/rpc/plugin-trial.ts";
+import { collectTrials, MAX_TRIALS, trialRunner } from "../../../../runtime/node/rpc/plugin-trial.ts";
 import { rpcNetwork } from "./network.ts";
 
 const REQUEST = {
@@ -14,11 +14,11 @@ const REQUEST = {
   shadowMs: 1_000,
 };
 
-type Prove = Parameters<typeof serveTrials>[1];
+type Prove = Parameters<typeof trialRunner>[0];
 
 function nodes(proves: readonly Prove[], dead: readonly number[] = []) {
   const { node, sent } = rpcNetwork(proves.length, { dead });
-  for (const [at, prove] of proves.entries()) serveTrials(node(at + 1), prove);
+  for (const [at, prove] of proves.entries()) node(at + 1).serve("proof", trialRunner(prove));
   return { first: node(1), sent };
 }
 
