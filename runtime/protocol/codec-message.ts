@@ -14,7 +14,7 @@ import { isRecord } from "../kernel/objects.ts";
 import type { Message } from "../services/messages.ts";
 import { serviceMessageSchemas } from "../services/wire/members.ts";
 import { decodeCbor, encodeCbor } from "./cbor.ts";
-import { type Codec, createCodec, type Decoded, type Rejection } from "./codec.ts";
+import { type Codec, createCodec, type Decoded, type Rejection, unusable } from "./codec.ts";
 import { kernelMessageSchemas } from "./peer/kernel.ts";
 import { type RpcMessage, rpcMessageSchemas } from "./peer/rpc.ts";
 
@@ -131,10 +131,6 @@ function decompress(bytes: Uint8Array): Uint8Array | Rejection["code"] {
   } catch (error) {
     return error instanceof RangeError ? "too-large" : "invalid";
   }
-}
-
-function unusable(code: Rejection["code"]): { readonly rejection: Rejection } {
-  return { rejection: { code, text: `it cannot be decoded (${code})` } };
 }
 
 const FREE_TEXT: ReadonlySet<string> = new Set(["reason", "text", "who", "why"]);

@@ -4,6 +4,7 @@
 
 import type { TSchema } from "typebox";
 import { Compile } from "typebox/schema";
+import { memoize } from "../kernel/objects.ts";
 import { type CborBounds, type CborFault, decodeCbor, encodeCbor } from "./cbor.ts";
 
 /** `code` is for counters, `text` for the log. */
@@ -24,36 +25,22 @@ export interface Codec<Value> {
 
 type Tagged = TSchema & { readonly properties: { readonly type: { readonly const: string } } };
 
-type Check<Value> = (value: unknown) => value is Value;
+/** Compiles on first use: most nodes never see most schemas, and startup must be fast. */
+const validatorOf = memoize((schema: TSchema) => Compile(schema));
 
-/**
- * `schemas` must describe `Value`: it is derived from them, or proven equal with `Same`.
- * Validators are compiled on first use: most nodes never see most types, and startup must be fast.
- */
+/** `schemas` must describe `Value`: it is derived from them, or proven equal with `Same`. */
 export function createCodec<Value extends { readonly type: string }>(
   schemas: readonly Tagged[],
   bounds: CborBounds,
 ): Codec<Value> {
   const known = new Map<string, TSchema>(schemas.map((schema) => [schema.properties.type.const, schema]));
-  const checks = new Map<string, Check<Value>>();
-
-  const checkFor = (type: string): Check<Value> | undefined => {
-    const compiled = checks.get(type);
-    if (compiled !== undefined) return compiled;
-    const schema = known.get(type);
-    if (schema === undefined) return undefined;
-
-    const validator = Compile(schema);
-    const check = (value: unknown): value is Value => validator.Check(value);
-    checks.set(type, check);
-    return check;
-  };
+  const fits = (schema: TSchema, value: unknown): value is Value => validatorOf(schema).Check(value);
 
   const check = (value: unknown): Decoded<Value> => {
     const type = typeOf(value);
-    const fits = type === undefined ? undefined : checkFor(type);
-    if (fits === undefined) return reject("unknown-type", `its type is unknown (${type})`);
-    return fits(value) ? { value } : reject("invalid", `it is not a valid "${type}"`);
+    const schema = type === undefined ? undefined : known.get(type);
+    if (schema === undefined) return reject("unknown-type", `its type is unknown (${type})`);
+    return fits(schema, value) ? { value } : reject("invalid", `it is not a valid "${type}"`);
   };
 
   return {
@@ -61,13 +48,17 @@ export function createCodec<Value extends { readonly type: string }>(
     check,
     decode(bytes) {
       const decoded = decodeCbor(bytes, bounds);
-      return typeof decoded === "string" ? reject(decoded, `it cannot be decoded (${decoded})`) : check(decoded.value);
+      return typeof decoded === "string" ? unusable(decoded) : check(decoded.value);
     },
   };
 }
 
 function reject(code: Rejection["code"], text: string): { readonly rejection: Rejection } {
   return { rejection: { code, text } };
+}
+
+export function unusable(code: Rejection["code"]): { readonly rejection: Rejection } {
+  return reject(code, `it cannot be decoded (${code})`);
 }
 
 const LONGEST_TYPE_SHOWN = 32;

@@ -27,7 +27,7 @@ export function remoteJoinIdentity(secret: Uint8Array): string {
 /** Limit for a request or a response, each of which is one line. */
 export const MAX_JOIN_CHARACTERS = 4 * 1024 * 1024;
 
-const SECRET_BYTES = 24;
+export const SECRET_BYTES = 24;
 const key = Type.String({ pattern: "^[0-9a-f]{64}$" });
 const { name, links } = nodeListSchema.items.properties;
 
@@ -89,5 +89,3 @@ export function readToken(text: string): Token | undefined {
   if (port === undefined || address === undefined) return undefined;
   return { address, port: Number(port), secret: bytes.subarray(-SECRET_BYTES) };
 }
-
-export { SECRET_BYTES };

@@ -3,10 +3,9 @@
 import * as Type from "typebox";
 import { nodeListSchema } from "../../model/node-list.ts";
 import { closed } from "../../model/values/schema.ts";
-import { text as peerText } from "../../services/wire/fields.ts";
+import { count, text as peerText } from "../../services/wire/fields.ts";
 import { secretNameSchema } from "../peer/secrets.ts";
 
-const count = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 const text = Type.String({ maxLength: 4_096 });
 const id = Type.String({ maxLength: 1_024 });
 

@@ -1,7 +1,9 @@
 // Parses and validates the lines that clients send.
 
-import type { Static } from "typebox";
-import { Check, Compile, type Validator } from "typebox/schema";
+import type { Static, TSchema } from "typebox";
+import { Check, Compile } from "typebox/schema";
+import { memoize } from "../../kernel/objects.ts";
+import { tryParseJson } from "../../model/values/text.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { API, type ApiMethod, type ApiParams, requestLineSchema } from "./schema.ts";
 
@@ -9,10 +11,8 @@ export type RequestLine = Static<typeof requestLineSchema>;
 
 /** @throws SystoleError `request-invalid`, which ends the connection. */
 export function parseRequest(line: string): RequestLine {
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(line);
-  } catch {
+  const parsed = tryParseJson(line);
+  if (parsed === undefined) {
     throw new SystoleError(
       "request-invalid",
       "A line was not JSON, so the connection is closed. This is the control socket of a Systole node.",
@@ -29,19 +29,11 @@ export function isMethod(method: string): method is ApiMethod {
   return Object.hasOwn(API, method);
 }
 
-const validators = new Map<string, Validator>();
-
 /** Compiled on first use: most methods are never called. */
-function validatorOf(method: ApiMethod): Validator {
-  const known = validators.get(method);
-  if (known !== undefined) return known;
-  const compiled = Compile(API[method].params);
-  validators.set(method, compiled);
-  return compiled;
-}
+const validatorOf = memoize((schema: TSchema) => Compile(schema));
 
 export function isParams<Method extends ApiMethod>(method: Method, value: unknown): value is ApiParams<Method> {
-  return validatorOf(method).Check(value);
+  return validatorOf(API[method].params).Check(value);
 }
 
 /** Locating an error collects all errors, which takes seconds for a large request. */
@@ -61,7 +53,7 @@ function hasFewValues(params: unknown): boolean {
 /** @throws SystoleError `request-invalid` */
 export function validateParams<Method extends ApiMethod>(method: Method, params: unknown): ApiParams<Method> {
   if (isParams(method, params)) return params;
-  const [first] = hasFewValues(params) ? validatorOf(method).Errors(params)[1] : [];
+  const [first] = hasFewValues(params) ? validatorOf(API[method].params).Errors(params)[1] : [];
   const where = first === undefined || first.instancePath === "" ? "its parameters" : first.instancePath;
   throw new SystoleError(
     "request-invalid",

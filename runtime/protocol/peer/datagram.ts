@@ -5,8 +5,8 @@ import * as Type from "typebox";
 import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import type { Datagram } from "../../kernel/membership/datagram.ts";
 import { closed } from "../../model/values/schema.ts";
-import { count, incarnation, message, nodeId } from "../../services/wire/fields.ts";
-import { departureSchema, viewId, viewSchema, votesSchema } from "./kernel.ts";
+import { count, incarnation, message } from "../../services/wire/fields.ts";
+import { departureSchema, nodeIncarnation, viewId, viewSchema, votesSchema } from "./kernel.ts";
 import type { Proven, Same } from "./type-equality.ts";
 
 /** Largest message fragment in one datagram; UDP over IPv4 allows 65,507 bytes. */
@@ -15,8 +15,7 @@ const MAX_FRAGMENT_BYTES = 65_000;
 /** Maximum number of selective acknowledgements. */
 const MAX_ACKNOWLEDGED_AFTER_GAP = 1024;
 
-const reachableNodeSchema = closed({ id: nodeId, incarnation });
-const reachable = Type.Array(reachableNodeSchema, { maxItems: MESSAGE_LIMITS.nodes });
+const reachable = Type.Array(nodeIncarnation, { maxItems: MESSAGE_LIMITS.nodes });
 const backendState = Type.Optional(
   closed({
     ring: Type.String({ maxLength: MESSAGE_LIMITS.idCharacters }),

@@ -26,7 +26,7 @@ function isElementAt(value: unknown, depthLeft: number): boolean {
 }
 
 function isAttributes(attributes: unknown): boolean {
-  if (!isRecord(attributes) || Array.isArray(attributes)) return false;
+  if (!isRecord(attributes)) return false;
   for (const key in attributes) {
     const value = attributes[key];
     if (!isName(key) || typeof value !== "string" || value.length > DOCUMENT_LIMITS.valueCharacters) return false;

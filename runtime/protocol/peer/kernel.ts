@@ -36,7 +36,7 @@ import type { Proven, Same } from "./type-equality.ts";
 
 export const elementSchema = Type.Refine(Type.Unsafe<Element>({ type: "object" }), isElement);
 
-const nodeIncarnation = closed({ id: nodeId, incarnation });
+export const nodeIncarnation = closed({ id: nodeId, incarnation });
 const nodeIncarnations = Type.Array(nodeIncarnation, { maxItems: MESSAGE_LIMITS.departures });
 const chain = { primaryNumber: count, seniority: count };
 

@@ -2,8 +2,7 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
-import type { Immutable } from "../../model/values/schema.ts";
-import { closed } from "../../model/values/schema.ts";
+import { closed, type Immutable } from "../../model/values/schema.ts";
 import { literals } from "../../services/wire/fields.ts";
 
 /** For reading all nodes through all devices. Whatever is not read by then is reported as unread. */

@@ -33,6 +33,11 @@ const TRANSIT_MS = 5_000;
 const request = Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER });
 const epochMs = Type.Number({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 const text = Type.String({ maxLength: MAX_RPC_TEXT });
+const powers = {
+  readings: powerReadingsSchema,
+  self: Type.Optional(machineSchema),
+  known: Type.Optional(knownMachinesSchema),
+};
 
 interface MethodSpec {
   readonly params: TProperties;
@@ -82,16 +87,7 @@ const METHODS = {
     isDiagnostic: true,
   },
   /** Reads the power state of all nodes. `self` and `known` travel in a message of their own. */
-  powers: {
-    params: {},
-    result: {
-      readings: powerReadingsSchema,
-      self: Type.Optional(machineSchema),
-      known: Type.Optional(knownMachinesSchema),
-    },
-    timeoutMs: POWER_CHECK_TIMEOUT_MS + TRANSIT_MS,
-    isDiagnostic: true,
-  },
+  powers: { params: {}, result: powers, timeoutMs: POWER_CHECK_TIMEOUT_MS + TRANSIT_MS, isDiagnostic: true },
   /** Runs the health check. The timeout is several times that of the programs it starts. */
   checkup: {
     params: {},
@@ -142,13 +138,7 @@ const METHODS = {
   /** Tells what the peer knows for the readiness assessment, with its latest power readings. */
   observation: {
     params: {},
-    result: {
-      ...ownObservationSchema.properties,
-      readings: powerReadingsSchema,
-      self: Type.Optional(machineSchema),
-      known: Type.Optional(knownMachinesSchema),
-      saidEpochMs: epochMs,
-    },
+    result: { ...ownObservationSchema.properties, ...powers, saidEpochMs: epochMs },
     timeoutMs: 2_000,
     isDiagnostic: true,
   },

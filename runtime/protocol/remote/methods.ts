@@ -2,8 +2,9 @@
 
 import type { TObject, TProperties } from "typebox";
 import * as Type from "typebox";
-import { Compile, type Validator } from "typebox/schema";
+import { Compile } from "typebox/schema";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
+import { memoize } from "../../kernel/objects.ts";
 import { closed } from "../../model/values/schema.ts";
 import { attributeValue, type Infer, id, onlyTrue, parameters, text, value } from "../../services/wire/fields.ts";
 import { resourceSchema } from "../../services/wire/operations.ts";
@@ -110,19 +111,13 @@ export function isLinkMethod(name: string): name is LinkMethod {
   return Object.hasOwn(METHODS, name);
 }
 
-const validators = new Map<TProperties, Validator>();
-
 /** Compiled on first use. */
-function fits(members: TProperties, checked: unknown): boolean {
-  const validator = validators.get(members) ?? Compile(closed(members));
-  validators.set(members, validator);
-  return validator.Check(checked);
-}
+const validatorOf = memoize((members: TProperties) => Compile(closed(members)));
 
 export function isLinkParams<Method extends LinkMethod>(method: Method, params: unknown): params is LinkParams<Method> {
-  return fits(METHODS[method].params, params);
+  return validatorOf(METHODS[method].params).Check(params);
 }
 
 export function isLinkResult<Method extends LinkMethod>(method: Method, result: unknown): result is LinkResult<Method> {
-  return fits(METHODS[method].result, result);
+  return validatorOf(METHODS[method].result).Check(result);
 }
