@@ -78,9 +78,8 @@ function membersIn(cib: Element): number {
 
 /** True if scheduling takes too long to block other work. */
 export function isLarge(cib: Element): boolean {
-  const configuration = childNamed(cib, "configuration");
   const nodes = membersIn(cib) + remoteNodes(cib).size;
-  return primitivesIn(childNamed(configuration, "resources")).length * nodes >= LARGE_FROM;
+  return primitivesIn(configSection(cib, "resources")).length * nodes >= LARGE_FROM;
 }
 
 /** Otherwise only the scheduler could predict the number of histories. */

@@ -5,6 +5,7 @@
 // and a stop, sets with require-all=false, and orderings on a member of a bundle or of a unique clone.
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
+import { append } from "../kernel/objects.ts";
 import { makeResolver } from "./cib/attribute-sets.ts";
 import type { Configuration } from "./cib/configuration.ts";
 import { idOf } from "./cib/elements.ts";
@@ -95,10 +96,7 @@ class Builder {
       for (const resource of [top, ...(top.name === "group" ? childrenNamed(top, "primitive") : [])]) {
         this.#topResources.set(idOf(resource), top);
         const { template } = resource.attributes;
-        if (template === undefined) continue;
-        const derived = this.#lists.get(template) ?? [];
-        derived.push(idOf(resource));
-        this.#lists.set(template, derived);
+        if (template !== undefined) append(this.#lists, template, idOf(resource));
       }
     }
     for (const tag of childrenNamed(childNamed(configuration, "tags"), "tag"))

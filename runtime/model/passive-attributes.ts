@@ -3,10 +3,7 @@
 
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
 import { memoize } from "../kernel/objects.ts";
-import { PREFLIGHT_ATTRIBUTE } from "./records/preflight.ts";
-import { REPORT_PREFIX } from "./records/resource-report.ts";
-
-const PREFIXES = [REPORT_PREFIX, PREFLIGHT_ATTRIBUTE, "replication-"];
+import { isBookkeeping } from "./records/resource-report.ts";
 
 /** The XML attributes by which a configuration names a node attribute. */
 const REFERENCES = ["attribute", "score-attribute", "node-attribute"];
@@ -31,7 +28,7 @@ function isReferredTo(name: string, cib: Element): boolean {
 
 /** Takes an <nvpair> among the transient attributes. */
 export function isPassiveAttribute({ attributes: { name = "" } }: Element, cib: Element): boolean {
-  return PREFIXES.some((prefix) => name.startsWith(prefix)) && !isReferredTo(name.toLowerCase(), cib);
+  return isBookkeeping(name) && !isReferredTo(name.toLowerCase(), cib);
 }
 
 /** True if a <node_state> has passive attributes that the configuration does not name. */

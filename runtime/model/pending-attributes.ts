@@ -9,7 +9,7 @@ import { attributesReadBy } from "./cib/elements.ts";
 import type { Moment } from "./cib/moment.ts";
 import { nodeAttributes } from "./cib/node-attributes.ts";
 import { OCF } from "./cib/ocf-codes.ts";
-import { baseId, isResource, primitivesOf, readParameters, readResource } from "./cib/resources.ts";
+import { baseId, readParameters, readPrimitives } from "./cib/resources.ts";
 import { nodeStates } from "./cib/status-section.ts";
 import { historiesOf, isLastOperation, recordedResult } from "./history/entries.ts";
 import { parseIntervalMs } from "./values/duration.ts";
@@ -77,9 +77,7 @@ interface Source {
 }
 
 const sourcesIn = cachedPerConfiguration((configuration: Configuration): ReadonlyMap<string, Source> => {
-  const tops = childNamed(configuration.element, "resources")?.children.filter(isResource) ?? [];
-  const sources = tops
-    .flatMap((top) => primitivesOf(readResource(configuration, top)))
+  const sources = readPrimitives(configuration)
     .filter(({ config }) => config.attributes["class"] !== "stonith")
     .map((primitive): Source => {
       const parameters = readParameters(primitive, configuration.input);

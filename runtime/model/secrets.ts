@@ -4,6 +4,7 @@
 // parameters and would allow offline guessing, so they are redacted too.
 
 import { childNamed, type Element, withAttributes, withChildren } from "../kernel/cib/element.ts";
+import { memoize } from "../kernel/objects.ts";
 import { engineOf, replicaHosts } from "./cib/replicas.ts";
 import { baseId, primitiveIds } from "./cib/resources.ts";
 import { mapChildren } from "./cib/sections.ts";
@@ -123,20 +124,15 @@ export function createCibRedactor(
   const found = new Set<string>();
   const redacted = withoutValues(configuration, names, found);
   const changed = changedResources(configuration, redacted);
-  const histories = new WeakMap<Element, Element>();
   const ids = new Set((childNamed(configuration, "resources")?.children ?? []).flatMap(primitiveIds));
   // The scheduler needs these: promotion scores and fail counts.
   const isState = (name: string): boolean => ids.has(baseId(resourceOfAttribute(name) ?? ""));
-  const clean = (each: Element): Element =>
-    withoutDigests(withoutValues(each, names, new Set(), isState), changed, cleanText);
+  const clean = memoize((each: Element) =>
+    withoutDigests(withoutValues(each, names, new Set(), isState), changed, cleanText),
+  );
   const shown = (each: Element): Element => {
     if (each === configuration) return redacted;
-    if (ABOVE_HISTORIES.has(each.name)) return withChildren(each, each.children.map(shown));
-    const known = histories.get(each);
-    if (known !== undefined) return known;
-    const redactedElement = clean(each);
-    histories.set(each, redactedElement);
-    return redactedElement;
+    return ABOVE_HISTORIES.has(each.name) ? mapChildren(each, shown) : clean(each);
   };
   return { secrets: [...found], shown };
 }

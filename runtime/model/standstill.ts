@@ -6,13 +6,10 @@
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { Properties } from "./cib/properties.ts";
-import { configSection } from "./cib/sections.ts";
-
-/** Systole keeps its records in this property set from the first quorum on. */
-const OWN_SET = "systole-cluster";
+import { configSection, RECORD_SET } from "./cib/sections.ts";
 
 export function startsNeedQuorum(cib: Element): boolean {
-  return childNamed(configSection(cib, "crm_config"), "cluster_property_set", OWN_SET) !== undefined;
+  return childNamed(configSection(cib, "crm_config"), "cluster_property_set", RECORD_SET) !== undefined;
 }
 
 export function keepsServicesWithoutQuorum({ noQuorumPolicy }: Properties): boolean {

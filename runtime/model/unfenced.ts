@@ -1,20 +1,12 @@
 // The unfenced mode: which configurations it takes, and the edits that switch it. The reasons are in
 // docs/internals/quorum.md.
 
-import { childNamed, type Element } from "../kernel/cib/element.ts";
+import type { Element } from "../kernel/cib/element.ts";
 import { configurationAt } from "./cib/configuration.ts";
 import { lastWritten } from "./cib/moment.ts";
 import { propertiesOf, propertyNames } from "./cib/properties.ts";
 import { remoteNodes } from "./cib/remote-nodes.ts";
-import {
-  agentOf,
-  type ConfiguredResource,
-  fenceDevicesOf,
-  isDisabled,
-  isResource,
-  primitivesOf,
-  readResource,
-} from "./cib/resources.ts";
+import { agentOf, type ConfiguredResource, fenceDevicesOf, isDisabled, readPrimitives } from "./cib/resources.ts";
 import { constraintsOf } from "./cib/sections.ts";
 import { FORCE, UNFENCED, unfencedMode } from "./cib/unfenced-mode.ts";
 import { propertiesEdits } from "./edits/cluster.ts";
@@ -35,10 +27,7 @@ function isStateless(primitive: ConfiguredResource, cib: Element): boolean {
  * The ids of the primitives that are stateless neither by their meta attribute, which is inherited, nor by their agent.
  */
 export function statefulResources(cib: Element): string[] {
-  const configuration = configurationAt(cib, lastWritten(cib));
-  return (childNamed(configuration.element, "resources")?.children ?? [])
-    .filter(isResource)
-    .flatMap((top) => primitivesOf(readResource(configuration, top)))
+  return readPrimitives(configurationAt(cib, lastWritten(cib)))
     .filter((primitive) => !isStateless(primitive, cib))
     .map(({ id }) => id);
 }

@@ -2,13 +2,13 @@
 // fenced, and which nodes have promised a reset.
 
 import type { Element } from "../kernel/cib/element.ts";
-import type { CibEdit, CibPath } from "../kernel/messages.ts";
+import type { CibEdit } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { cachedPerConfiguration, configurationAt } from "./cib/configuration.ts";
 import { lastWritten, type Moment, momentAt } from "./cib/moment.ts";
 import { propertiesIn } from "./cib/properties.ts";
 import { fenceDevicesOf, hasServicesIn, isDisabled, readParameters } from "./cib/resources.ts";
-import { configuredNode, configuredNodes, findConfiguredNode } from "./cib/sections.ts";
+import { configuredNode, configuredNodes, findConfiguredNode, nodeAttributePath } from "./cib/sections.ts";
 import { nodeRecord, nodeRecordEdits, WATCHDOG_PROMISE } from "./records/node-records.ts";
 
 /** The type of the fence device that represents the watchdogs of all nodes. */
@@ -100,13 +100,7 @@ export function promiseEdits(cib: Element, id: string, promise: WatchdogPromise 
   if (promise === undefined) return nodeRecordEdits(cib, id, WATCHDOG_PROMISE, undefined);
   if (configuredNode(cib, id) === undefined) return [];
   const set = `${WATCHDOG_PROMISE}-${id}`;
-  const path: CibPath = [
-    { name: "configuration" },
-    { name: "nodes" },
-    { name: "node", id },
-    { name: "instance_attributes", id: set },
-    { name: "nvpair", id: `${set}-timeout` },
-  ];
+  const path = nodeAttributePath(id, set, `${set}-timeout`);
   const value = `${promise.totalMs}${promise.disk === undefined ? "" : ` ${promise.disk}`}`;
   return [{ edit: "set", path, attributes: { name: WATCHDOG_PROMISE, value } }];
 }

@@ -1,9 +1,9 @@
 // Parameters that the configuration sets for single operations of a resource.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { type Configuration, cachedPerConfiguration, configurationAt } from "./configuration.ts";
 import { lastWritten } from "./moment.ts";
-import { baseId, isResource, primitivesIn, primitivesOf, readResource } from "./resources.ts";
+import { baseId, readPrimitives } from "./resources.ts";
 
 const knownNames = cachedPerConfiguration(() => new Map<string, ReadonlySet<string>>());
 
@@ -18,11 +18,8 @@ export function operationParameterNames(cib: Element, resource: string): Readonl
 
 function namesIn(configuration: Configuration, resource: string): ReadonlySet<string> {
   const resolved = (part: Element): Element => configuration.input.resolve(part) ?? part;
-  const tops = childNamed(configuration.element, "resources")?.children.filter(isResource) ?? [];
-  const primitive = tops
-    .filter((top) => primitivesIn(top).some(({ attributes }) => attributes["id"] === baseId(resource)))
-    .flatMap((top) => primitivesOf(readResource(configuration, top)))
-    .find(({ id }) => id === baseId(resource));
+  const candidates = readPrimitives(configuration, ({ attributes }) => attributes["id"] === baseId(resource));
+  const primitive = candidates.find(({ id }) => id === baseId(resource));
   const operations = childrenNamed(primitive?.config, "operations").flatMap((list) => resolved(list).children);
   const sets = operations.flatMap((operation) => childrenNamed(operation, "instance_attributes"));
   const pairs = sets.flatMap((set) => childrenNamed(resolved(set), "nvpair"));

@@ -122,9 +122,9 @@ class Reader {
     return /^[+-]?INFINITY$/.test(value) || leadingInteger(value) !== undefined ? value : fallback;
   }
 
-  choice(name: string, allowed: readonly string[], fallback: string): string {
+  choice<Word extends string>(name: string, allowed: readonly Word[], fallback: Word): Word {
     const value = this.text(name)?.toLowerCase();
-    return value !== undefined && allowed.includes(value) ? value : fallback;
+    return allowed.find((word) => word === value) ?? fallback;
   }
 }
 
@@ -185,19 +185,9 @@ export function readProperties(configuration: Element | undefined, input: RuleIn
 }
 
 function noQuorumPolicyOf(reader: Reader, fencingEnabled: boolean): NoQuorumPolicy {
-  switch ((reader.text("no-quorum-policy") ?? "stop").toLowerCase()) {
-    case "ignore":
-      return "ignore";
-    case "freeze":
-      return "freeze";
-    case "demote":
-      return "demote";
-    case "fence":
-    case "suicide":
-      return fencingEnabled ? "fence" : "stop";
-    default:
-      return "stop";
-  }
+  const policy = reader.choice("no-quorum-policy", ["ignore", "freeze", "demote", "fence", "suicide"], "stop");
+  if (policy !== "fence" && policy !== "suicide") return policy;
+  return fencingEnabled ? "fence" : "stop";
 }
 
 function healthColors(reader: Reader, strategy: string): HealthColors {

@@ -218,6 +218,16 @@ export function primitivesOf(resource: ConfiguredResource): ConfiguredResource[]
   return resource.config.name === "primitive" ? [resource] : flatMap(resource.children, primitivesOf);
 }
 
+/** The primitives in document order. A top-level resource is skipped unless `isCandidate` accepts a primitive in it. */
+export function readPrimitives(
+  configuration: Configuration,
+  isCandidate: (written: Element) => boolean = () => true,
+): ConfiguredResource[] {
+  return (childNamed(configuration.element, "resources")?.children ?? [])
+    .filter((top) => primitivesIn(top).some(isCandidate))
+    .flatMap((top) => primitivesOf(readResource(configuration, top)));
+}
+
 /** CLASS:PROVIDER:TYPE, or CLASS:TYPE. */
 export function agentOf({ config }: Pick<Lineage, "config">): string {
   const { class: resourceClass, provider, type } = config.attributes;
@@ -233,12 +243,10 @@ function isFenceDevice(configuration: Configuration, primitive: Element): boolea
 }
 
 /** All primitives of class stonith, disabled ones included. */
-export const fenceDevicesOf = cachedPerConfiguration((configuration): readonly ConfiguredResource[] =>
-  (childNamed(configuration.element, "resources")?.children ?? [])
-    .filter((top) => primitivesIn(top).some((primitive) => isFenceDevice(configuration, primitive)))
-    .flatMap((top) => primitivesOf(readResource(configuration, top)))
-    .filter(({ config }) => config.attributes["class"] === "stonith"),
-);
+export const fenceDevicesOf = cachedPerConfiguration((configuration): readonly ConfiguredResource[] => {
+  const candidates = readPrimitives(configuration, (written) => isFenceDevice(configuration, written));
+  return candidates.filter(({ config }) => config.attributes["class"] === "stonith");
+});
 
 /** Whether there is a primitive that is not a fence device. */
 export const hasServicesIn = cachedPerConfiguration((configuration) =>

@@ -9,6 +9,17 @@ export const NODES: CibPath = [{ name: "configuration" }, { name: "nodes" }];
 export const RESOURCES: CibPath = [{ name: "configuration" }, { name: "resources" }];
 export const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
 
+/** Systole keeps its records in this property set from the first quorum on. */
+export const RECORD_SET = "systole-cluster";
+
+export function propertyPath(setId: string, pairId: string): CibPath {
+  return [...CRM_CONFIG, { name: "cluster_property_set", id: setId }, { name: "nvpair", id: pairId }];
+}
+
+export function nodeAttributePath(id: string, setId: string, pairId: string): CibPath {
+  return [...NODES, { name: "node", id }, { name: "instance_attributes", id: setId }, { name: "nvpair", id: pairId }];
+}
+
 /** The attributes of a constraint that name a resource. */
 export const RESOURCE_ATTRIBUTES = ["rsc", "with-rsc", "first", "then"];
 
@@ -30,6 +41,10 @@ export function configuredNode(cib: Element, id: string): Element | undefined {
 
 export function mapChildren(parent: Element, change: (child: Element, index: number) => Element): Element {
   return withChildren(parent, parent.children.map(change));
+}
+
+export function mapChildrenNamed(parent: Element, name: string, change: (child: Element) => Element): Element {
+  return mapChildren(parent, (child) => (child.name === name ? change(child) : child));
 }
 
 export function filterChildren(parent: Element, keep: (child: Element) => boolean): Element {

@@ -4,17 +4,14 @@ import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { groupBy } from "../../kernel/objects.ts";
 import { traitsOf, traitValues } from "../plugins/traits.ts";
 import { valuesOf } from "./attribute-sets.ts";
-import type { Configuration } from "./configuration.ts";
-import { cachedPerConfiguration } from "./configuration.ts";
+import { type Configuration, cachedPerConfiguration } from "./configuration.ts";
 import {
   agentOf,
   type ConfiguredResource,
   hasParameterRules,
   isDisabled,
-  primitivesIn,
-  primitivesOf,
   readParameters,
-  readResource,
+  readPrimitives,
 } from "./resources.ts";
 
 function isVirtualIp(config: Element, source: Element | Configuration): boolean {
@@ -27,12 +24,10 @@ export function isVirtualIpPlugin(primitive: Element, source: Element | Configur
   return primitive.attributes["provider"] === "systole" && isVirtualIp(primitive, source);
 }
 
-export const virtualIpsOf = cachedPerConfiguration((configuration): readonly ConfiguredResource[] =>
-  (childNamed(configuration.element, "resources")?.children ?? [])
-    .filter((top) => primitivesIn(top).some((part) => isVirtualIp(part, configuration) || part.attributes["template"]))
-    .flatMap((top) => primitivesOf(readResource(configuration, top)))
-    .filter(({ config }) => isVirtualIp(config, configuration)),
-);
+export const virtualIpsOf = cachedPerConfiguration((configuration): readonly ConfiguredResource[] => {
+  const isCandidate = (written: Element) => isVirtualIp(written, configuration) || "template" in written.attributes;
+  return readPrimitives(configuration, isCandidate).filter(({ config }) => isVirtualIp(config, configuration));
+});
 
 export interface Binding {
   /** Without their prefix lengths. */

@@ -1,6 +1,6 @@
 // The meaning of a single history entry.
 
-import { OCF, withoutDegradation } from "../cib/ocf-codes.ts";
+import { isPlainState, OCF, withoutDegradation } from "../cib/ocf-codes.ts";
 import { type Entry, isProbe, STATUS } from "./entries.ts";
 
 /** unusable: a probe found that the agent cannot work on the node, and so cannot have started anything. */
@@ -47,9 +47,7 @@ export function verdictOf(entry: Entry, managed: boolean): Verdict {
   if (isProbe(entry) && isUnusable(entry)) return "unusable";
   if (!hasAnswered(entry)) return "failed";
   if (result === OCF.notRunning && !managed) return "succeeded";
-  if (isProbe(entry) && (result === OCF.ok || result === OCF.notRunning || result === OCF.promoted)) {
-    return "succeeded";
-  }
+  if (isProbe(entry) && isPlainState(result)) return "succeeded";
   return result === (entry.expected ?? OCF.ok) ? "succeeded" : "failed";
 }
 

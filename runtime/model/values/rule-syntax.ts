@@ -182,13 +182,8 @@ class Parser {
     const found = this.#accept(...keywords);
     if (found !== undefined) return found;
     const wanted = keywords.length === 1 ? `"${keywords[0]}"` : `one of ${keywords.join(", ")}`;
-    throw this.#unexpected(
-      wanted,
-      didYouMean(
-        this.#tokens[this.#at] ?? "",
-        keywords.filter((keyword) => keyword.length > 2),
-      ),
-    );
+    const suggestions = keywords.filter((keyword) => keyword.length > 2);
+    throw this.#unexpected(wanted, didYouMean(this.#tokens[this.#at] ?? "", suggestions));
   }
 
   #unexpected(wanted: string, hint = ""): RuleSyntaxError {

@@ -44,16 +44,8 @@ export function parseScore(text: string, colors: HealthColors = NO_COLORS): numb
   if (text === "-INFINITY") return -INFINITY;
   const number = leadingInteger(text);
   if (number !== undefined) return clampScore(number);
-  switch (text.toLowerCase()) {
-    case "red":
-      return colors.red;
-    case "yellow":
-      return colors.yellow;
-    case "green":
-      return colors.green;
-    default:
-      return undefined;
-  }
+  const color = text.toLowerCase();
+  return color === "red" || color === "yellow" || color === "green" ? colors[color] : undefined;
 }
 
 /** -INFINITY beats INFINITY, and both absorb every finite score. */

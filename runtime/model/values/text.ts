@@ -1,23 +1,13 @@
 // Parsing and comparison of CIB attribute values: booleans, roles, JSON, names and versions.
 
+const TRUE_WORDS = new Set(["true", "on", "yes", "y", "1"]);
+const FALSE_WORDS = new Set(["false", "off", "no", "n", "0"]);
+
 export function parseBoolean(text: string | undefined): boolean | undefined {
   if (text === undefined) return undefined;
-  switch (text.toLowerCase()) {
-    case "true":
-    case "on":
-    case "yes":
-    case "y":
-    case "1":
-      return true;
-    case "false":
-    case "off":
-    case "no":
-    case "n":
-    case "0":
-      return false;
-    default:
-      return undefined;
-  }
+  const word = text.toLowerCase();
+  if (TRUE_WORDS.has(word)) return true;
+  return FALSE_WORDS.has(word) ? false : undefined;
 }
 
 export function isTrue(text: string | undefined): boolean {
