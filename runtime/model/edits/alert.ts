@@ -7,7 +7,7 @@ import { configSection } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { isTrue } from "../values/text.ts";
 import type { AlertKind } from "./alert-kinds.ts";
-import { refusedId } from "./create.ts";
+import { pairSet, refusedId } from "./create.ts";
 import { metaTarget } from "./meta.ts";
 import { readOption } from "./options.ts";
 import { type EditResult, idMaker, plan, type Refused, stepTo } from "./plan.ts";
@@ -42,9 +42,8 @@ export function findAlert(cib: Element, id: string): Element | Refused {
   const found = alerts.find(({ attributes }) => attributes["id"] === id);
   if (found !== undefined) return found;
   const ids = alerts.map(idOf);
-  const hint = didYouMean(id, ids);
   const list = ids.length === 0 ? " None is configured." : ` The alerts are ${ids.join(", ")}.`;
-  return { refused: `There is no alert "${id}".${hint === "" ? list : hint}` };
+  return { refused: `There is no alert "${id}".${didYouMean(id, ids) || list}` };
 }
 
 export function addAlert(cib: Element, request: NewAlert): EditResult {
@@ -55,22 +54,11 @@ export function addAlert(cib: Element, request: NewAlert): EditResult {
     return { refused: "A change of an attribute is never a failure. Add a second alert for attributes." };
 
   const fresh = idMaker(cib);
-  const meta = fresh(`${id}-meta_attributes`);
-  const filter = element("nvpair", { id: fresh(`${meta}-${FAILURES_ONLY}`), name: FAILURES_ONLY, value: "true" });
-  const set = fresh(`${id}-instance_attributes`);
-  const pairs = params.map(([name, value]) => element("nvpair", { id: fresh(`${set}-${name}`), name, value }));
+  const selected = kinds.map((kind) => element(`select_${kind}`));
   const created = element("alert", { id, path }, [
-    ...(failuresOnly ? [element("meta_attributes", { id: meta }, [filter])] : []),
-    ...(pairs.length === 0 ? [] : [element("instance_attributes", { id: set }, pairs)]),
-    ...(kinds.length === 0
-      ? []
-      : [
-          element(
-            "select",
-            {},
-            kinds.map((kind) => element(`select_${kind}`, {})),
-          ),
-        ]),
+    ...pairSet("meta_attributes", `${id}-meta_attributes`, failuresOnly ? [[FAILURES_ONLY, "true"]] : [], fresh),
+    ...pairSet("instance_attributes", `${id}-instance_attributes`, params, fresh),
+    ...(selected.length === 0 ? [] : [element("select", {}, selected)]),
     ...recipients.map((value) => element("recipient", { id: fresh(`${id}-recipient`), value })),
   ]);
 

@@ -8,13 +8,13 @@
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { isSeen } from "../cib/remote-nodes.ts";
-import { CONSTRAINTS, CRM_CONFIG, configSection, configuredNode } from "../cib/sections.ts";
+import { CRM_CONFIG, configSection, configuredNode, propertyPath } from "../cib/sections.ts";
 import { nodeState, nodeStatePath, nodeStates } from "../cib/status-section.ts";
 import { cleanlyStoppedIncarnation, HOLD, holdOf, NOTES, noteOf, propertySets } from "../records/cluster-stop.ts";
 import { activitiesIn } from "../status/kinds.ts";
 import type { Activity, NodeStatus, ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
-import { type EditResult, plan, stepTo } from "./plan.ts";
+import { deleteConstraint, type EditResult, plan, putConstraint, stepTo } from "./plan.ts";
 
 /** Prefix for operator properties that conflict with the hold, while it lasts. */
 export const KEPT = "systole-kept-";
@@ -55,9 +55,7 @@ export function holdEdits(cib: Element, startsAgain: boolean): EditResult {
   if (holdOf(cib) !== undefined) return plan([put], "A stop of the cluster is already in force.");
   const kept = renames(cib, (name) => (Object.hasOwn(HELD, name) ? `${KEPT}${name}` : undefined));
   const online = nodes.filter(({ state }) => state === "online").length;
-  const remembered = running
-    .flatMap((resource) => placementConstraints(resource, online))
-    .map((place): CibEdit => ({ edit: "put", parent: CONSTRAINTS, element: place }));
+  const remembered = running.flatMap((resource) => placementConstraints(resource, online)).map(putConstraint);
   return plan([...kept, put, ...clearPlacementEdits(cib), ...remembered], "All services stop, in their order.");
 }
 
@@ -66,8 +64,7 @@ export function holdEdits(cib: Element, startsAgain: boolean): EditResult {
  */
 export function exitNodesEdits(cib: Element): EditResult {
   const note = (name: string, value: string): CibEdit => {
-    const pair = { name: "nvpair", id: `${HOLD}-${name}` };
-    const path = [...CRM_CONFIG, { name: "cluster_property_set", id: HOLD }, pair];
+    const path = propertyPath(HOLD, `${HOLD}-${name}`);
     return { edit: "set", path, attributes: { name, value } };
   };
   const { resources, nodes } = clusterStatus(cib);
@@ -115,7 +112,7 @@ export function clearPlacementEdits(cib: Element): CibEdit[] {
   const constraints = configSection(cib, "constraints");
   return childrenNamed(constraints, "rsc_location")
     .filter(({ attributes }) => attributes["id"]?.startsWith(PLACE))
-    .map((place) => ({ edit: "delete", path: [...CONSTRAINTS, stepTo(place)] }));
+    .map(deleteConstraint);
 }
 
 /** Formats the members as `id:incarnation`, except those named in `but`. */

@@ -1,8 +1,6 @@
 // Edits for nodes and the cluster: standby, maintenance, permanent node attributes, cluster properties.
 
-import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import type { CibEdit } from "../../kernel/messages.ts";
 import { propertyNames } from "../cib/properties.ts";
 import { CRM_CONFIG, configSection, NODES } from "../cib/sections.ts";
 import { nodeState, transientSets } from "../cib/status-section.ts";
@@ -22,13 +20,13 @@ import {
 } from "./options.ts";
 import {
   type AnyNode,
-  type EditPlan,
   type EditResult,
   findAnyNode,
   joinPlans,
   nodeEntry,
   nodeEntryEdits,
   plan,
+  planInTurn,
 } from "./plan.ts";
 
 function nodeTarget(node: AnyNode, kind: NodePairs = "attribute"): OptionTarget {
@@ -46,31 +44,26 @@ function propertyTarget(cib: Element): OptionTarget {
   return { owner, path: CRM_CONFIG, set: "cluster_property_set", newSetId: "cib-bootstrap-options" };
 }
 
-function nodeFlag(
-  cib: Element,
-  name: string,
-  flag: string,
-  wanted: boolean,
-  labels: readonly [string, string],
-): EditResult {
+/** `state` completes "NODE is now …". */
+function nodeFlag(cib: Element, name: string, flag: string, wanted: boolean, state: string): EditResult {
   const node = findAnyNode(cib, name);
   if ("refused" in node) return node;
   const optionTarget = nodeTarget(node);
   const now = isTrue(readOption(optionTarget, flag));
   const notes = competingSets(cib, optionTarget, [flag]);
-  if (now === wanted) return plan([], `${node.name} is already ${labels[wanted ? 0 : 1]}.`, notes);
+  if (now === wanted) return plan([], `${node.name} is already ${state}.`, notes);
   const edits = wanted
     ? [...nodeEntryEdits(node), ...setOption(cib, optionTarget, flag, flag === "standby" ? "on" : "true")]
     : deleteOption(optionTarget, flag);
-  return plan(edits, `${node.name} is now ${labels[wanted ? 0 : 1]}.`, notes);
+  return plan(edits, `${node.name} is now ${state}.`, notes);
 }
 
 export function standbyEdits(cib: Element, node: string): EditResult {
-  return nodeFlag(cib, node, "standby", true, ["in standby: it may not run resources", "online"]);
+  return nodeFlag(cib, node, "standby", true, "in standby: it may not run resources");
 }
 
 export function onlineEdits(cib: Element, node: string): EditResult {
-  return nodeFlag(cib, node, "standby", false, ["in standby", "online: it may run resources"]);
+  return nodeFlag(cib, node, "standby", false, "online: it may run resources");
 }
 
 /**
@@ -95,7 +88,7 @@ function nodeMaintenanceEdits(cib: Element, name: string, wanted: boolean, isClu
   const off = isClusterWide
     ? 'out of maintenance, but the whole cluster is in maintenance: "systole maintenance off" ends that'
     : "out of maintenance: its resources are managed";
-  const result = nodeFlag(cib, name, "maintenance", wanted, [on, off]);
+  const result = nodeFlag(cib, name, "maintenance", wanted, wanted ? on : off);
   const why = wanted ? undefined : transientMaintenance(cib, node);
   if (why === undefined || "refused" in result) return result;
   if (result.edits.length === 0) return { refused: `${node.name} stays in maintenance: ${why}.` };
@@ -112,7 +105,7 @@ export function maintenanceEdits(cib: Element, wanted: boolean, node?: string): 
     : "out of maintenance: resources are managed";
   const notes = competingSets(cib, optionTarget, ["maintenance-mode"]);
   if (now === wanted) return plan([], `The cluster is already ${labels}.`, notes);
-  const edits: CibEdit[] = wanted
+  const edits = wanted
     ? setOption(cib, optionTarget, "maintenance-mode", "true")
     : deleteOption(optionTarget, "maintenance-mode");
   return plan(edits, `The cluster is now ${labels}.`, notes);
@@ -157,16 +150,9 @@ export function clusterProperties(cib: Element): Record<string, string> {
 
 /** All or none. An empty value deletes. */
 export function propertiesEdits(cib: Element, values: Readonly<Record<string, string>>): EditResult {
-  const parts: EditPlan[] = [];
-  let now = cib;
-  for (const [name, value] of Object.entries(values)) {
-    const part = propertyEdits(now, name, value || undefined);
-    if ("refused" in part) return part;
-    const edited = applyEdits(now, part.edits);
-    if (!edited.ok) return { refused: edited.reason, code: edited.code };
-    now = edited.cib;
-    parts.push(part);
-  }
+  const pairs = Object.entries(values);
+  const parts = planInTurn(cib, pairs, (now, [name, value]) => propertyEdits(now, name, value || undefined));
+  if ("refused" in parts) return parts;
   return joinPlans(parts, parts.map(({ summary }) => summary).join(" "));
 }
 

@@ -5,7 +5,7 @@ import { type Element, element, withAttributes } from "../../kernel/cib/element.
 import { configurationAt } from "../cib/configuration.ts";
 import { lastWritten } from "../cib/moment.ts";
 import { isClone, readResource } from "../cib/resources.ts";
-import { CONSTRAINTS, constraintsOf, mapChildren, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
+import { constraintsOf, mapChildren, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
 import { commandLine } from "../command-line.ts";
 import { constraintText, VERBS, type Verb } from "../constraint-text.ts";
 import { didYouMean } from "../nearest.ts";
@@ -16,14 +16,16 @@ import { ACTIONS, type Action, orderOf, phaseOf, type Step } from "./constraint-
 import { DEFAULT_SCORE, locationByRule, locationWhere } from "./constraint-rule.ts";
 import { onlyOn } from "./create.ts";
 import {
+  deleteConstraint,
   type EditResult,
   findAnyNode,
   findResource,
+  type IdMaker,
   idMaker,
   plan,
+  putConstraint,
   type Refused,
   resourcePlaces,
-  stepTo,
   withCautions,
 } from "./plan.ts";
 import { tagsOf } from "./tag.ts";
@@ -83,18 +85,13 @@ export function addConstraint(cib: Element, tokens: readonly string[], ownId?: s
   const refusal = named.name === "rsc_order" ? unpromotable(cib, named) : undefined;
   if (refusal !== undefined) return refusal;
 
-  const put = { edit: "put", parent: CONSTRAINTS, element: named } as const;
+  const edits = old === undefined || isSame ? [putConstraint(named)] : [deleteConstraint(old), putConstraint(named)];
   const notes = cloneNotes(cib, tokens, created);
-  const cautions = unknownNodeWarnings(cib, created);
-  if (old === undefined) return withCautions(plan([put], `Added: ${text} (${id}).`, notes), cautions);
-  const edits = isSame ? [put] : [{ edit: "delete", path: [...CONSTRAINTS, stepTo(old)] } as const, put];
-  return withCautions(
-    plan(edits, `Added: ${text} (${id}).`, [...notes, `It replaces: ${constraintText(old)}.`]),
-    cautions,
-  );
+  if (old !== undefined) notes.push(`It replaces: ${constraintText(old)}.`);
+  return withCautions(plan(edits, `Added: ${text} (${id}).`, notes), unknownNodeWarnings(cib, created));
 }
 
-function withFreshIds(parent: Element, fresh: (wanted: string) => string): Element {
+function withFreshIds(parent: Element, fresh: IdMaker): Element {
   const renamed = (child: Element): Element => withAttributes(child, { id: fresh(child.attributes["id"] ?? "") });
   return mapChildren(parent, (child) => withFreshIds(renamed(child), fresh));
 }

@@ -5,7 +5,7 @@ import { constraintsOf } from "../cib/sections.ts";
 import { constraintText } from "../constraint-text.ts";
 import { didYouMean } from "../nearest.ts";
 import { constraintOf } from "./constraint-add.ts";
-import { type EditResult, plan, stepTo } from "./plan.ts";
+import { deleteConstraint, type EditResult, plan } from "./plan.ts";
 
 const LABELS: Readonly<Record<string, string>> = {
   rsc_location: "location",
@@ -32,8 +32,7 @@ export function removeConstraint(cib: Element, reference: string): EditResult {
     return { refused: `Several constraints match "${reference}": ${ids}. Name one by its id.`, code: "ambiguous" };
   }
   const { id } = found.attributes;
-  const path = [{ name: "configuration" }, { name: "constraints" }, stepTo(found)];
-  return plan([{ edit: "delete", path }], `The ${LABELS[found.name] ?? "constraint"} "${id}" is removed.`);
+  return plan([deleteConstraint(found)], `The ${LABELS[found.name] ?? "constraint"} "${id}" is removed.`);
 }
 
 function namesOf(constraint: Element): string[] {

@@ -2,7 +2,7 @@
 
 import { childNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
-import { agentOf } from "../cib/resources.ts";
+import { agentOf, primitiveIds } from "../cib/resources.ts";
 import { RESOURCES } from "../cib/sections.ts";
 import { isVirtualIpPlugin } from "../cib/virtual-ips.ts";
 import type { CloneMeta } from "../clone-requirements.ts";
@@ -20,6 +20,7 @@ import {
   type EditResult,
   findAnyNode,
   findResource,
+  type IdMaker,
   idMaker,
   plan,
   putConstraint,
@@ -114,12 +115,7 @@ function isCloneMeta(name: string, { cloneMeta = {} }: NewResource): boolean {
   return CLONE_META.test(name) || Object.hasOwn(cloneMeta, name);
 }
 
-function primitiveOf(
-  cib: Element,
-  request: NewResource,
-  operations: readonly Element[],
-  fresh: (wanted: string) => string,
-): Element {
+function primitiveOf(cib: Element, request: NewResource, operations: readonly Element[], fresh: IdMaker): Element {
   const { id, agent, params, clone, disabled } = request;
   const own = request.meta.filter(([name]) => clone === undefined || !isCloneMeta(name, request));
   // Not the option's default, which would change what existing resources do.
@@ -137,12 +133,7 @@ function primitiveOf(
 }
 
 /** Builds an attribute set, or nothing if there are no pairs. `fresh` makes ids unique. */
-export function pairSet(
-  name: string,
-  wanted: string,
-  pairs: readonly Pair[],
-  fresh: (wanted: string) => string,
-): Element[] {
+export function pairSet(name: string, wanted: string, pairs: readonly Pair[], fresh: IdMaker): Element[] {
   if (pairs.length === 0) return [];
   const id = fresh(wanted);
   const nvpairs = pairs.map(([key, value]) => element("nvpair", { id: fresh(`${id}-${key}`), name: key, value }));
@@ -156,7 +147,7 @@ interface WantedOperations extends Pick<NewResource, "id" | "agent" | "monitor" 
 }
 
 /** The default operations. A promotable clone gets a monitor for each role, since a monitor covers only one. */
-export function operationsOf(request: WantedOperations, fresh: (wanted: string) => string): Element[] {
+export function operationsOf(request: WantedOperations, fresh: IdMaker): Element[] {
   const { id, monitor, timeouts, advised = {}, clone } = request;
   const operation = (name: string, interval: string, role?: string): Element => {
     const advice = timeouts[name] === undefined ? (advised[name] ?? MONITOR_TIMEOUT) : undefined;
@@ -167,14 +158,11 @@ export function operationsOf(request: WantedOperations, fresh: (wanted: string) 
   const operations = others.map((name) => operation(name, "0s"));
   // Each node monitors its own watchdog.
   if (monitor === undefined || request.agent["type"] === WATCHDOG) return operations;
-  const add = (interval: string, role?: string): void => void operations.push(operation("monitor", interval, role));
-  if (clone !== "promotable") add(monitor);
-  else {
-    add(monitor, "Promoted");
-    // Two monitors of one resource cannot have the same interval.
-    add(`${(parseIntervalMs(monitor) + 1_000) / 1_000}s`, "Unpromoted");
-  }
-  return operations;
+  if (clone !== "promotable") return [...operations, operation("monitor", monitor)];
+
+  // Two monitors of one resource cannot have the same interval.
+  const staggered = `${(parseIntervalMs(monitor) + 1_000) / 1_000}s`;
+  return [...operations, operation("monitor", monitor, "Promoted"), operation("monitor", staggered, "Unpromoted")];
 }
 
 /** The advised timeouts of the operations that the cluster will run. */
@@ -199,12 +187,7 @@ interface Placed {
   readonly notes: readonly string[];
 }
 
-function place(
-  cib: Element,
-  request: NewResource,
-  primitive: Element,
-  fresh: (wanted: string) => string,
-): Placed | Refused {
+function place(cib: Element, request: NewResource, primitive: Element, fresh: IdMaker): Placed | Refused {
   const { id, clone, group, meta } = request;
   if (clone !== undefined) {
     const own: Pair[] = meta.filter(([name]) => isCloneMeta(name, request) && name !== "promotable");
@@ -257,14 +240,12 @@ export function joinGroup(
   const beside = before ?? after;
   const at = group.children.findIndex((child) => child.attributes["id"] === beside);
   if (beside !== undefined && at < 0) {
-    const ids = group.children.flatMap(({ name, attributes }) =>
-      name === "primitive" ? (attributes["id"] ?? []) : [],
-    );
+    const ids = primitiveIds(group);
     const hint = didYouMean(beside, ids) || ` It has ${ids.join(", ")}.`;
     return { refused: `The group "${id}" has no member "${beside}".${hint}` };
   }
   const position = beside === undefined ? group.children.length : before === undefined ? at + 1 : at;
-  const children = [...group.children.slice(0, position), ...members, ...group.children.slice(position)];
+  const children = group.children.toSpliced(position, 0, ...members);
   return { edits: [{ edit: "put", parent: path.slice(0, -1), element: withChildren(group, children) }] };
 }
 
@@ -273,7 +254,7 @@ function locationEdits(
   cib: Element,
   whole: string | undefined,
   { on, group, clone }: NewResource,
-  fresh: (wanted: string) => string,
+  fresh: IdMaker,
 ): { readonly edits: readonly CibEdit[]; readonly notes: readonly string[] } | Refused {
   if (on.length === 0) return { edits: [], notes: [] };
   if (whole === undefined) {
@@ -300,7 +281,7 @@ function locationEdits(
 }
 
 /** A constraint that bans a resource from all other nodes, including future ones. */
-export function onlyOn(resource: string, nodes: readonly string[], fresh: (wanted: string) => string): Element {
+export function onlyOn(resource: string, nodes: readonly string[], fresh: IdMaker): Element {
   const id = fresh(`${resource}-only-on-${nodes.join("-")}`);
   const expressions = nodes.map((value) =>
     element("expression", { id: fresh(`${id}-${value}`), attribute: "#uname", operation: "ne", value }),

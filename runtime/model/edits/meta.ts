@@ -2,13 +2,21 @@
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import type { CibPath } from "../../kernel/messages.ts";
 import { configSection } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { OPERATION_META, RESOURCE_META } from "../validate/options.ts";
 import { followDefaultsEdits } from "./advised-timeouts.ts";
 import { deleteOption, type OptionTarget, readOption, readOptions, refusedOption, setOption } from "./options.ts";
-import { type EditResult, findResource, plan, type ResourcePlace, withCautions } from "./plan.ts";
+import {
+  type EditResult,
+  findResource,
+  joinPlans,
+  plan,
+  planInTurn,
+  type ResourcePlace,
+  withCautions,
+} from "./plan.ts";
 
 export type DefaultsOf = "resources" | "operations";
 
@@ -34,33 +42,27 @@ export function metaEdits(
   pairs: readonly (readonly [name: string, value: string])[],
   anyName = false,
 ): EditResult {
-  const edits: CibEdit[] = [];
-  const done: string[] = [];
-  let now = cib;
-  for (const [name, value] of pairs) {
-    // Apply the pairs one by one: two of them may need the same new set.
-    const place = findResource(now, id);
-    if ("refused" in place) return place;
+  // Two of the pairs may need the same new set.
+  const parts = planInTurn(cib, pairs, (now, [name, value]) => metaPairEdits(now, id, name, value, anyName));
+  if ("refused" in parts) return parts;
 
-    const optionTarget = metaTarget(place);
-    const refused = value === "" ? undefined : refusedOption(RESOURCE_META, "meta attribute", [name, value], anyName);
-    if (refused !== undefined) return refused;
-    if (value === "" && readOption(optionTarget, name) === undefined) {
-      const hint = didYouMean(name, Object.keys(readOptions(optionTarget)));
-      return { refused: `"${id}" has no meta attribute "${name}", so there is nothing to delete.${hint}` };
-    }
+  const done = parts.filter(({ edits }) => edits.length > 0).map(({ summary }) => summary);
+  return joinPlans(parts, done.length === 0 ? `"${id}" already has these settings.` : `${done.join(", ")}.`);
+}
 
-    const own = value === "" ? deleteOption(optionTarget, name) : setOption(now, optionTarget, name, value);
-    const changed = applyEdits(now, own);
-    if (!changed.ok) return { refused: changed.reason, code: changed.code };
-    now = changed.cib;
-    edits.push(...own);
-    if (own.length > 0)
-      done.push(value === "" ? `${name} of "${id}" is deleted` : `${name} of "${id}" is now "${value}"`);
+function metaPairEdits(cib: Element, id: string, name: string, value: string, anyName: boolean): EditResult {
+  const place = findResource(cib, id);
+  if ("refused" in place) return place;
+
+  const target = metaTarget(place);
+  if (value !== "") {
+    const refused = refusedOption(RESOURCE_META, "meta attribute", [name, value], anyName);
+    return refused ?? plan(setOption(cib, target, name, value), `${name} of "${id}" is now "${value}"`);
   }
+  if (readOption(target, name) !== undefined) return plan(deleteOption(target, name), `${name} of "${id}" is deleted`);
 
-  if (edits.length === 0) return plan([], `"${id}" already has these settings.`);
-  return plan(edits, `${done.join(", ")}.`);
+  const hint = didYouMean(name, Object.keys(readOptions(target)));
+  return { refused: `"${id}" has no meta attribute "${name}", so there is nothing to delete.${hint}` };
 }
 
 export function configuredDefaults(cib: Element, of: DefaultsOf): Record<string, string> {

@@ -5,13 +5,14 @@ import { mapChildren } from "../cib/sections.ts";
 import { parseIntervalMs } from "../values/duration.ts";
 import { isPromotedRole, isUnpromotedRole } from "../values/text.ts";
 import { adviceOf, advisedId } from "./advised-timeouts.ts";
+import type { IdMaker } from "./plan.ts";
 
 const isPromoted = ({ attributes }: Element): boolean => isPromotedRole(attributes["role"]);
 const isUnpromoted = ({ attributes }: Element): boolean => isUnpromotedRole(attributes["role"]);
 const isMonitor = ({ attributes }: Element): boolean => attributes["name"] === "monitor";
 
 /** Adds a monitor for the promoted role, which a monitor without a role does not cover. */
-export function withPromotedMonitor(primitive: Element, fresh: (wanted: string) => string): Element {
+export function withPromotedMonitor(primitive: Element, fresh: IdMaker): Element {
   return withOperations(primitive, (operations) => {
     const monitors = operations.filter(isMonitor);
     const [first] = monitors;

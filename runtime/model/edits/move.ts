@@ -2,12 +2,12 @@
 // Pacemaker's crm_resource.
 
 import { childNamed, childrenNamed, type Element, element, sameElement } from "../../kernel/cib/element.ts";
-import type { CibEdit } from "../../kernel/messages.ts";
 import { configurationAt } from "../cib/configuration.ts";
+import { idOf } from "../cib/elements.ts";
 import { lastWritten } from "../cib/moment.ts";
 import { permanentAttributes } from "../cib/node-attributes.ts";
 import { remoteNodes } from "../cib/remote-nodes.ts";
-import { CONSTRAINTS, configSection } from "../cib/sections.ts";
+import { configSection } from "../cib/sections.ts";
 import { commandLine } from "../command-line.ts";
 import { handoverId } from "../records/handover.ts";
 import { lockingNodes } from "../records/shutdown-lock.ts";
@@ -15,7 +15,15 @@ import { activitiesIn } from "../status/kinds.ts";
 import type { ClusterStatus, ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
 import { isPromotedRole, isTrue } from "../values/text.ts";
-import { type EditResult, findAnyNode, findResource, plan, putConstraint, type ResourcePlace } from "./plan.ts";
+import {
+  deleteConstraint,
+  type EditResult,
+  findAnyNode,
+  findResource,
+  plan,
+  putConstraint,
+  type ResourcePlace,
+} from "./plan.ts";
 
 export interface MoveOptions {
   /** The target node. Without it, the resource is banned from its current node. */
@@ -57,10 +65,6 @@ export function addedPromotion(before: Element, after: Element): { resource: str
   return undefined;
 }
 
-function deletion(location: Element): CibEdit {
-  return { edit: "delete", path: [...CONSTRAINTS, { name: location.name, id: location.attributes["id"] ?? "" }] };
-}
-
 /** A fence device, a connection or the machine of a guest node. */
 function needsMember(cib: Element, { attributes: { id, class: agentClass } }: Element): boolean {
   const isPartOfNode = [...remoteNodes(cib).values()].some(({ name, host }) => id === name || id === host);
@@ -82,10 +86,8 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
     if (needsMember(cib, place.element) && remoteNodes(cib).has(node.name))
       return { refused: `"${resource}" runs only on members, and ${node.name} is a remote node. Name a member.` };
 
-    const obsolete = own.filter(
-      (location) => location.attributes["id"] === `cli-prefer-${resource}` || nodeOf(location) === node.name,
-    );
     const created = constraint(resource, node.name, "INFINITY", options);
+    const obsolete = own.filter((location) => idOf(location) !== idOf(created) && nodeOf(location) === node.name);
 
     const status = clusterStatus(cib);
     const wait = unavailabilityNote(cib, status, node.name);
@@ -99,10 +101,7 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
     const when = conditions.length === 0 ? "" : ` as soon as ${conditions.join(" and ")}`;
 
     return plan(
-      [
-        ...obsolete.filter((each) => each.attributes["id"] !== created.attributes["id"]).map(deletion),
-        putConstraint(created),
-      ],
+      [...obsolete.map(deleteConstraint), putConstraint(created)],
       `"${resource}" will ${options.promoted ? "be promoted" : "run"} on ${node.name}${untilText(options)}${when}.`,
       [...(wait === undefined ? cloneNotes(status, place, node.name) : [wait]), stayNote(resource, options)],
     );
@@ -114,10 +113,10 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
 
   const created = constraint(resource, from.name, "-INFINITY", options);
   const preferred = own.filter(
-    (location) => location.attributes["id"] === `cli-prefer-${resource}` && nodeOf(location) === from.name,
+    (location) => idOf(location) === `cli-prefer-${resource}` && nodeOf(location) === from.name,
   );
   return plan(
-    [...preferred.map(deletion), putConstraint(created)],
+    [...preferred.map(deleteConstraint), putConstraint(created)],
     `"${resource}" will not ${options.promoted ? "be promoted" : "run"} on ${from.name}${untilText(options)}.`,
     [stayNote(resource, options)],
   );
@@ -229,5 +228,8 @@ export function clearEdits(cib: Element, id: string, node?: string): EditResult 
     return plan([], `No move of "${id}" is in force, so there is nothing to clear.`);
   }
   const ids = own.map((location) => `${location.attributes["id"]}`).join(", ");
-  return plan(own.map(deletion), `"${id}" may run wherever the rest of the configuration allows (deleted: ${ids}).`);
+  return plan(
+    own.map(deleteConstraint),
+    `"${id}" may run wherever the rest of the configuration allows (deleted: ${ids}).`,
+  );
 }

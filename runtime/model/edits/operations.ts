@@ -15,7 +15,7 @@ import { parseIntervalMs } from "../values/duration.ts";
 import { isPromotedRole } from "../values/text.ts";
 import { adviceOf, advisedId, type DefaultTimeout, underDefaults } from "./advised-timeouts.ts";
 import { CHECK_LEVEL, OPERATION_OPTIONS, type OperationSpec } from "./operation-syntax.ts";
-import type { Refused } from "./plan.ts";
+import type { IdMaker, Refused } from "./plan.ts";
 
 /** For a monitor whose agent advises nothing. */
 export const MONITOR_TIMEOUT = "20s";
@@ -40,7 +40,7 @@ export interface OperationOwner {
   readonly advised: Readonly<Record<string, string>>;
   readonly defaults: DefaultTimeout;
   readonly template?: readonly Element[];
-  readonly fresh: (wanted: string) => string;
+  readonly fresh: IdMaker;
 }
 
 const intervalOf = ({ attributes }: Element): number => parseIntervalMs(attributes["interval"]);
@@ -80,15 +80,9 @@ export function changeOperations(
 
   const { operations, changed } = editor;
   const refusal = [...changed].map((one) => refusedOperation(one, operations, owner)).find((one) => one !== undefined);
-  return (
-    refusal ?? {
-      operations,
-      cautions: [
-        ...[...set, ...add].flatMap((spec) => warningsAbout(spec, owner)),
-        ...(remove.some(({ name }) => name === "stop") ? [STOP_REMOVED] : []),
-      ],
-    }
-  );
+  const cautions = [...set, ...add].flatMap((spec) => warningsAbout(spec, owner));
+  if (remove.some(({ name }) => name === "stop")) cautions.push(STOP_REMOVED);
+  return refusal ?? { operations, cautions };
 }
 
 class Editor {
@@ -225,7 +219,7 @@ function staggered(options: OperationSpec["options"], seconds: number): Operatio
   return { ...options, interval: intervalMs % 1_000 === 0 ? `${intervalMs / 1_000}s` : `${intervalMs}ms` };
 }
 
-function withCheckLevel(operation: Element, value: string, fresh: OperationOwner["fresh"]): Element {
+function withCheckLevel(operation: Element, value: string, fresh: IdMaker): Element {
   const isLevel = ({ attributes }: Element): boolean => attributes["name"] === CHECK_LEVEL;
   const present = childrenNamed(childNamed(operation, "instance_attributes"), "nvpair").find(isLevel);
   if ((present?.attributes["value"] ?? "") === value) return operation;
@@ -271,14 +265,7 @@ function warningsAbout({ name, options }: OperationSpec, { id, advised }: Operat
   const { timeout, "on-fail": onFail } = options;
   if (name !== "stop") return [];
   const isShort = timeout && parseIntervalMs(timeout) < parseIntervalMs(advised[name]);
-  return [
-    ...(isShort
-      ? [
-          `Warning: the agent advises ${advised[name]} for the stop of "${id}". A stop that times out gets its node fenced.`,
-        ]
-      : []),
-    ...(onFail === "ignore"
-      ? [`Warning: after a failed stop, "${id}" can now be started elsewhere while it still runs.`]
-      : []),
-  ];
+  const short = `Warning: the agent advises ${advised[name]} for the stop of "${id}". A stop that times out gets its node fenced.`;
+  const ignored = `Warning: after a failed stop, "${id}" can now be started elsewhere while it still runs.`;
+  return [...(isShort ? [short] : []), ...(onFail === "ignore" ? [ignored] : [])];
 }

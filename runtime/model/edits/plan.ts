@@ -1,6 +1,7 @@
 // Shared types and lookups for edits. An edit function returns CIB changes with a summary, or a refusal with a reason
 // and a remedy.
 
+import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { stepOf as stepTo } from "../../kernel/cib/version.ts";
 import type { ErrorCode } from "../../kernel/error-codes.ts";
@@ -47,6 +48,25 @@ export function joinPlans(parts: readonly EditPlan[], summary: string): EditPlan
   return { edits, summary, notes, ...(cautions.length > 0 && { cautions }) };
 }
 
+/** Plans each item on the CIB that the earlier ones leave. One refusal refuses all. */
+export function planInTurn<Item>(
+  cib: Element,
+  items: readonly Item[],
+  planItem: (now: Element, item: Item) => EditResult,
+): EditPlan[] | Refused {
+  const parts: EditPlan[] = [];
+  let now = cib;
+  for (const item of items) {
+    const part = planItem(now, item);
+    if ("refused" in part) return part;
+    const edited = applyEdits(now, part.edits);
+    if (!edited.ok) return { refused: edited.reason, code: edited.code };
+    now = edited.cib;
+    parts.push(part);
+  }
+  return parts;
+}
+
 /** Appends notes that warn of a risk. */
 export function withCautions(base: EditPlan, cautions: readonly string[]): EditPlan {
   return joinPlans([base, { edits: [], summary: "", notes: cautions, cautions }], base.summary);
@@ -84,6 +104,10 @@ export function putConstraint(element: Element): CibEdit {
   return { edit: "put", parent: CONSTRAINTS, element };
 }
 
+export function deleteConstraint(constraint: Element): CibEdit {
+  return { edit: "delete", path: [...CONSTRAINTS, stepTo(constraint)] };
+}
+
 export { stepTo };
 
 /** Finds a resource, or suggests the nearest name. An instance id (`db:0`) resolves to its primitive. */
@@ -94,17 +118,11 @@ export function findResource(cib: Element, id: string): ResourcePlace | Refused 
   const { bundle, kind } = implicitResource(cib, id) ?? {};
   if (bundle !== undefined) return { refused: `"${id}" is the ${kind} of a replica. Name its bundle, "${bundle}".` };
   const ids = [...places.keys()];
-  const list = ids.length === 0 ? " No resources are configured." : "";
-  const hint = didYouMean(id, ids);
-  const next = hint === "" && list === "" ? ' "systole resource list" lists them.' : hint;
-  return { refused: `There is no resource "${id}".${list}${next}` };
+  const hint = ids.length === 0 ? " No resources are configured." : ' "systole resource list" lists them.';
+  return { refused: `There is no resource "${id}".${didYouMean(id, ids) || hint}` };
 }
 
-export interface NodePlace {
-  readonly element: Element;
-  readonly id: string;
-  readonly name: string;
-}
+export type NodePlace = Required<AnyNode>;
 
 function nodePlaces(cib: Element): NodePlace[] {
   return configuredNodes(cib).map((element) => {
@@ -165,10 +183,9 @@ function nearest<Place extends AnyNode>(places: readonly Place[], name: string):
   const found = places.find((node) => node.name.toLowerCase() === wanted) ?? places.find((node) => node.id === name);
   if (found !== undefined) return found;
   const names = places.map((node) => node.name);
-  const hint = didYouMean(name, names);
   const list =
     names.length === 0 ? " No nodes are configured." : ` The nodes are ${abridged(names, MAX_LISTED_NODES)}.`;
-  return { refused: `There is no node "${name}".${hint === "" ? list : hint}` };
+  return { refused: `There is no node "${name}".${didYouMean(name, names) || list}` };
 }
 
 /** A unique id: `wanted`, with a numeric suffix if necessary. */
@@ -176,8 +193,10 @@ export function freshId(cib: Element, wanted: string): string {
   return idMaker(cib)(wanted);
 }
 
+export type IdMaker = (wanted: string) => string;
+
 /** Like `freshId`, for several ids in one change. */
-export function idMaker(cib: Element): (wanted: string) => string {
+export function idMaker(cib: Element): IdMaker {
   const taken = new Set(subtree(childNamed(cib, "configuration")).map(idOf));
   return (wanted) => {
     const base = asId(wanted);

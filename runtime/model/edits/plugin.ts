@@ -3,7 +3,7 @@
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { subtree } from "../cib/elements.ts";
-import { CRM_CONFIG } from "../cib/sections.ts";
+import { CRM_CONFIG, filterChildren } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { isPluginKind, KINDS } from "../plugin-kinds.ts";
 import type { PluginDescription } from "../plugins/schema.ts";
@@ -23,17 +23,14 @@ import {
 import { nextRecordValue, PARAMETERS_PREFIX } from "../records/renamed-parameters.ts";
 import { plural } from "../values/wording.ts";
 import { deleteOption, type OptionTarget, setOption } from "./options.ts";
-import { type EditPlan, type EditResult, plan, type Refused } from "./plan.ts";
+import { type EditResult, plan, type Refused } from "./plan.ts";
 
 const SET_ID = "systole-plugins";
 
 function optionTarget(cib: Element): OptionTarget {
   const config = crmConfig(cib);
   // A dedicated set, apart from those that operators edit.
-  const owner =
-    config === undefined
-      ? undefined
-      : { ...config, children: config.children.filter((child) => child.attributes["id"] === SET_ID) };
+  const owner = config && filterChildren(config, (child) => child.attributes["id"] === SET_ID);
   return { owner, path: CRM_CONFIG, set: "cluster_property_set", newSetId: SET_ID };
 }
 
@@ -170,12 +167,7 @@ export function approvePluginEdits(cib: Element, name: string, grants: Permissio
 }
 
 /** Refused while the plugin has `users`. */
-export function removePluginEdits(
-  cib: Element,
-  name: string,
-  users: readonly string[],
-  kind?: string,
-): EditPlan | Refused {
+export function removePluginEdits(cib: Element, name: string, users: readonly string[], kind?: string): EditResult {
   const known = findLocked(cib, name, kind);
   if ("refused" in known) return known;
   if (users.length > 0) {

@@ -1,9 +1,9 @@
 // Finds and renames references to a resource in constraints, for example when a clone is replaced by its child.
 
-import { type Element, sameElement, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { type Element, sameElement, withAttributes } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { idOf } from "../cib/elements.ts";
-import { CONSTRAINTS, constraintsOf, mapChildren, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
+import { CONSTRAINTS, constraintsOf, mapChildren, mapChildrenNamed, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
 
 export function constraintsOn(cib: Element, id: string): string[] {
   return constraintsOf(cib)
@@ -21,10 +21,7 @@ export function renameEdits(cib: Element, from: string, to: string): CibEdit[] {
 function renamed(constraint: Element, from: string, to: string): Element {
   const naming = RESOURCE_ATTRIBUTES.filter((name) => constraint.attributes[name] === from);
   const own = withAttributes(constraint, Object.fromEntries(naming.map((name) => [name, to])));
-  const sets = own.children.map((set) =>
-    set.name !== "resource_set"
-      ? set
-      : mapChildren(set, (ref) => (ref.attributes["id"] === from ? withAttributes(ref, { id: to }) : ref)),
+  return mapChildrenNamed(own, "resource_set", (set) =>
+    mapChildren(set, (ref) => (ref.attributes["id"] === from ? withAttributes(ref, { id: to }) : ref)),
   );
-  return withChildren(own, sets);
 }

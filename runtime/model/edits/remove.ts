@@ -40,7 +40,7 @@ export function deletionRoot(cib: Element, id: string): ResourcePlace | Refused 
   if ("refused" in place) return place;
   let { element, path, parents } = place;
   for (let above = parents.at(-1); above !== undefined; above = parents.at(-1)) {
-    const isEmptied = above.name !== "bundle" && resourcesIn(above).length === 1;
+    const isEmptied = above.name !== "bundle" && above.children.filter(isResource).length === 1;
     if (!isEmptied) break;
     element = above;
     path = path.slice(0, -1);
@@ -49,15 +49,11 @@ export function deletionRoot(cib: Element, id: string): ResourcePlace | Refused 
   return { element, path, parents };
 }
 
-function resourcesIn(parent: Element): Element[] {
-  return parent.children.filter(isResource);
-}
-
 /** Each group member depends on the ones before it. */
 function groupDependents({ element, parents }: ResourcePlace): string[] {
   const group = parents.at(-1);
   if (group?.name !== "group") return [];
-  const members = resourcesIn(group);
+  const members = group.children.filter(isResource);
   const behind = members.slice(members.indexOf(element) + 1).map(({ attributes }) => `"${attributes["id"]}"`);
   if (behind.length === 0) return [];
   return [`${behind.join(", ")} after it in the group "${group.attributes["id"]}"`];

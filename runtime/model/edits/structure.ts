@@ -133,13 +133,9 @@ function promotionEdits(cib: Element, clone: Element, promotable: boolean): Edit
     return plan([], `"${id}" is ${promotable ? "promotable" : "an ordinary clone"} already.`);
   }
   const fresh = idMaker(cib);
-  const puts = childrenNamed(clone, "primitive").map((one): CibEdit => {
-    return {
-      edit: "put",
-      parent: place.path,
-      element: promotable ? withPromotedMonitor(one, fresh) : withoutMonitorRoles(one),
-    };
-  });
+  const puts = childrenNamed(clone, "primitive")
+    .map((primitive) => (promotable ? withPromotedMonitor(primitive, fresh) : withoutMonitorRoles(primitive)))
+    .map((primitive): CibEdit => ({ edit: "put", parent: place.path, element: primitive }));
   const option = promotable
     ? setOption(cib, optionTarget, "promotable", "true")
     : deleteOption(optionTarget, "promotable");

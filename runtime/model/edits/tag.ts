@@ -13,11 +13,7 @@ const TAGS: CibPath = [{ name: "configuration" }, { name: "tags" }];
 
 export function tagsOf(cib: Element): ReadonlyMap<string, readonly string[]> {
   const tags = childrenNamed(configSection(cib, "tags"), "tag");
-  return new Map(tags.map((tag) => [tag.attributes["id"] ?? "", membersOf(tag)]));
-}
-
-function membersOf(tag: Element | undefined): string[] {
-  return childrenNamed(tag, "obj_ref").map(idOf);
+  return new Map(tags.map((tag) => [idOf(tag), childrenNamed(tag, "obj_ref").map(idOf)]));
 }
 
 export function findTag(cib: Element, name: string): { readonly members: readonly string[] } | Refused {
@@ -25,9 +21,8 @@ export function findTag(cib: Element, name: string): { readonly members: readonl
   const members = tags.get(name);
   if (members !== undefined) return { members };
   const names = [...tags.keys()];
-  const hint = didYouMean(name, names);
   const list = names.length === 0 ? ' "systole tag add" makes one.' : ` The tags are ${names.join(", ")}.`;
-  return { refused: `There is no tag "${name}".${hint === "" ? list : hint}` };
+  return { refused: `There is no tag "${name}".${didYouMean(name, names) || list}` };
 }
 
 export function addToTag(cib: Element, name: string, ids: readonly string[]): EditResult {
@@ -49,10 +44,8 @@ export function removeFromTag(cib: Element, name: string, ids: readonly string[]
   if ("refused" in tag) return tag;
   const unknown = ids.find((id) => !tag.members.includes(id));
   if (unknown !== undefined) {
-    const hint = didYouMean(unknown, tag.members);
-    return {
-      refused: `The tag "${name}" does not contain "${unknown}".${hint === "" ? ` It contains ${tag.members.join(", ")}.` : hint}`,
-    };
+    const hint = didYouMean(unknown, tag.members) || ` It contains ${tag.members.join(", ")}.`;
+    return { refused: `The tag "${name}" does not contain "${unknown}".${hint}` };
   }
   const left = ids.length === 0 ? [] : tag.members.filter((id) => !ids.includes(id));
   if (left.length > 0) return plan([put(name, left)], `The tag "${name}" now contains ${left.join(", ")}.`);

@@ -51,11 +51,7 @@ export function ticketsOf(cib: Element): readonly Ticket[] {
   const names = new Set([...states.map(idOf), ...constraints.map(({ attributes }) => attributes["ticket"] ?? "")]);
 
   return [...names].sort().map((name) => {
-    const {
-      granted,
-      standby,
-      "last-granted": last,
-    } = states.find((one) => one.attributes["id"] === name)?.attributes ?? {};
+    const { granted, standby, "last-granted": last } = states.find((state) => idOf(state) === name)?.attributes ?? {};
     const own = constraints.filter(({ attributes }) => attributes["ticket"] === name);
     return {
       name,
@@ -91,12 +87,11 @@ export function ticketEdits(cib: Element, name: string, request: TicketAction, n
   const ticket = tickets.find((one) => one.name === name);
   if (ticket === undefined) {
     const names = tickets.map((one) => one.name);
-    const hint = didYouMean(name, names);
     const list =
       names.length === 0
         ? " First add a constraint that needs one: systole constraint add web with-ticket NAME"
         : ` The tickets are ${names.join(", ")}.`;
-    return { refused: `There is no ticket "${name}".${hint === "" ? list : hint}` };
+    return { refused: `There is no ticket "${name}".${didYouMean(name, names) || list}` };
   }
   const { granted, standby } = ticket;
   const isUnchanged = { grant: granted && !standby, revoke: !granted, standby, activate: !standby }[request];

@@ -2,7 +2,7 @@
 // `after`, later changes from `after` to `now`. On any conflict the whole undo is refused, with the conflicting paths.
 
 import { diffElements } from "../../kernel/cib/diff.ts";
-import { type Element, withChildren } from "../../kernel/cib/element.ts";
+import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import { merge, mergeAttributes } from "../../kernel/cib/merge.ts";
 import { stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
@@ -34,7 +34,7 @@ export interface UndoTrees {
 export function undoEdits(number: number, { before, after, now }: UndoTrees): EditResult {
   const conflicts: string[] = [];
   const attributes = mergeAttributes([without(after), without(before), without(now)], [], conflicts);
-  const [was, created, runs] = [before, after, now].map((tree) => tree.children.find(isConfiguration));
+  const [was, created, runs] = [before, after, now].map((tree) => childNamed(tree, "configuration"));
   if (was === undefined || created === undefined || runs === undefined) {
     return {
       refused: `One of the documents around change ${number} has no configuration, so it cannot be undone.`,
@@ -76,10 +76,6 @@ function disabledNotes(now: Element, next: Element): string[] {
 function lockEdits(now: Element, wanted: Element): CibEdit[] {
   const { from, to } = safetyChanges(now, wanted);
   return recordEdits(wanted, from, to);
-}
-
-function isConfiguration(child: Element): boolean {
-  return child.name === "configuration";
 }
 
 function without(cib: Element): Readonly<Record<string, string>> {

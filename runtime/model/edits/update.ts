@@ -1,6 +1,5 @@
 // `resource update`: changes the parameters, meta attributes and operations of a resource.
 
-import { applyEdits } from "../../kernel/cib/edits.ts";
 import {
   childNamed,
   childrenNamed,
@@ -18,14 +17,14 @@ import { isTrue } from "../values/text.ts";
 import { defaultTimeouts } from "./advised-timeouts.ts";
 import { metaEdits, metaTarget } from "./meta.ts";
 import { changeOperations, type OperationChanges, operationText } from "./operations.ts";
-import { deleteOption, type OptionTarget, readOption, readOptions, setOption } from "./options.ts";
+import { deleteOption, parametersOf, readOption, readOptions, setOption } from "./options.ts";
 import {
-  type EditPlan,
   type EditResult,
   findResource,
   idMaker,
   joinPlans,
   plan,
+  planInTurn,
   type Refused,
   type ResourcePlace,
   stepTo,
@@ -54,16 +53,8 @@ export function updateEdits(cib: Element, id: string, update: Update): EditResul
     ...(meta.length === 0 ? [] : [(now: Element) => metaEdits(now, id, meta, anyName)]),
     ...(hasOperations ? [(now: Element) => operationEdits(now, id, update)] : []),
   ];
-  const parts: EditPlan[] = [];
-  let now = cib;
-  for (const step of steps) {
-    const created = step(now);
-    if ("refused" in created) return created;
-    const changed = applyEdits(now, created.edits);
-    if (!changed.ok) return { refused: changed.reason, code: changed.code };
-    now = changed.cib;
-    parts.push(created);
-  }
+  const parts = planInTurn(cib, steps, (now, step) => step(now));
+  if ("refused" in parts) return parts;
 
   const done = parts.filter(({ edits }) => edits.length > 0).map(({ summary }) => summary);
   return done.length === 0 ? plan([], `"${id}" already has these settings.`) : joinPlans(parts, done.join(" "));
@@ -88,8 +79,7 @@ function paramEdits(cib: Element, id: string, [name, value]: Pair): EditResult {
   const place = primitiveOf(cib, id);
   if ("refused" in place) return place;
   const own = place.element.attributes["id"] ?? id;
-  const newSetId = `${own}-instance_attributes`;
-  const optionTarget: OptionTarget = { owner: place.element, path: place.path, set: "instance_attributes", newSetId };
+  const optionTarget = parametersOf(place);
   if (value !== "")
     return plan(setOption(cib, optionTarget, name, value), `The parameter ${name} of "${own}" is changed.`);
   if (readOption(optionTarget, name) !== undefined) {

@@ -11,7 +11,7 @@ import { memoize } from "../../kernel/objects.ts";
 import { literalValue } from "../cib/attribute-sets.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import { momentAt } from "../cib/moment.ts";
-import { CRM_CONFIG } from "../cib/sections.ts";
+import { propertyPath, RECORD_SET } from "../cib/sections.ts";
 import { isNegative, parseMilliseconds } from "../values/duration.ts";
 import { isTrue, parseBoolean } from "../values/text.ts";
 
@@ -19,7 +19,6 @@ import { isTrue, parseBoolean } from "../values/text.ts";
 export const ACTIVATION_PREFIX = "systole-activated-";
 /** Every release writes it when a cluster first forms. */
 const CLUSTER_MARK = "systole-voters";
-const RECORD_SET = "systole-cluster";
 
 /** A cluster property with a value that earlier releases ignored. */
 export interface LateSetting {
@@ -89,7 +88,7 @@ function pairsOf(configuration: Element): Pair[] {
     childrenNamed(set, "nvpair").map(({ attributes: { id = "", name = "", value = "" } }) => ({
       name,
       value,
-      path: [...CRM_CONFIG, { name: set.name, id: set.attributes["id"] ?? "" }, { name: "nvpair", id }],
+      path: propertyPath(set.attributes["id"] ?? "", id),
     })),
   );
 }
@@ -134,8 +133,7 @@ export function dormantSetting(cib: Element, name: string, value: string): LateS
 }
 
 export function activationEdit(name: string): CibEdit {
-  const pair = { name: "nvpair", id: `${RECORD_SET}-activated-${name}` };
-  const path = [...CRM_CONFIG, { name: "cluster_property_set", id: RECORD_SET }, pair];
+  const path = propertyPath(RECORD_SET, `${RECORD_SET}-activated-${name}`);
   return { edit: "set", path, attributes: { name: `${ACTIVATION_PREFIX}${name}`, value: "true" } };
 }
 

@@ -7,9 +7,9 @@
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { isRecord } from "../../kernel/objects.ts";
-import { CRM_CONFIG, configSection } from "../cib/sections.ts";
+import { configSection } from "../cib/sections.ts";
 import { compareText, tryParseJson } from "../values/text.ts";
-import { CLUSTER_SECRET, safetyRecords } from "./safety-state.ts";
+import { CLUSTER_SECRET, clusterRecordEdit, safetyRecords } from "./safety-state.ts";
 
 /** Begins the id of each request that a node makes for its secrets. */
 export const SECRET_REQUEST = "secret:";
@@ -116,14 +116,7 @@ function readRecords(cib: Element): Records {
 
 /** Writes the record, or (undefined) removes it. */
 export function secretRecordEdit(cib: Element, secret: string, record: SecretRecord | undefined): CibEdit {
-  const name = `${CLUSTER_SECRET.name}${secret}`;
-  const path = safetyRecords(cib).find((one) => one.name === name)?.path ?? [
-    ...CRM_CONFIG,
-    { name: "cluster_property_set", id: "systole-cluster" },
-    { name: "nvpair", id: name },
-  ];
-  if (record === undefined) return { edit: "delete", path };
-  return { edit: "set", path, attributes: { name, value: JSON.stringify(record) } };
+  return clusterRecordEdit(cib, `${CLUSTER_SECRET.name}${secret}`, record && JSON.stringify(record));
 }
 
 export interface SecretUse {

@@ -6,23 +6,19 @@
 
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element, element, sameElement, withAttributes } from "../../kernel/cib/element.ts";
+import { idOf } from "../cib/elements.ts";
 import { isResource, primitiveIds } from "../cib/resources.ts";
-import { configSection, constraintsOf, filterChildren, mapChildren } from "../cib/sections.ts";
+import { configSection, constraintsOf, filterChildren, mapChildren, mapChildrenNamed } from "../cib/sections.ts";
 import type { KeptState } from "./safety-state.ts";
 
 /** The handler's default. The whole id is PREFIX-RESOURCE-CLONE. */
 const ID_PREFIX = "drbd-fence-by-handler-";
 
-const idOf = ({ attributes }: Element): string => attributes["id"] ?? "";
 const isDrbdFence = (constraint: Element): boolean =>
   constraint.name === "rsc_location" && idOf(constraint).startsWith(ID_PREFIX);
 
 function mapConstraints(cib: Element, change: (section: Element) => Element): Element {
-  return mapChildren(cib, (part) =>
-    part.name === "configuration"
-      ? mapChildren(part, (section) => (section.name === "constraints" ? change(section) : section))
-      : part,
-  );
+  return mapChildrenNamed(cib, "configuration", (part) => mapChildrenNamed(part, "constraints", change));
 }
 
 /** The resource of `to` that has the primitives of the constraint's resource in `from`. A file may rename a clone. */

@@ -4,8 +4,8 @@
 
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { baseId, primitiveIds } from "../cib/resources.ts";
-import { CONSTRAINTS, configSection } from "../cib/sections.ts";
-import { type EditPlan, plan, stepTo } from "../edits/plan.ts";
+import { constraintsOf } from "../cib/sections.ts";
+import { deleteConstraint, type EditPlan, plan } from "../edits/plan.ts";
 import type { NodeStatus } from "../status/schema.ts";
 
 /** Finite, so that the agent's scores still rank the other instances, and `resource move` outweighs it. */
@@ -34,11 +34,9 @@ export function handoverConstraint(clone: Element, from: string, nodes: readonly
 }
 
 export function endHandoverEdits(cib: Element, clone: string): EditPlan {
-  const own = configSection(cib, "constraints")?.children.find(
-    ({ attributes }) => attributes["id"] === handoverId(clone),
-  );
+  const own = constraintsOf(cib).find(({ attributes }) => attributes["id"] === handoverId(clone));
   const summary = `The rolling restart of "${clone}" has ended.`;
-  return plan(own === undefined ? [] : [{ edit: "delete", path: [...CONSTRAINTS, stepTo(own)] }], summary);
+  return plan(own === undefined ? [] : [deleteConstraint(own)], summary);
 }
 
 /** The instances of a unique clone have one each. */

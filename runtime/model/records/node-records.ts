@@ -7,7 +7,7 @@
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
-import { configuredNode } from "../cib/sections.ts";
+import { configuredNode, nodeAttributePath } from "../cib/sections.ts";
 
 /** The node was cut off from its storage and must reboot (services/controller/fencing/cut-off.ts). */
 export const CUT_OFF = "systole-cut-off";
@@ -51,13 +51,7 @@ export function nodeRecord(cib: Element, id: string, name: string): string | und
 export function nodeRecordEdits(cib: Element, id: string, name: string, value: string | undefined): CibEdit[] {
   const node = configuredNode(cib, id);
   if (node === undefined) return [];
-  const pathOf = (set = "", pair = ""): CibPath => [
-    { name: "configuration" },
-    { name: "nodes" },
-    { name: "node", id },
-    { name: "instance_attributes", id: set },
-    { name: "nvpair", id: pair },
-  ];
+  const pathOf = (set = "", pair = ""): CibPath => nodeAttributePath(id, set, pair);
 
   const present = pairsNamed(node, name);
   const paths = present.map(({ set, pair }) => pathOf(set.attributes["id"], pair.attributes["id"]));

@@ -80,10 +80,7 @@ export function isLockable(kind: string): boolean {
 
 /** Serialises an entry canonically, so that equal entries give equal text. */
 export function lockValue({ current, previous }: LockedPlugin): string {
-  return JSON.stringify({
-    ...orderedVersion(current),
-    ...(previous === undefined ? {} : { previous: orderedVersion(previous) }),
-  });
+  return JSON.stringify({ ...orderedVersion(current), previous: previous && orderedVersion(previous) });
 }
 
 function orderedVersion(version: PluginVersion): PluginVersion {
@@ -162,14 +159,10 @@ export function permissionChanges(before: PermissionPatterns, after: PermissionP
   return kinds.flatMap((kind) => {
     const old = new Set(patternsOf(before, kind));
     const fresh = new Set(patternsOf(after, kind));
-    return [...new Set([...old, ...fresh])].sort().map(
-      (pattern) =>
-        ({
-          kind,
-          pattern,
-          change: old.has(pattern) ? (fresh.has(pattern) ? "kept" : "removed") : "added",
-        }) as const,
-    );
+    return [...new Set([...old, ...fresh])].sort().map((pattern): PermissionChange => {
+      if (!old.has(pattern)) return { kind, pattern, change: "added" };
+      return { kind, pattern, change: fresh.has(pattern) ? "kept" : "removed" };
+    });
   });
 }
 

@@ -6,7 +6,7 @@
 // The attribute causes no transition or alert. After a change of a secret alone, the old result stands until the next
 // check ends.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { groupBy, isRecord } from "../../kernel/objects.ts";
 import { cachedPerConfiguration, configurationAt } from "../cib/configuration.ts";
 import { impliedPrimitives } from "../cib/implicit-resources.ts";
@@ -21,12 +21,13 @@ import {
   readParameters,
   readResource,
 } from "../cib/resources.ts";
+import { findNodeState } from "../cib/status-section.ts";
 import { redactPasswordsInValue } from "../embedded-passwords.ts";
 import { oneLine } from "../one-line.ts";
 import type { KnownTraits } from "../plugins/schema.ts";
 import { traitsOf } from "../plugins/traits.ts";
 import { isSecretName } from "../values/secret-name.ts";
-import { compareText, sameText, tryParseJson } from "../values/text.ts";
+import { compareText, tryParseJson } from "../values/text.ts";
 
 export const PREFLIGHT_ATTRIBUTE = "systole-preflight";
 
@@ -148,9 +149,7 @@ function parseResults(text: string | undefined): NodeResults | undefined {
 const resultsOfPair = new WeakMap<Element, NodeResults | undefined>();
 
 function resultsOf(cib: Element, node: string): NodeResults | undefined {
-  const states = childrenNamed(childNamed(cib, "status"), "node_state");
-  const state = states.find(({ attributes }) => sameText(attributes["uname"], node));
-  const pair = childNamed(state, "transient_attributes")
+  const pair = childNamed(findNodeState(cib, node), "transient_attributes")
     ?.children.flatMap((set) => set.children)
     .find(({ attributes }) => attributes["name"] === PREFLIGHT_ATTRIBUTE);
   if (pair === undefined) return undefined;

@@ -6,9 +6,8 @@
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { literalValue } from "../cib/attribute-sets.ts";
-import { CRM_CONFIG } from "../cib/sections.ts";
 import { remoteKeyRecords } from "./cluster-secrets.ts";
-import { REMOTE_INVITATION, safetyRecords } from "./safety-state.ts";
+import { clusterRecordEdit, REMOTE_INVITATION, recordNamed } from "./safety-state.ts";
 
 /** False for a <configuration> that belongs to no cluster, such as Pacemaker's, which records no keys. */
 export function awaitsKey(configuration: Element, node: string): boolean {
@@ -22,22 +21,15 @@ export interface RemoteInvitation {
   readonly untilEpochMs: number;
 }
 
-function recordOf(cib: Element, node: string) {
-  return safetyRecords(cib).find(({ name }) => name === `${REMOTE_INVITATION.name}${node}`);
-}
-
 export function invitationOf(cib: Element, node: string): RemoteInvitation | undefined {
-  const [, id, until] = /^(\S+) (\d{1,15})$/.exec(recordOf(cib, node)?.pair.attributes["value"] ?? "") ?? [];
+  const record = recordNamed(cib, `${REMOTE_INVITATION.name}${node}`);
+  const [, id, until] = /^(\S+) (\d{1,15})$/.exec(record?.pair.attributes["value"] ?? "") ?? [];
   return id === undefined ? undefined : { id, untilEpochMs: Number(until) };
 }
 
 /** Writes the record, or (undefined) removes it. */
 export function invitationEdits(cib: Element, node: string, invitation: RemoteInvitation | undefined): CibEdit[] {
-  const present = recordOf(cib, node)?.path;
-  if (invitation === undefined) return present === undefined ? [] : [{ edit: "delete", path: present }];
-
   const name = `${REMOTE_INVITATION.name}${node}`;
-  const set = { name: "cluster_property_set", id: "systole-cluster" };
-  const path = present ?? [...CRM_CONFIG, set, { name: "nvpair", id: name }];
-  return [{ edit: "set", path, attributes: { name, value: `${invitation.id} ${invitation.untilEpochMs}` } }];
+  if (invitation === undefined && recordNamed(cib, name) === undefined) return [];
+  return [clusterRecordEdit(cib, name, invitation && `${invitation.id} ${invitation.untilEpochMs}`)];
 }

@@ -8,15 +8,14 @@ import * as Type from "typebox";
 import { Compile } from "typebox/schema";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import type { CibEdit, PathStep } from "../../kernel/messages.ts";
-import { configSection } from "../cib/sections.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { configSection, propertyPath, RECORD_SET } from "../cib/sections.ts";
 import { endpointsOf, entryOf, type Links, nodeEntrySchema, nodeListSchema, transportAddress } from "../node-list.ts";
 import { tryParseJson } from "../values/text.ts";
 
 export const ROSTER_PROPERTY = "systole-nodes";
 export const KEY_PROPERTY = "systole-key";
 
-const SET: PathStep = { name: "cluster_property_set", id: "systole-cluster" };
 const nodeId = nodeEntrySchema.properties.id;
 
 export const fingerprintSchema = Type.String({ pattern: "^[0-9a-f]{12}$" });
@@ -150,12 +149,12 @@ function keyChangeText({ fingerprint, phase }: KeyChange): string {
   return `The change to the cluster key ${fingerprint} is under way. ${next}`;
 }
 
-function pairStep(property: string): PathStep {
-  return { name: "nvpair", id: property.replace("systole", "systole-cluster") };
+function pairId(property: string): string {
+  return property.replace("systole", RECORD_SET);
 }
 
 function recordEdit(property: string, record: Roster | KeyState): CibEdit {
-  const path = [{ name: "configuration" }, { name: "crm_config" }, SET, pairStep(property)];
+  const path = propertyPath(RECORD_SET, pairId(property));
   return { edit: "set", path, attributes: { name: property, value: JSON.stringify(record) } };
 }
 
@@ -167,10 +166,10 @@ function recordReader<Value>(
   property: string,
   validator: { Check(value: unknown): value is Value },
 ): (cib: Element) => Value | undefined {
-  const { id } = pairStep(property);
+  const id = pairId(property);
   const parsed = new WeakMap<Element, Value | undefined>();
   return (cib) => {
-    const set = childNamed(configSection(cib, "crm_config"), SET.name, SET.id);
+    const set = childNamed(configSection(cib, "crm_config"), "cluster_property_set", RECORD_SET);
     const pair = childNamed(set, "nvpair", id);
     if (pair === undefined) return undefined;
     if (!parsed.has(pair)) {

@@ -8,7 +8,7 @@ import { childNamed, childrenNamed, type Element } from "../../kernel/cib/elemen
 import { stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { flatMap, groupBy, memoize } from "../../kernel/objects.ts";
-import { configSection, configuredNodes } from "../cib/sections.ts";
+import { CRM_CONFIG, configSection, configuredNodes, NODES, propertyPath, RECORD_SET } from "../cib/sections.ts";
 import { UNFENCED } from "../cib/unfenced-mode.ts";
 import { hasServices } from "../watchdog.ts";
 import { ACTIVATION_PREFIX } from "./activation.ts";
@@ -127,8 +127,6 @@ export interface SafetyRecord {
   readonly path: CibPath;
 }
 
-const CONFIGURATION = { name: "configuration" };
-
 function recordsIn(owner: Element, of: SafetyKind["of"], above: CibPath): SafetyRecord[] {
   const sets = childrenNamed(owner, of === "node" ? "instance_attributes" : "cluster_property_set");
   return flatMap(sets, (set) =>
@@ -144,17 +142,23 @@ function recordsIn(owner: Element, of: SafetyKind["of"], above: CibPath): Safety
   );
 }
 
-const clusterRecords = memoize((properties: Element) =>
-  recordsIn(properties, "cluster", [CONFIGURATION, { name: "crm_config" }]),
-);
-const nodeRecords = memoize((node: Element) =>
-  recordsIn(node, "node", [CONFIGURATION, { name: "nodes" }, stepOf(node)]),
-);
+const clusterRecords = memoize((properties: Element) => recordsIn(properties, "cluster", CRM_CONFIG));
+const nodeRecords = memoize((node: Element) => recordsIn(node, "node", [...NODES, stepOf(node)]));
 
 export function safetyRecords(cib: Element): readonly SafetyRecord[] {
   const properties = configSection(cib, "crm_config");
   const ofCluster = properties === undefined ? [] : clusterRecords(properties);
   return [...ofCluster, ...flatMap(configuredNodes(cib), nodeRecords)];
+}
+
+export function recordNamed(cib: Element, name: string): SafetyRecord | undefined {
+  return safetyRecords(cib).find((record) => record.name === name);
+}
+
+/** Writes a record of the cluster, or (undefined) removes it. A new one gets the id `pairId`. */
+export function clusterRecordEdit(cib: Element, name: string, value: string | undefined, pairId = name): CibEdit {
+  const path = recordNamed(cib, name)?.path ?? propertyPath(RECORD_SET, pairId);
+  return value === undefined ? { edit: "delete", path } : { edit: "set", path, attributes: { name, value } };
 }
 
 function hasSameValues(left: readonly SafetyRecord[] = [], right: readonly SafetyRecord[] = []): boolean {

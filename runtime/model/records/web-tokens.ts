@@ -11,6 +11,7 @@ import * as Type from "typebox";
 import { Check } from "typebox/value";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { propertyPath, RECORD_SET } from "../cib/sections.ts";
 import { tryParseJson } from "../values/text.ts";
 import { type SafetyKind, safetyRecords, WEB_REVOCATION, WEB_TOKEN } from "./safety-state.ts";
 
@@ -92,11 +93,5 @@ function removals(cib: Element, nowEpochMs: number, subject = ""): CibEdit[] {
 
 function addition(kind: SafetyKind, key: string, value: object): CibEdit {
   const name = `${kind.name}${key}`;
-  const path = [
-    { name: "configuration" },
-    { name: "crm_config" },
-    { name: "cluster_property_set", id: "systole-cluster" },
-    { name: "nvpair", id: name },
-  ];
-  return { edit: "set", path, attributes: { name, value: JSON.stringify(value) } };
+  return { edit: "set", path: propertyPath(RECORD_SET, name), attributes: { name, value: JSON.stringify(value) } };
 }
