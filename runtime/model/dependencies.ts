@@ -6,6 +6,7 @@ import { makeResolver } from "./cib/attribute-sets.ts";
 import { idOf } from "./cib/elements.ts";
 import { baseId, isResource, primitivesIn, resourceIds } from "./cib/resources.ts";
 import { configSection, constraintsOf } from "./cib/sections.ts";
+import { resourcePlaces } from "./edits/plan.ts";
 import { tagsOf } from "./edits/tag.ts";
 import { readResourcePattern } from "./values/pattern.ts";
 import { isPromotedRole, isUnpromotedRole, parseBoolean } from "./values/text.ts";
@@ -52,10 +53,10 @@ interface Relation extends Pick<Dependency, "constraint" | "kind" | "mandatory">
 
 /** Follows dependencies in each direction, but not to the other dependents of what the resource depends on. */
 export function dependencyGraph(cib: Element, id: string): DependencyGraph {
-  const outermost = outermostIds(cib);
+  const names = new Names(cib);
+  const { outermost } = names;
   const start = outermost.get(id);
   if (start === undefined) return { resources: [], dependencies: [], complete: true };
-  const names = new Names(cib, outermost);
   const relations = constraintsOf(cib).flatMap((constraint) => relationsOf(constraint, names));
   const { shown, complete } = nearest(start, relations, (one) => outermost.get(one) ?? one);
   const isShown = (one: string): boolean => shown.has(outermost.get(one) ?? one);
@@ -107,8 +108,6 @@ interface Index {
   readonly primaries: ReadonlyMap<string, readonly (readonly string[])[]>;
   /** By the id of a resource: the lists of those that must run on its node. */
   readonly followers: ReadonlyMap<string, readonly (readonly string[])[]>;
-  readonly parents: ReadonlyMap<string, string>;
-  readonly elements: ReadonlyMap<string, Element>;
   readonly located: readonly LocatedResources[];
 }
 
@@ -123,18 +122,11 @@ function indexOf(cib: Element): Index {
 
 function readIndex(cib: Element): Index {
   const primaries = new Map<string, (readonly string[])[]>();
-  const parents = new Map<string, string>();
-  const elements = new Map<string, Element>();
-  const visit = (resource: Element): void => {
-    const members = resource.children.filter(isResource);
-    elements.set(idOf(resource), resource);
-    for (const member of members) parents.set(idOf(member), idOf(resource));
-    for (const [first, next] of neighbours(members)) append(primaries, idOf(next), [idOf(first)]);
-    members.forEach(visit);
-  };
-  configSection(cib, "resources")?.children.filter(isResource).forEach(visit);
+  for (const { element } of resourcePlaces(cib).values()) {
+    for (const [first, next] of neighbours(memberIds(element))) append(primaries, next, [first]);
+  }
 
-  const names = new Names(cib, outermostIds(cib));
+  const names = new Names(cib);
   const followers = new Map<string, (readonly string[])[]>();
   for (const { kind, mandatory, primary, dependent } of constraintsOf(cib).flatMap((one) => relationsOf(one, names))) {
     if (kind !== "anti-colocation") for (const id of dependent.ids) append(primaries, id, primary.ids);
@@ -142,25 +134,26 @@ function readIndex(cib: Element): Index {
   }
 
   const locations = constraintsOf(cib).filter(({ name }) => name === "rsc_location");
-  const located = locations.map((constraint) => ({ constraint, ids: locatedBy(constraint, names, elements) }));
-  return { primaries, followers, parents, elements, located };
+  const located = locations.map((constraint) => ({ constraint, ids: locatedBy(constraint, names) }));
+  return { primaries, followers, located };
 }
 
 /**
  * The primitives that a primitive follows, directly or not, by its group, an ordering or a colocation. Nearest first.
  */
 export function* prerequisitesOf(cib: Element, primitive: string): Generator<string> {
-  const { primaries, parents, elements } = indexOf(cib);
+  const { primaries } = indexOf(cib);
   const reached = new Set([primitive]);
   const followed = new Set<string>();
 
   for (const id of reached) {
-    if (id !== primitive && elements.get(id)?.name === "primitive") yield id;
-    if (id !== primitive)
-      for (const member of elements.get(id)?.children.filter(isResource) ?? []) reached.add(idOf(member));
+    const { element, parents = [] } = resourcePlaces(cib).get(id) ?? {};
+    if (id !== primitive && element?.name === "primitive") yield id;
+    if (id !== primitive) for (const member of memberIds(element)) reached.add(member);
 
     // A member follows whatever its group or clone follows.
-    for (let own: string | undefined = id; own !== undefined && !followed.has(own); own = parents.get(own)) {
+    for (const own of [id, ...parents.map(idOf).reverse()]) {
+      if (followed.has(own)) break;
       followed.add(own);
       for (const other of primaries.get(own)?.flat() ?? []) reached.add(other);
     }
@@ -171,13 +164,13 @@ export function* prerequisitesOf(cib: Element, primitive: string): Generator<str
  * The primitives that a mandatory colocation ties to an instance of this cloned primitive. None if it is not cloned.
  */
 export function followersOfClone(cib: Element, primitive: string): string[] {
-  const { followers, parents, elements } = indexOf(cib);
-  const lineage: string[] = [];
-  for (let id: string | undefined = primitive; id !== undefined; id = parents.get(id)) lineage.push(id);
-  if (elements.get(lineage.at(-1) ?? "")?.name !== "clone") return [];
+  const places = resourcePlaces(cib);
+  const place = places.get(primitive);
+  const lineage = place === undefined ? [] : [place.element, ...place.parents.toReversed()];
+  if (lineage.at(-1)?.name !== "clone") return [];
 
-  const resources = lineage.flatMap((id) => followers.get(id)?.flat() ?? []).flatMap((id) => elements.get(id) ?? []);
-  return [...new Set(resources.flatMap((resource) => primitivesIn(resource).map(idOf)))];
+  const followers = lineage.flatMap((resource) => indexOf(cib).followers.get(idOf(resource))?.flat() ?? []);
+  return [...new Set(followers.flatMap((id) => primitivesIn(places.get(id)?.element).map(idOf)))];
 }
 
 export interface LocatedResources {
@@ -190,29 +183,30 @@ export function locatedResources(cib: Element): readonly LocatedResources[] {
   return indexOf(cib).located;
 }
 
-function locatedBy(location: Element, names: Names, resources: ReadonlyMap<string, Element>): string[] {
+function locatedBy(location: Element, names: Names): string[] {
   const { rsc, "rsc-pattern": source } = location.attributes;
   if (rsc !== undefined || source === undefined)
     return [...names.ids(rsc), ...names.sets(location).flatMap(({ ids }) => ids)];
 
   const read = readResourcePattern(source);
-  const wholes = [...resources.keys()].filter((id) => names.isOutermost(id));
+  const wholes = [...new Set(names.outermost.values())];
   return "fault" in read ? [] : wholes.filter((id) => (read.pattern.match(id) === undefined) === read.inverted);
 }
 
-function outermostIds(cib: Element): ReadonlyMap<string, string> {
-  const tops = configSection(cib, "resources")?.children.filter(isResource) ?? [];
-  return new Map(tops.flatMap((top) => resourceIds(top).map((id) => [id, idOf(top)])));
+function memberIds(resource: Element | undefined): string[] {
+  return resource?.children.filter(isResource).map(idOf) ?? [];
 }
 
 /** Resolves the names in constraints: resources, tags, templates and references to sets. */
 class Names {
-  readonly #resources: ReadonlyMap<string, string>;
+  /** By the id of each resource. */
+  readonly outermost: ReadonlyMap<string, string>;
   readonly #lists: Map<string, readonly string[]>;
   readonly #resolve: ReturnType<typeof makeResolver>;
 
-  constructor(cib: Element, resources: ReadonlyMap<string, string>) {
-    this.#resources = resources;
+  constructor(cib: Element) {
+    const tops = configSection(cib, "resources")?.children.filter(isResource) ?? [];
+    this.outermost = new Map(tops.flatMap((top) => resourceIds(top).map((id) => [id, idOf(top)])));
     this.#resolve = makeResolver(childrenNamed(cib, "configuration")[0] ?? cib);
     this.#lists = new Map(tagsOf(cib));
     for (const primitive of primitivesIn(configSection(cib, "resources"))) {
@@ -222,11 +216,7 @@ class Names {
   }
 
   ids(name = ""): string[] {
-    return (this.#lists.get(name) ?? [baseId(name)]).filter((id) => this.#resources.has(id));
-  }
-
-  isOutermost(id: string): boolean {
-    return this.#resources.get(id) === id;
+    return (this.#lists.get(name) ?? [baseId(name)]).filter((id) => this.outermost.has(id));
   }
 
   sets(constraint: Element): { ids: string[]; attributes: Element["attributes"] }[] {

@@ -59,6 +59,10 @@ type Pairs = readonly (readonly [string, string])[];
 
 const pairsOf = (values: Values = {}): Pairs => Object.entries(values).map(([name, value]) => [name, `${value}`]);
 
+function optionSet(owner: string, kind: string, values: Values | undefined): Element[] {
+  return pairSet(kind, `${owner}-${kind}`, pairsOf(values), generatedId);
+}
+
 export function elementOf(part: Part, agents: Agents, around?: Collection["kind"]): Element {
   if (part.kind === "element") return rawElement(part, agents, part.name);
   if (part.kind === "alert") return alert(part, agents);
@@ -88,9 +92,9 @@ function service(part: Service, agents: Agents, around: Collection["kind"] | und
   const operations = given ?? (more.some(({ name }) => name === "operations") ? [] : usual);
 
   return element("primitive", { id, ...agent, description }, [
-    ...pairSet("instance_attributes", `${id}-instance_attributes`, pairsOf(part.parameters), generatedId),
-    ...pairSet("meta_attributes", `${id}-meta_attributes`, pairsOf(part.meta), generatedId),
-    ...pairSet("utilization", `${id}-utilization`, pairsOf(part.utilization), generatedId),
+    ...optionSet(id, "instance_attributes", part.parameters),
+    ...optionSet(id, "meta_attributes", part.meta),
+    ...optionSet(id, "utilization", part.utilization),
     ...(operations.length === 0 ? [] : [element("operations", {}, operations)]),
     ...more,
   ]);
@@ -108,7 +112,7 @@ function collection(part: Collection, agents: Agents): Element {
   const needed = kind === "group" ? [] : neededMeta(part, agents).filter(([name]) => !Object.hasOwn(given, name));
   const meta = { ...given, ...Object.fromEntries(needed) };
   return element(kind === "group" ? "group" : "clone", { id, description }, [
-    ...pairSet("meta_attributes", `${id}-meta_attributes`, pairsOf(meta), generatedId),
+    ...optionSet(id, "meta_attributes", meta),
     ...part.members.map((member) => elementOf(member, agents, kind)),
     ...part.more.map((one) => inner(one, agents, id)),
   ]);
@@ -136,7 +140,7 @@ function bundle(part: Bundle, agents: Agents): Element {
   const sections = [podman, element("network", addresses, published), element("storage", {}, mounts)];
 
   return element("bundle", { id, description }, [
-    ...pairSet("meta_attributes", `${id}-meta_attributes`, pairsOf(part.meta), generatedId),
+    ...optionSet(id, "meta_attributes", part.meta),
     ...sections.filter(({ attributes, children }) => Object.keys(attributes).length + children.length > 0),
     ...part.members.map((member) => elementOf(member, agents, surroundingOf("bundle", [podman]))),
     ...part.more.map((one) => inner(one, agents, id)),
@@ -162,8 +166,8 @@ function alert(part: Alert, agents: Agents): Element {
   const meta = { ...(failuresOnly && { [FAILURES_ONLY]: true }), ...part.meta };
   const kinds = about.map((kind) => element(`select_${kind}`));
   return element("alert", { id, path, description }, [
-    ...pairSet("instance_attributes", `${id}-instance_attributes`, pairsOf(part.parameters), generatedId),
-    ...pairSet("meta_attributes", `${id}-meta_attributes`, pairsOf(meta), generatedId),
+    ...optionSet(id, "instance_attributes", part.parameters),
+    ...optionSet(id, "meta_attributes", meta),
     ...(kinds.length === 0 ? [] : [element("select", {}, kinds)]),
     ...to.map((value) => element("recipient", { id: generatedId(`${id}-recipient`), value })),
     ...part.more.map((one) => inner(one, agents, id)),
@@ -177,8 +181,8 @@ function neededMeta(part: Part, agents: Agents): Pairs {
   return part.kind === "resource" ? Object.entries(agents(parseAgentName(part.agent)).cloneMeta ?? {}) : [];
 }
 
-function inner(part: Part, agents: Agents, owner: string): Element {
-  return part.kind === "element" ? rawElement(part, agents, owner) : elementOf(part, agents);
+function inner(part: Part, agents: Agents, owner: string, around?: Collection["kind"]): Element {
+  return part.kind === "element" ? rawElement(part, agents, owner) : elementOf(part, agents, around);
 }
 
 /** Generates missing ids from the owner's id. */
@@ -188,15 +192,10 @@ function rawElement({ name, attributes, children }: RawElement, agents: Agents, 
   const built = needsId(name, given) ? `${owner}-${label}` : undefined;
   const own = id ?? built ?? owner;
   const all = built === undefined ? given : { id: generatedId(built), ...given };
-  const around = surroundingOf(
-    name,
-    children.filter((child) => child.kind === "element"),
-  );
-  return element(
-    name,
-    all,
-    children.map((child) => (child.kind === "element" ? inner(child, agents, own) : elementOf(child, agents, around))),
-  );
+  const rawChildren = children.filter((child) => child.kind === "element");
+  const around = surroundingOf(name, rawChildren);
+  const content = children.map((child) => inner(child, agents, own, around));
+  return element(name, all, content);
 }
 
 /** The resource in a bundle gets the operations that it would in a clone. */
@@ -220,14 +219,11 @@ function nodeElements({ nodes = {} }: ClusterDocument, around: readonly Element[
   return Object.entries(nodes).map(([name, { attributes, utilization }]) => {
     const node = findAnyNode(cib, name);
     if ("refused" in node) throw new ConfigFileError(`nodes: ${node.refused}`);
-    return element(
-      "node",
-      node.element === undefined ? nodeEntry(node).attributes : { id: node.id, uname: node.name },
-      [
-        ...pairSet("instance_attributes", `nodes-${node.id}`, pairsOf(attributes), generatedId),
-        ...pairSet("utilization", `nodes-${node.id}-utilization`, pairsOf(utilization), generatedId),
-      ],
-    );
+    const identity = node.element === undefined ? nodeEntry(node).attributes : { id: node.id, uname: node.name };
+    return element("node", identity, [
+      ...pairSet("instance_attributes", `nodes-${node.id}`, pairsOf(attributes), generatedId),
+      ...optionSet(`nodes-${node.id}`, "utilization", utilization),
+    ]);
   });
 }
 
@@ -268,22 +264,15 @@ export function configurationOf(
   const agents = underOperationDefaults(known, raw);
   const running = childNamed(cib, "configuration") ?? element("configuration");
 
-  const resources = element(
-    "resources",
-    {},
-    document.resources.map((part) => elementOf(part, agents)),
-  );
+  const resources = document.resources.map((part) => elementOf(part, agents));
   const nodes = childNamed(running, "nodes") ?? element("nodes");
-  const around = [nodes, resources, ...raw.filter(({ name }) => name === "tags")];
+  const around = [nodes, element("resources", {}, resources), ...raw.filter(({ name }) => name === "tags")];
   const sections = new Map([
     ["crm_config", pairSet("cluster_property_set", "cib-bootstrap-options", pairsOf(document.properties), generatedId)],
     ["nodes", nodeElements(document, around)],
-    ["resources", resources.children],
+    ["resources", resources],
     ["constraints", constraintElements(document, agents, around)],
-    [
-      "rsc_defaults",
-      pairSet("meta_attributes", "rsc_defaults-meta_attributes", pairsOf(document.defaults), generatedId),
-    ],
+    ["rsc_defaults", optionSet("rsc_defaults", "meta_attributes", document.defaults)],
     ["alerts", (document.alerts ?? []).map((part) => elementOf(part, agents))],
   ]);
   for (const { name, children } of raw) sections.set(name, [...(sections.get(name) ?? []), ...children]);

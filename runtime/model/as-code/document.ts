@@ -2,7 +2,7 @@
 // type-checked, so errors are reported here, with their source position.
 
 import Type, { type Static } from "typebox";
-import { Compile } from "typebox/schema";
+import { Compile, Errors } from "typebox/schema";
 import { given, isRecord } from "../../kernel/objects.ts";
 import type { ContainerOptions } from "../cib/container-options.ts";
 import { ALERT_KINDS } from "../edits/alert-kinds.ts";
@@ -164,7 +164,7 @@ const NOT_A_CLUSTER = "The file exports no cluster. Write: export default cluste
 /** @throws ConfigFileError if the file's default export is not a valid cluster */
 export function readDocument(exported: unknown): ClusterDocument {
   if (!isRecord(exported) || exported["kind"] !== "cluster") throw new ConfigFileError(NOT_A_CLUSTER);
-  if (!checkCluster.Check(exported)) throw schemaError("cluster", exported, clusterSchema, checkCluster);
+  if (!checkCluster.Check(exported)) throw schemaError("cluster", exported, clusterSchema);
   const { resources = [], constraints = [], more = [], alerts, properties, defaults, nodes } = exported;
   const document = {
     ...given({ properties, defaults, nodes, alerts: alerts?.map(readPart) }),
@@ -187,8 +187,7 @@ function pinsBelow(part: Part): unknown[] {
 
 function readPin(pin: unknown): Pin {
   if (checkPin.Check(pin)) return pin;
-  if (isRecord(pin) && typeof pin["name"] === "string")
-    throw schemaError(`plugin "${pin["name"]}"`, pin, pinSchema, checkPin);
+  if (isRecord(pin) && typeof pin["name"] === "string") throw schemaError(`plugin "${pin["name"]}"`, pin, pinSchema);
   throw new ConfigFileError(
     `${JSON.stringify(pin)?.slice(0, 80)} is not a plugin. Write: plugin(NAME, { from, sha512 })`,
   );
@@ -209,19 +208,14 @@ function readPart(part: unknown): Part {
     throw new ConfigFileError(`${JSON.stringify(part)?.slice(0, 80)} is not a resource or an element`);
   }
   const subject = `${kind} "${String(part["id"] ?? part["name"])}"`;
-  if (kind === "element") throw schemaError(subject, part, elementSchema, checkElement);
-  if (kind === "bundle") throw schemaError(subject, part, bundleSchema, checkBundle);
-  if (kind === "alert") throw schemaError(subject, part, alertSchema, checkAlert);
-  if (kind === "resource" || kind === "fence-device") throw schemaError(subject, part, serviceSchema, checkService);
-  throw schemaError(subject, part, collectionSchema, checkCollection);
+  if (kind === "element") throw schemaError(subject, part, elementSchema);
+  if (kind === "bundle") throw schemaError(subject, part, bundleSchema);
+  if (kind === "alert") throw schemaError(subject, part, alertSchema);
+  if (kind === "resource" || kind === "fence-device") throw schemaError(subject, part, serviceSchema);
+  throw schemaError(subject, part, collectionSchema);
 }
 
-function schemaError(
-  subject: string,
-  given: Readonly<Record<string, unknown>>,
-  schema: Type.TObject,
-  check: { Errors(value: unknown): readonly [boolean, readonly { instancePath: string; message: string }[]] },
-): ConfigFileError {
+function schemaError(subject: string, given: Readonly<Record<string, unknown>>, schema: Type.TObject): ConfigFileError {
   const at = typeof given["at"] === "string" ? given["at"] : undefined;
   const known = Object.keys(schema.properties).filter((name) => !["kind", "at", "plugin"].includes(name));
   const stray = Object.keys(given).find((name) => !Object.hasOwn(schema.properties, name));
@@ -229,7 +223,7 @@ function schemaError(
     const hint = didYouMean(stray, known) || ` There are ${known.join(", ")}.`;
     return new ConfigFileError(`${subject} has the unknown key "${stray}".${hint}`, at);
   }
-  const [first] = check.Errors(given)[1];
+  const [first] = Errors(schema, given)[1];
   const where = (first?.instancePath ?? "").slice(1).replaceAll("/", ".");
   return new ConfigFileError(`${subject}: ${where === "" ? "it" : `"${where}"`} ${first?.message ?? "is wrong"}`, at);
 }

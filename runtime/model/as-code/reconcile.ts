@@ -9,7 +9,7 @@ import { constraintText, isConstraint } from "../constraint-text.ts";
 import { adviceOf } from "../edits/advised-timeouts.ts";
 import { idMaker, resourcePlaces } from "../edits/plan.ts";
 import { parseIntervalMs } from "../values/duration.ts";
-import { applicable, isMove, isPlain, isWritable, OPTION_SETS, stateOf } from "./state.ts";
+import { type Applicable, applicable, isMove, isPlain, isWritable, OPTION_SETS, stateOf } from "./state.ts";
 
 /** Prefix of generated ids. A valid user id cannot start with it. */
 const GENERATED = "\u0001";
@@ -35,11 +35,7 @@ function isEmpty(element: Element, isSection: boolean): boolean {
 }
 
 /** The attributes of an ordering, with defaults filled in. */
-function normalizeOrder({
-  first,
-  then,
-  ...others
-}: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
+function normalizeOrder({ first, then, ...others }: Element["attributes"]): Element["attributes"] {
   const { "first-action": action = "start", "then-action": next = action, kind = "Mandatory", ...rest } = others;
   const { symmetrical = "true", ...more } = rest;
   return { ...more, first: `${first}`, last: `${then}`, action, next, kind, symmetrical };
@@ -118,17 +114,16 @@ function arranged(
 /** Reinserts each comment before the element that it preceded. */
 function withComments(
   children: readonly Element[],
-  origins: ReadonlyMap<Element, Element>,
+  successors: ReadonlyMap<Element | undefined, Element>,
   before: readonly Element[],
 ): Element[] {
   if (!before.some(isComment)) return [...children];
-  const first = new Map([...origins].map(([child, running]) => [running, child]));
   const over = new Map<Element | undefined, Element[]>();
   let waiting: Element[] = [];
   for (const child of before) {
     if (isComment(child)) waiting.push(child);
-    else if (first.has(child)) {
-      over.set(first.get(child), waiting);
+    else if (successors.has(child)) {
+      over.set(successors.get(child), waiting);
       waiting = [];
     }
   }
@@ -167,9 +162,8 @@ class Reconciler {
         return rest === undefined ? [] : [[child, rest] as const];
       }),
     );
-    const all = [...reconciled, ...[...kept].map(([from, child]) => [child, from] as const)];
-    const origins = new Map(all.flatMap(([child, from]) => (from === undefined ? [] : [[child, from] as const])));
-    const children = withComments(arranged(wanted.name, reconciled, kept, before), origins, before);
+    const successors = new Map([...reconciled.map(([child, from]) => [from, child] as const), ...kept]);
+    const children = withComments(arranged(wanted.name, reconciled, kept, before), successors, before);
     return { name: wanted.name, attributes, children };
   }
 
@@ -278,10 +272,7 @@ function withoutOrphanedMoves(configuration: Element, running: Element): Element
 }
 
 /** The new configuration, and the file's values that were ignored because agents own them. */
-export function reconcile(
-  file: Element,
-  running: Element,
-): { readonly configuration: Element; readonly ignored: readonly string[] } {
+export function reconcile(file: Element, running: Element): Applicable {
   const { configuration: wanted, ignored } = applicable(file, running);
   const reconciler = new Reconciler(running, stateOf(running));
   const configuration = assignIds(withoutOrphanedMoves(reconciler.reconcile({ wanted, running }, []), running));

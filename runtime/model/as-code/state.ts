@@ -3,7 +3,7 @@
 
 import { childNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { isComment } from "../cib/elements.ts";
-import { filterChildren, mapChildren } from "../cib/sections.ts";
+import { filterChildren, mapChildren, mapChildrenNamed } from "../cib/sections.ts";
 import { KEPT } from "../edits/cluster-stop.ts";
 import { isAgentName, isAgentWritten, referencedIds } from "../records/agent-written.ts";
 import { HOLD } from "../records/cluster-stop.ts";
@@ -129,7 +129,7 @@ function withPropertyNames(configuration: Element, rename: (name: string) => str
     one.name === "nvpair" && nameOf(one) !== ""
       ? withAttributes(one, { name: rename(nameOf(one)) })
       : withChildren(one, one.children.map(renamed));
-  return mapChildren(configuration, (section) => (section.name === "crm_config" ? renamed(section) : section));
+  return mapChildrenNamed(configuration, "crm_config", renamed);
 }
 
 /**

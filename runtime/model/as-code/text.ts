@@ -26,11 +26,9 @@ function print(code: Code, margin: string, used: number): string {
   const { open, items, close } = code;
   const last = items.at(-1);
   if (close === ")" && typeof last === "object" && last.close !== ")") {
-    const before = `${open}${items
-      .slice(0, -1)
-      .map((item) => `${onOneLine(item)}, `)
-      .join("")}`;
-    if (margin.length + before.length + last.open.length <= WIDTH && items.slice(0, -1).every(isShort)) {
+    const leading = items.slice(0, -1);
+    const before = `${open}${leading.map((item) => `${onOneLine(item)}, `).join("")}`;
+    if (margin.length + before.length + last.open.length <= WIDTH && leading.every(isShort)) {
       return `${before}${print(last, margin, WIDTH)}${close}`;
     }
   }
@@ -83,13 +81,11 @@ function withoutEmptyEnd(items: readonly Code[]): readonly Code[] {
   return items.slice(0, last + 1);
 }
 
-const FUNCTION_NAMES = { "fence-device": "fenceDevice" } as const;
-
 class Writer {
   readonly used = new Set(["cluster"]);
 
   part(part: Part): Code {
-    const callee = part.kind === "fence-device" ? FUNCTION_NAMES[part.kind] : part.kind;
+    const callee = part.kind === "fence-device" ? "fenceDevice" : part.kind;
     this.used.add(callee);
     if (part.kind === "element") return this.#element(part);
     if (part.kind === "alert") return this.#alert(part);
@@ -98,14 +94,14 @@ class Writer {
   }
 
   #service(part: Service, callee: string): Code {
-    const { id, agent, parameters, monitor, timeouts = {}, operations, meta = {}, utilization = {} } = part;
+    const { id, agent, parameters, monitor, timeouts = {}, operations, utilization = {} } = part;
     const options = members({
       ...(monitor !== undefined && { monitor: data(monitor) }),
       timeouts: data(timeouts),
       // An empty list differs from the default operations.
       ...(operations !== undefined && { operations: operations.length === 0 ? "[]" : data(operations) }),
       utilization: data(utilization),
-      ...this.#common(part, meta),
+      ...this.#common(part),
     });
     return call(callee, [...[id, agent].map(data), ...withoutEmptyEnd([data(parameters), options])]);
   }
@@ -113,36 +109,33 @@ class Writer {
   #collection(part: Collection, callee: string): Code {
     const inner = part.members.map((member) => this.part(member));
     const [only = ""] = inner;
-    const options = members(this.#common(part, part.meta ?? {}));
+    const options = members(this.#common(part));
     return call(callee, [data(part.id), part.kind === "group" ? list(inner) : only, ...withoutEmptyEnd([options])]);
   }
 
   #bundle(part: Bundle): Code {
-    const { kind, id, at, description, meta = {}, more, members: inner, ...containers } = part;
+    const { kind, id, at, description, meta, more, members: inner, ...containers } = part;
     const options = members({
       ...Object.fromEntries(Object.entries(containers).map(([name, value]) => [name, data(value)])),
       resource: inner.map((member) => this.part(member))[0],
-      ...this.#common(part, meta),
+      ...this.#common(part),
     });
     return call("bundle", [data(id), options]);
   }
 
   #alert(part: Alert): Code {
-    const { id, path, to = [], about = [], failuresOnly, parameters = {}, meta = {} } = part;
+    const { id, path, to = [], about = [], failuresOnly, parameters = {} } = part;
     const options = members({
       to: data(to),
       about: data(about),
       ...(failuresOnly === true && { failuresOnly: data(true) }),
       parameters: data(parameters),
-      ...this.#common(part, meta),
+      ...this.#common(part),
     });
     return call("alert", [...[id, path].map(data), ...withoutEmptyEnd([options])]);
   }
 
-  #common(
-    { description, more }: Service | Collection | Bundle | Alert,
-    meta: object,
-  ): Record<string, Code | undefined> {
+  #common({ description, meta = {}, more }: Exclude<Part, RawElement>): Record<string, Code | undefined> {
     return {
       meta: data(meta),
       ...(description !== undefined && { description: data(description) }),

@@ -6,7 +6,7 @@ import type { AvailabilityRecord, Outage, RecordedIncident, ServiceRecord } from
 import { baseId } from "../cib/resources.ts";
 import { needsFence } from "../status/nodes.ts";
 import type { ClusterStatus, ResourceStatus } from "../status/schema.ts";
-import { bySeverity, longestOf, phasesOf, titleOf, withWaits } from "./parts.ts";
+import { bySeverity, longestOf, phasesOf, titleOf, withWaits, worstOutcome } from "./parts.ts";
 import { coveredMs, endOf } from "./periods.ts";
 import { StepFinder } from "./steps.ts";
 import type { AffectedResource, Downtime, HistoryEvent, Incident, Period, Step } from "./types.ts";
@@ -61,13 +61,7 @@ function incidentOf(
 ): Incident {
   const { id, faults, lastEpochMs } = recorded;
   const resources = [...groupBy(affected, ({ service }) => service)]
-    .map(([service, own]) =>
-      resourceOf(
-        service,
-        own.map(({ outage }) => outage),
-        present.epochMs,
-      ),
-    )
+    .map(([service, entries]) => resourceOf(service, entries, present.epochMs))
     .sort(bySeverity);
   const involved = new Set([...resources.map((one) => one.id), ...faults.flatMap(({ resource }) => resource ?? [])]);
 
@@ -100,7 +94,7 @@ function incidentOf(
     id,
     title: titleOf(faults),
     state: isOpen ? "open" : "closed",
-    outcome: isBlocked ? "blocked" : isRecovering ? "recovering" : outcomeOf(resources),
+    outcome: isBlocked ? "blocked" : isRecovering ? "recovering" : worstOutcome(resources),
     startEpochMs,
     durationMs: endMs - startEpochMs,
     downtime: downtimeOf(periods, certain, isDown ? "ongoing" : isUnseen ? "at-least" : "measured"),
@@ -124,7 +118,8 @@ function certainPeriod({ downEpochMs, lastDownEpochMs }: Outage, nowEpochMs: num
   return { startEpochMs: downEpochMs, durationMs: Math.max(0, (lastDownEpochMs ?? nowEpochMs) - downEpochMs) };
 }
 
-function resourceOf({ id, role }: ServiceRecord, outages: readonly Outage[], nowEpochMs: number): AffectedResource {
+function resourceOf({ id, role }: ServiceRecord, entries: readonly Affected[], nowEpochMs: number): AffectedResource {
+  const outages = entries.map(({ outage }) => outage);
   const periods = outages.map(({ lastGoodEpochMs, endEpochMs = nowEpochMs }) => ({
     startEpochMs: lastGoodEpochMs,
     durationMs: Math.max(0, endEpochMs - lastGoodEpochMs),
@@ -136,13 +131,6 @@ function resourceOf({ id, role }: ServiceRecord, outages: readonly Outage[], now
   const outcome = end === undefined ? "down" : end === "disabled" ? end : end === "found" ? "unknown" : "recovered";
   const nodes = given({ fromNode: outages[0]?.fromNode, toNode });
   return { id, role, outcome, ...nodes, periods, downtimeMs: range.maxMs, range, outages };
-}
-
-function outcomeOf(resources: readonly AffectedResource[]): Incident["outcome"] {
-  const worst = (["down", "unknown", "disabled", "recovered"] as const).find((outcome) =>
-    resources.some((resource) => resource.outcome === outcome),
-  );
-  return worst ?? "unaffected";
 }
 
 function downtimeOf(

@@ -3,7 +3,7 @@
 import { groupBy } from "../../kernel/objects.ts";
 import { compareNames } from "../values/text.ts";
 import { coveredMs, endOf, without } from "./periods.ts";
-import type { AffectedResource, Fault, Period, Phase, Step, StepKind } from "./types.ts";
+import type { AffectedResource, Fault, Incident, Period, Phase, Step, StepKind } from "./types.ts";
 
 /** Shorter pauses between steps are planning and messages. */
 const MIN_WAIT_MS = 500;
@@ -22,8 +22,15 @@ export const OPERATIONS: ReadonlyMap<string, readonly [kind: StepKind, verb: str
   ["monitor", ["detection", "Monitor"]],
 ]);
 
+/** The worst first. */
+const OUTCOMES = ["down", "unknown", "disabled", "recovered"] as const;
+
+export function worstOutcome(resources: readonly AffectedResource[]): Incident["outcome"] {
+  return OUTCOMES.find((worst) => resources.some(({ outcome }) => outcome === worst)) ?? "unaffected";
+}
+
 export function bySeverity(one: AffectedResource, other: AffectedResource): number {
-  const rank = ({ outcome }: AffectedResource): number => ["down", "unknown", "disabled", "recovered"].indexOf(outcome);
+  const rank = ({ outcome }: AffectedResource): number => OUTCOMES.indexOf(outcome);
   return rank(one) - rank(other) || (other.downtimeMs ?? 0) - (one.downtimeMs ?? 0) || compareNames(one.id, other.id);
 }
 

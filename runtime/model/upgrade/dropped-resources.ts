@@ -5,6 +5,8 @@ import { type Element, withChildren } from "../../kernel/cib/element.ts";
 import { rewriteWithin } from "./rewrite.ts";
 
 export const REMOVED_CLASSES = new Set(["nagios", "upstart"]);
+const RESOURCES = new Set(["primitive", "group", "clone", "bundle"]);
+const CONSTRAINTS = new Set(["rsc_location", "rsc_ticket", "rsc_colocation", "rsc_order"]);
 
 function isRemovedClass(entry: Element): boolean {
   return REMOVED_CLASSES.has((entry.attributes["class"] ?? "").toLowerCase());
@@ -46,22 +48,9 @@ export function withoutDropped(configuration: Element): Element {
   const has = (id: string | undefined) => id !== undefined && dropped.resources.has(id);
   return rewriteWithin(configuration, (child) => {
     const { id } = child.attributes;
-    switch (child.name) {
-      case "template":
-        return id !== undefined && dropped.templates.has(id) ? [] : [child];
-      case "primitive":
-      case "group":
-      case "clone":
-      case "bundle":
-        return has(id) ? [] : undefined;
-      case "rsc_location":
-      case "rsc_ticket":
-      case "rsc_colocation":
-      case "rsc_order":
-        return withoutReferences(child, has);
-      default:
-        return undefined;
-    }
+    if (child.name === "template") return id !== undefined && dropped.templates.has(id) ? [] : [child];
+    if (CONSTRAINTS.has(child.name)) return withoutReferences(child, has);
+    return RESOURCES.has(child.name) && has(id) ? [] : undefined;
   });
 }
 

@@ -1,8 +1,16 @@
 // Upgrade from schemas 3.x to 4.0: master resources, ping nodes, constraint lifetimes, multiple location rules, and
 // obsolete agents, containers and options. Source: Pacemaker's schema 4.0, and its upgrade from 3.10.
 
-import { type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import {
+  childNamed,
+  childrenNamed,
+  type Element,
+  element,
+  withAttributes,
+  withChildren,
+} from "../../kernel/cib/element.ts";
 import { memoize } from "../../kernel/objects.ts";
+import { mapChildrenNamed } from "../cib/sections.ts";
 import { REMOVED_CLASSES, withoutDropped } from "./dropped-resources.ts";
 import { renamedPair, rewriteWithin, someWithin } from "./rewrite.ts";
 
@@ -63,7 +71,7 @@ function isObsolete(child: Element, parent: Element): boolean {
   if (REMOVED_ELEMENTS.has(name) || attributes["masters"] !== undefined) return true;
   if (name === "primitive" || name === "template") return REMOVED_CLASSES.has(attributes["class"] ?? "");
   if (name === "node") return attributes["type"] === "ping";
-  if (name === "rsc_location") return child.children.filter((rule) => rule.name === "rule").length > 1;
+  if (name === "rsc_location") return childrenNamed(child, "rule").length > 1;
   if (name === "fencing-level") return Number(attributes["index"]) > 9;
   return name === "date_spec" && attributes["moon"] !== undefined;
 }
@@ -101,7 +109,7 @@ function upgradeElement(child: Element, parent: Element): readonly Element[] | u
 
 /** Keeps only the effective pair of each name. */
 function upgradeSet(set: Element, owner: Element): Element {
-  const pairs = set.children.filter((child) => child.name === "nvpair");
+  const pairs = childrenNamed(set, "nvpair");
   const others = set.children.filter((child) => child.name !== "nvpair");
   const renamed = pairs.flatMap((pair) => upgradePair(pair, set, owner));
   const kept = renamed.filter((pair, index) => {
@@ -141,7 +149,7 @@ function upgradePromotable(master: Element): Element {
 }
 
 function pingNodes(configuration: Element): string[] {
-  const nodes = configuration.children.filter((child) => child.name === "nodes").flatMap((section) => section.children);
+  const nodes = childrenNamed(configuration, "nodes").flatMap((section) => section.children);
   return nodes.filter((node) => node.attributes["type"] === "ping").map((node) => node.attributes["uname"] ?? "");
 }
 
@@ -157,10 +165,7 @@ function withBans(configuration: Element, nodes: readonly string[]): Element {
       "resource-discovery": "never",
     }),
   );
-  const children = configuration.children.map((child) =>
-    child.name === "constraints" ? withChildren(child, [...child.children, ...bans]) : child,
-  );
-  return withChildren(configuration, children);
+  return mapChildrenNamed(configuration, "constraints", (part) => withChildren(part, [...part.children, ...bans]));
 }
 
 /** Splits a constraint into one per rule; a lifetime becomes a condition of the rule. */
@@ -168,10 +173,10 @@ function upgradeLocation(original: Element): readonly Element[] {
   const location = rewriteWithin(original, (child) =>
     child.name === "lifetime" ? [child] : upgradeElement(child, original),
   );
-  const rules = location.children.filter((child) => child.name === "rule");
-  const lifetime = location.children.find((child) => child.name === "lifetime");
+  const rules = childrenNamed(location, "rule");
+  const lifetime = childNamed(location, "lifetime");
   if (rules.length < 2) return [lifetime === undefined ? location : withLifetime(location, lifetime)];
-  const others = location.children.filter((child) => child.name === "resource_set");
+  const others = childrenNamed(location, "resource_set");
   return rules.map((rule, index) => {
     const id = `${ID_PREFIX}${location.attributes["id"]}-${index + 1}`;
     const one = withAttributes(withChildren(location, [...others, rule]), { id });
@@ -181,15 +186,12 @@ function upgradeLocation(original: Element): readonly Element[] {
 
 function withLifetime(location: Element, lifetime: Element): Element {
   const { id, node, score } = location.attributes;
-  const rules = location.children.filter((child) => child.name === "rule");
-  const sets = location.children.filter((child) => child.name === "resource_set");
+  const rules = childrenNamed(location, "rule");
+  const sets = childrenNamed(location, "resource_set");
   const own = rules.length > 0 ? rules : [nodeRule(`${ID_PREFIX}${id}-node-score-rule`, node, score)];
-  const [first, ...more] = lifetime.children.filter((child) => child.name === "rule");
-  const either =
-    more.length === 0 || first === undefined
-      ? [first]
-      : [element("rule", { id: `${ID_PREFIX}${id}-lifetime-or-rule`, "boolean-op": "or" }, [first, ...more])];
-  const conditions = [...own, ...either.filter((rule) => rule !== undefined)];
+  const periods = childrenNamed(lifetime, "rule");
+  const either = element("rule", { id: `${ID_PREFIX}${id}-lifetime-or-rule`, "boolean-op": "or" }, periods);
+  const conditions = [...own, ...(periods.length > 1 ? [either] : periods)];
   const both = element("rule", { id: `${ID_PREFIX}${id}-lifetime-and-rule`, "boolean-op": "and" }, conditions);
   return withAttributes(withChildren(location, [...sets, both]), { node: undefined, score: undefined });
 }

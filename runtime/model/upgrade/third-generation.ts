@@ -81,29 +81,25 @@ function isPrimitive(parent: Element): boolean {
 
 function isObsoletePair(pair: Element, set: Element, owner: Element): boolean {
   const name = pair.attributes["name"] ?? "";
-  if (set.name === "cluster_property_set") return propertyChange(pair) !== undefined;
   if (owner.name === "op")
     return name === "requires" || (set.name !== "meta_attributes" && OPERATION_ATTRIBUTES.has(name));
-  if (!isPrimitive(owner)) return false;
   if (set.name === "meta_attributes") return ISOLATION.has(name);
   return set.name === "instance_attributes" && (name === "pcmk_arg_map" || DEVICE_PARAMETERS.has(name));
 }
 
 /** True if the configuration is valid in schema 2.x but not in 3.0. */
 export function needsThirdGeneration(configuration: Element): boolean {
-  return someWithin(configuration, (child, parent) => {
+  return someWithin(configuration, (child) => {
     const { attributes } = child;
     if (child.name === "node") return attributes["type"] === "normal";
     if (child.name === "op") return attributes["requires"] !== undefined || hasObsoleteSets(child);
     if (child.name === "rsc_colocation") return NO_SCORE_OF_COLOCATIONS.some((name) => attributes[name] !== undefined);
-    if (child.name === "cluster_property_set" || isPrimitive(child)) return hasObsoleteSets(child, parent);
-    return false;
+    if (child.name === "cluster_property_set") return child.children.some((pair) => propertyChange(pair) !== undefined);
+    return isPrimitive(child) && hasObsoleteSets(child);
   });
 }
 
-function hasObsoleteSets(owner: Element, parent?: Element): boolean {
-  if (owner.name === "cluster_property_set")
-    return owner.children.some((pair) => isObsoletePair(pair, owner, parent ?? owner));
+function hasObsoleteSets(owner: Element): boolean {
   return owner.children.some((set) =>
     set.children.some((pair) => pair.name === "nvpair" && isObsoletePair(pair, set, owner)),
   );
@@ -141,6 +137,10 @@ function hasPair(set: Element, name: string | undefined): boolean {
   return set.children.some((pair) => pair.name === "nvpair" && pair.attributes["name"] === name);
 }
 
+function hasPlainMeta(owner: Element, name: string | undefined): boolean {
+  return childrenNamed(owner, "meta_attributes").some((set) => !hasRule(set) && hasPair(set, name));
+}
+
 /**
  * Adds moved properties to the first defaults set without a rule, unless it has them. If all sets have rules they are
  * lost, as in Pacemaker.
@@ -171,12 +171,7 @@ function upgradePrimitive(primitive: Element): Element {
     return undefined;
   });
   const required = requiredBy(primitive);
-  if (
-    required === undefined ||
-    childrenNamed(inner, "meta_attributes").some((set) => !hasRule(set) && hasPair(set, "requires"))
-  ) {
-    return inner;
-  }
+  if (required === undefined || hasPlainMeta(inner, "requires")) return inner;
   const id = `_2TO3_${primitive.attributes["id"]}-meta`;
   const pair = element("nvpair", { id: `${id}-requires`, name: "requires", value: required });
   return withChildren(inner, [...inner.children, element("meta_attributes", { id }, [pair])]);
@@ -235,14 +230,10 @@ function upgradeOperation(operation: Element): Element {
   });
 
   const bare = withAttributes(kept, { requires: undefined });
-  const metas = childrenNamed(bare, "meta_attributes").filter((set) => !hasRule(set));
-  const added = moved.filter((pair, index) => {
-    const { name } = pair.attributes;
-    return (
-      !metas.some((set) => hasPair(set, name)) &&
-      !moved.slice(index + 1).some((later) => later.attributes["name"] === name)
-    );
-  });
+  const added = moved.filter(
+    ({ attributes: { name } }, index) =>
+      !hasPlainMeta(bare, name) && !moved.slice(index + 1).some((later) => later.attributes["name"] === name),
+  );
   if (added.length === 0) return bare;
 
   const id = `_2TO3_${operation.attributes["id"]}-meta`;

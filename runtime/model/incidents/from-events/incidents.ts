@@ -7,7 +7,7 @@ import { baseId } from "../../cib/resources.ts";
 import { needsFence } from "../../status/nodes.ts";
 import type { ClusterStatus, ResourceStatus } from "../../status/schema.ts";
 import { incidentId } from "../ids.ts";
-import { bySeverity, longestOf, phasesOf, titleOf, withWaits } from "../parts.ts";
+import { bySeverity, longestOf, phasesOf, titleOf, withWaits, worstOutcome } from "../parts.ts";
 import { coveredMs, endOf } from "../periods.ts";
 import type { AffectedResource, Downtime, Fault, HistoryEvent, Incident, Period, Step } from "../types.ts";
 import { awaitsFence, type Episode, episodesOf, isReacting, type Outage } from "./episodes.ts";
@@ -140,10 +140,8 @@ function presentOutcome({ resource, role }: Outage, { primitives }: Present): Af
 }
 
 function outcomeOf(resources: readonly AffectedResource[], isComplete: boolean): Incident["outcome"] {
-  const outcomes = new Set(resources.map(({ outcome }) => outcome));
-  if (outcomes.has("down")) return "down";
-  if (outcomes.has("unknown") || !isComplete) return "unknown";
-  return outcomes.has("disabled") ? "disabled" : outcomes.has("recovered") ? "recovered" : "unaffected";
+  const worst = worstOutcome(resources);
+  return isComplete || worst === "down" ? worst : "unknown";
 }
 
 function downtimeOf(resources: readonly AffectedResource[], isComplete: boolean, isOpen: boolean): Downtime {
