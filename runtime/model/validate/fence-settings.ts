@@ -46,11 +46,6 @@ function checkDuration({ element, place }: Found, name: string, problems: Proble
   );
 }
 
-function checkNode(name: string, nodes: readonly string[], report: (text: string) => void): void {
-  if (nodes.length === 0 || nodes.some((node) => node.toLowerCase() === name.toLowerCase())) return;
-  report(`There is no node "${name}", so this entry has no effect.${didYouMean(name, nodes)}`);
-}
-
 function checkHostMap(found: Found, nodes: readonly string[], problems: Problems): void {
   const value = found.element.attributes["value"] ?? "";
   const { plugs, faults } = readHostMap(value);
@@ -62,7 +57,10 @@ function checkHostMap(found: Found, nodes: readonly string[], problems: Problems
 
   const owners = new Map<string, string>();
   for (const [node, plug] of plugs) {
-    checkNode(node, nodes, (text) => problems.add("warning", "unknown-node", found.place, text));
+    if (nodes.length > 0 && !nodes.some((name) => name.toLowerCase() === node)) {
+      const text = `There is no node "${node}", so this entry has no effect.${didYouMean(node, nodes)}`;
+      problems.add("warning", "unknown-node", found.place, text);
+    }
     for (const one of plug.split(",").map((part) => part.trim())) {
       const swallowed = nodes.find((other) => one.toLowerCase().startsWith(`${other.toLowerCase()}:`));
       if (swallowed !== undefined) {

@@ -6,10 +6,9 @@
 
 import { type Element, sameAttributes, sameElements } from "../../kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
-import { RESOURCE_ELEMENTS } from "./grammar.ts";
 import { checkOptions } from "./options.ts";
 import { type Place, Problems } from "./problem.ts";
-import { checkRules } from "./rules.ts";
+import { COUNTED, checkRules } from "./rules.ts";
 import { type Survey, surveyConfiguration } from "./structure.ts";
 
 /** Sections whose children are checked individually. A change in any other needs full validation. */
@@ -20,12 +19,6 @@ const MAX_CHANGED = 64;
 const NEAR_LIMIT = 0.9;
 /** Elements with non-local effects: others take their class or ids from them. */
 const NON_LOCAL: ReadonlySet<string> = new Set(["template", "bundle", "fencing-level", "tag", "role", "obj_ref"]);
-
-/** Each limit, and the elements that count towards it. */
-const COUNTED: readonly (readonly [number, readonly string[]])[] = [
-  [CIB_LIMITS.resources, [...RESOURCE_ELEMENTS, "template"]],
-  [CIB_LIMITS.constraints, ["rsc_location", "rsc_colocation", "rsc_order", "rsc_ticket"]],
-];
 
 const ABOVE: Place = { parent: undefined, name: "cib", id: undefined };
 
@@ -93,10 +86,10 @@ export class IncrementalValidator {
 
   #fits(removed: Survey, added: Survey): boolean {
     if (this.#elements + added.elements > CIB_LIMITS.elements * NEAR_LIMIT) return false;
-    for (const [limit, names] of COUNTED) {
+    for (const limit of ["resources", "constraints"] as const) {
       let count = 0;
-      for (const name of names) count += (this.#names.get(name) ?? 0) + (added.byName.get(name)?.length ?? 0);
-      if (count > limit * NEAR_LIMIT) return false;
+      for (const name of COUNTED[limit]) count += (this.#names.get(name) ?? 0) + (added.byName.get(name)?.length ?? 0);
+      if (count > CIB_LIMITS[limit] * NEAR_LIMIT) return false;
     }
     const isTaken = (id: string): boolean => this.#ids.has(id) && !removed.byId.has(id);
     for (const id of added.byId.keys()) if (isTaken(id)) return false;

@@ -168,13 +168,8 @@ function optionsOf(set: Found): Readonly<Record<string, ValueKind>> | undefined 
 }
 
 export function checkOptions(survey: Survey, problems: Problems): void {
-  for (const set of foundNamed(
-    survey,
-    "cluster_property_set",
-    "meta_attributes",
-    "instance_attributes",
-    "utilization",
-  )) {
+  const sets = foundNamed(survey, "cluster_property_set", "meta_attributes", "instance_attributes", "utilization");
+  for (const set of sets) {
     const known = optionsOf(set);
     const names = known === undefined ? [] : Object.keys(known);
     const seen = new Set<string>();

@@ -1,5 +1,6 @@
 // Validates references: constraints to resources, id-refs, templates, fence devices and nodes.
 
+import { memoize } from "../../kernel/objects.ts";
 import { didYouMean } from "../nearest.ts";
 import { RESOURCE_ELEMENTS } from "./grammar.ts";
 import type { Problems } from "./problem.ts";
@@ -7,7 +8,9 @@ import { type Found, type FoundReference, foundNamed, type Survey } from "./stru
 
 /** Checks the references that the survey collected, and the lists and names that the grammar does not cover. */
 export function checkReferences(survey: Survey, problems: Problems): void {
-  const names = new Map<string, string[]>();
+  const candidates = memoize((targets: readonly string[]) => idsNamed(survey, targets));
+  const hint = ({ value, targets }: FoundReference) => (problems.full ? "" : didYouMean(value, candidates(targets)));
+
   for (const reference of survey.references) {
     const target = survey.byId.get(reference.value);
     if (target !== undefined && reference.targets.includes(target.place.name)) {
@@ -19,7 +22,7 @@ export function checkReferences(survey: Survey, problems: Problems): void {
     const wanted = wantedText(reference.targets);
     const text =
       target === undefined
-        ? `${attribute}="${value}" is a dangling reference: there is no ${wanted} with this id.${hint(reference, survey, names, problems)} Correct the name, or delete what refers to it.`
+        ? `${attribute}="${value}" is a dangling reference: there is no ${wanted} with this id.${hint(reference)} Correct the name, or delete what refers to it.`
         : `${attribute}="${value}" names a <${target.place.name}>, but a ${wanted} is expected. Correct the name.`;
     const code = target === undefined ? "dangling-reference" : "misdirected-reference";
     problems.add("error", code, reference.place, text);
@@ -43,20 +46,8 @@ function wantedText(targets: readonly string[]): string {
   return targets.includes("primitive") ? "resource" : `<${targets.join("> or <")}>`;
 }
 
-function hint(
-  reference: { readonly value: string; readonly targets: readonly string[] },
-  survey: Survey,
-  cache: Map<string, string[]>,
-  problems: Problems,
-): string {
-  const key = reference.targets.join(" ");
-  if (problems.full) return "";
-  let ids = cache.get(key);
-  if (ids === undefined) {
-    ids = foundNamed(survey, ...reference.targets).flatMap((found) => found.element.attributes["id"] ?? []);
-    cache.set(key, ids);
-  }
-  return didYouMean(reference.value, ids);
+function idsNamed(survey: Survey, names: readonly string[]): string[] {
+  return foundNamed(survey, ...names).flatMap(({ element }) => element.attributes["id"] ?? []);
 }
 
 /** Bundles create implicit resources: BUNDLE-docker-0, BUNDLE-ip-10.0.0.1, BUNDLE-0. */
@@ -141,32 +132,25 @@ function checkNodeNames(survey: Survey, problems: Problems): void {
 
 /** Names and ids of nodes, and of resources that are connections to remote and guest nodes; in lower case. */
 function knownNodeNames(survey: Survey): Set<string> {
-  const names = new Set<string>();
-  for (const node of foundNamed(survey, "node")) {
-    for (const name of ["uname", "id"]) names.add((node.element.attributes[name] ?? "").toLowerCase());
-  }
-  for (const primitive of foundNamed(survey, "primitive")) {
-    if (primitive.element.attributes["type"] === "remote")
-      names.add((primitive.element.attributes["id"] ?? "").toLowerCase());
-  }
-  for (const pair of foundNamed(survey, "nvpair")) {
-    if (pair.element.attributes["name"] === "remote-node")
-      names.add((pair.element.attributes["value"] ?? "").toLowerCase());
-  }
-  return names;
+  const attributesOf = (name: string) => foundNamed(survey, name).map(({ element }) => element.attributes);
+  const names = [
+    ...attributesOf("node").flatMap(({ uname, id }) => [uname, id]),
+    ...attributesOf("primitive").flatMap(({ type, id }) => (type === "remote" ? [id] : [])),
+    ...attributesOf("nvpair").flatMap(({ name, value }) => (name === "remote-node" ? [value] : [])),
+  ];
+  return new Set(names.map((name = "") => name.toLowerCase()));
 }
 
 function checkTags(survey: Survey, problems: Problems): void {
-  const nodes = new Set(foundNamed(survey, "node").flatMap((node) => node.element.attributes["id"] ?? []));
+  const nodes = new Set(idsNamed(survey, ["node"]));
   for (const found of foundNamed(survey, "obj_ref")) {
     const id = found.element.attributes["id"];
     if (id === undefined || survey.byId.has(id) || nodes.has(id)) continue;
-    const resources = foundNamed(survey, ...RESOURCE_ELEMENTS).flatMap((each) => each.element.attributes["id"] ?? []);
     problems.add(
       "warning",
       "unknown-tagged",
       found.place,
-      `The tag names "${id}", which does not exist.${didYouMean(id, resources)}`,
+      `The tag names "${id}", which does not exist.${didYouMean(id, idsNamed(survey, RESOURCE_ELEMENTS))}`,
     );
   }
 }

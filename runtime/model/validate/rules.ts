@@ -45,17 +45,19 @@ function checkPermission({ element, place }: Found, problems: Problems): void {
   problems.add("error", "invalid-value", place, text);
 }
 
+/** The elements that count towards each limit. */
+export const COUNTED = {
+  nodes: ["node"],
+  resources: [...RESOURCE_ELEMENTS, "template"],
+  constraints: ["rsc_location", "rsc_colocation", "rsc_order", "rsc_ticket"],
+};
+
 function checkCounts(survey: Survey, problems: Problems): void {
-  const counted: readonly (readonly [keyof typeof CIB_LIMITS, readonly string[], string])[] = [
-    ["nodes", ["node"], "nodes"],
-    ["resources", [...RESOURCE_ELEMENTS, "template"], "resources"],
-    ["constraints", ["rsc_location", "rsc_colocation", "rsc_order", "rsc_ticket"], "constraints"],
-  ];
-  for (const [limit, names, noun] of counted) {
-    const found = foundNamed(survey, ...names);
+  for (const limit of ["nodes", "resources", "constraints"] as const) {
+    const found = foundNamed(survey, ...COUNTED[limit]);
     const [first] = found;
     if (first === undefined || found.length <= CIB_LIMITS[limit]) continue;
-    const text = `There are ${found.length} ${noun}, more than the limit of ${CIB_LIMITS[limit]}. Check what generated them, or split the cluster.`;
+    const text = `There are ${found.length} ${limit}, more than the limit of ${CIB_LIMITS[limit]}. Check what generated them, or split the cluster.`;
     problems.add("error", "too-large", first.place.parent ?? first.place, text);
   }
 }

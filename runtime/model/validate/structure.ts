@@ -3,12 +3,12 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
+import { append } from "../../kernel/objects.ts";
 import { isComment } from "../cib/elements.ts";
 import { isResource } from "../cib/resources.ts";
 import { didYouMean } from "../nearest.ts";
 import { type ElementRule, GRAMMAR } from "./grammar.ts";
-import type { Place, Problems } from "./problem.ts";
-import { shownValue } from "./problem.ts";
+import { type Place, type Problems, shownValue } from "./problem.ts";
 import { ID, type ValueKind } from "./values.ts";
 
 export interface Found {
@@ -44,41 +44,32 @@ export function foundNamed(survey: Survey, ...names: readonly string[]): readonl
 /** `above` is the place of the configuration's parent. */
 export function surveyConfiguration(configuration: Element, above: Place | undefined, problems: Problems): Survey {
   const survey: Survey = { byId: new Map(), byName: new Map(), references: [], elements: 0, tooLarge: false };
-  visit(configuration, "configuration", undefined, above, 1, survey, problems);
+
+  const visit = (element: Element, ruleName: string, parent: Found | undefined, depth: number): void => {
+    const place: Place = { parent: parent?.place ?? above, name: element.name, id: element.attributes["id"] };
+    const rule = GRAMMAR[ruleName];
+    if (rule === undefined || survey.tooLarge) return;
+    if (!withinLimits(element, place, depth, survey, problems)) return;
+
+    const found: Found = { element, place, parent };
+    append(survey.byName, element.name, found);
+
+    checkOperationNames(found, problems);
+    checkAttributes(found, rule, survey, problems);
+
+    const counts: Record<string, number> = {};
+    for (const child of element.children) {
+      if (isComment(child)) continue;
+      const childRule = Object.hasOwn(rule.children, child.name) ? rule.children[child.name] : undefined;
+      counts[child.name] = (counts[child.name] ?? 0) + 1;
+      if (childRule === undefined) unknownChild(child, element, rule, place, problems);
+      else visit(child, childRule, found, depth + 1);
+    }
+    checkChildren(found, rule, counts, problems);
+  };
+
+  visit(configuration, "configuration", undefined, 1);
   return survey;
-}
-
-function visit(
-  element: Element,
-  ruleName: string,
-  parent: Found | undefined,
-  above: Place | undefined,
-  depth: number,
-  survey: Survey,
-  problems: Problems,
-): void {
-  const place: Place = { parent: above, name: element.name, id: element.attributes["id"] };
-  const rule = GRAMMAR[ruleName];
-  if (rule === undefined || survey.tooLarge) return;
-  if (!withinLimits(element, place, depth, survey, problems)) return;
-
-  const found: Found = { element, place, parent };
-  const sameName = survey.byName.get(element.name);
-  if (sameName === undefined) survey.byName.set(element.name, [found]);
-  else sameName.push(found);
-
-  checkOperationNames(found, problems);
-  checkAttributes(found, rule, survey, problems);
-
-  const counts: Record<string, number> = {};
-  for (const child of element.children) {
-    if (isComment(child)) continue;
-    const childRule = Object.hasOwn(rule.children, child.name) ? rule.children[child.name] : undefined;
-    counts[child.name] = (counts[child.name] ?? 0) + 1;
-    if (childRule === undefined) unknownChild(child, element, rule, place, problems);
-    else visit(child, childRule, found, place, depth + 1, survey, problems);
-  }
-  checkChildren(element, rule, counts, place, problems);
 }
 
 function withinLimits(element: Element, place: Place, depth: number, survey: Survey, problems: Problems): boolean {
@@ -181,7 +172,11 @@ function checkAttributes(found: Found, rule: ElementRule, survey: Survey, proble
     const value = element.attributes[name];
     if (value === undefined) continue;
     if (kind === undefined) unknownAttribute(name, rule, place, problems);
-    else checkValue(found, name, value, kind, survey, problems);
+    else if (!kind.accepts(value))
+      problems.add("error", "invalid-value", place, problems.full ? "" : invalidValueText(name, value, kind));
+    else if (kind.refersTo !== undefined)
+      survey.references.push({ place, attribute: name, value, targets: kind.refersTo });
+    else if (kind === ID) defineId(found, value, survey, problems);
   }
 }
 
@@ -196,43 +191,15 @@ function unknownAttribute(name: string, rule: ElementRule, place: Place, problem
   const known = [...Object.keys(rule.required), ...Object.keys(rule.optional)];
   const hint = problems.full ? "" : didYouMean(name, known);
   const may = known.length === 0 ? "It takes no attributes." : `It may have: ${known.join(", ")}.`;
-  problems.add(
-    "error",
-    "unknown-attribute",
-    place,
-    `<${place.name}> has no attribute "${name}".${hint === "" ? ` ${may}` : hint}`,
-  );
+  problems.add("error", "unknown-attribute", place, `<${place.name}> has no attribute "${name}".${hint || ` ${may}`}`);
 }
 
-function checkValue(
-  found: Found,
-  name: string,
-  value: string,
-  kind: ValueKind,
-  survey: Survey,
-  problems: Problems,
-): void {
-  const { place } = found;
-  if (!kind.accepts(value)) {
-    problems.add("error", "invalid-value", place, problems.full ? "" : invalidValueText(name, value, kind));
-    return;
-  }
-
-  if (kind.refersTo !== undefined) {
-    survey.references.push({ place, attribute: name, value, targets: kind.refersTo });
-  }
-
-  if (kind !== ID) return;
-  const first = survey.byId.get(value);
-  if (first === undefined) survey.byId.set(value, found);
+function defineId(found: Found, id: string, survey: Survey, problems: Problems): void {
+  const first = survey.byId.get(id);
+  if (first === undefined) survey.byId.set(id, found);
   else {
-    const other = `<${first.place.name}>`;
-    problems.add(
-      "error",
-      "duplicate-id",
-      place,
-      `The id "${value}" is used already, by ${other}. Ids are unique in a configuration: give one of the two another id.`,
-    );
+    const text = `The id "${id}" is used already, by <${first.place.name}>. Ids are unique in a configuration: give one of the two another id.`;
+    problems.add("error", "duplicate-id", found.place, text);
   }
 }
 
@@ -265,17 +232,12 @@ function unknownChild(child: Element, parent: Element, rule: ElementRule, above:
   const known = Object.keys(rule.children);
   const hint = problems.full ? "" : didYouMean(child.name, known);
   const may = known.length === 0 ? "It takes no child elements." : `It may hold: ${known.join(", ")}.`;
-  const text = why ?? `<${parent.name}> cannot hold <${child.name.slice(0, 80)}>.${hint === "" ? ` ${may}` : hint}`;
+  const text = why ?? `<${parent.name}> cannot hold <${child.name.slice(0, 80)}>.${hint || ` ${may}`}`;
   problems.add("error", why === undefined ? "unknown-element" : "misplaced-element", place, text);
 }
 
-function checkChildren(
-  element: Element,
-  rule: ElementRule,
-  counts: Readonly<Record<string, number>>,
-  place: Place,
-  problems: Problems,
-): void {
+function checkChildren(found: Found, rule: ElementRule, counts: Record<string, number>, problems: Problems): void {
+  const { element, place } = found;
   const wanted = rule.oneChildOf;
   const isMisplaced = (child: Element) => MISPLACED[`${element.name} ${child.name}`] !== undefined;
   if (wanted?.every((name) => counts[name] === undefined) && !element.children.some(isMisplaced)) {
