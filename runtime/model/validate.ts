@@ -26,12 +26,8 @@ export function validateCib(cib: Element): Problem[] {
   const problems = new Problems();
   const place: Place = { parent: undefined, name: cib.name.slice(0, 80), id: undefined };
   if (cib.name !== "cib") {
-    problems.add(
-      "error",
-      "not-a-cib",
-      place,
-      `The document is a <${cib.name.slice(0, 80)}>, but a <cib> is expected. Give a whole CIB, as "systole cib query" prints it.`,
-    );
+    const text = `The document is a <${cib.name.slice(0, 80)}>, but a <cib> is expected. Give a whole CIB, as "systole cib query" prints it.`;
+    problems.add("error", "not-a-cib", place, text);
     return problems.list();
   }
 
@@ -52,24 +48,16 @@ export function validateCib(cib: Element): Problem[] {
   for (const child of cib.children) {
     if (child.name === "configuration" || child.name === "status") continue;
     const text = `<cib> cannot hold <${child.name.slice(0, 80)}>.${didYouMean(child.name, ["configuration", "status"])}`;
-    problems.add(
-      "error",
-      "unknown-element",
-      { parent: place, name: child.name.slice(0, 80), id: child.attributes["id"] },
-      text,
-    );
+    const childPlace = { parent: place, name: child.name.slice(0, 80), id: child.attributes["id"] };
+    problems.add("error", "unknown-element", childPlace, text);
   }
 
   const [configuration] = configurations;
   if (configuration === undefined) {
     problems.add("error", "empty", place, "There is no <configuration> in it. Give a whole CIB.");
   } else if (configurations.length > 1) {
-    problems.add(
-      "error",
-      "repeated-element",
-      place,
-      `<configuration> occurs ${configurations.length} times, but is allowed only once.`,
-    );
+    const text = `<configuration> occurs ${configurations.length} times, but is allowed only once.`;
+    problems.add("error", "repeated-element", place, text);
   } else check(configuration, place, problems);
 
   return problems.list();
@@ -128,12 +116,8 @@ function check(configuration: Element, above: Place, problems: Problems): Survey
   for (const name of EXPECTED_SECTIONS) {
     if (foundNamed(survey, name).length > 0) continue;
     const place = { parent: above, name: "configuration", id: undefined };
-    problems.add(
-      "warning",
-      "missing-section",
-      place,
-      `There is no <${name}>. It counts as empty here; Pacemaker's tools require <${name}/>.`,
-    );
+    const text = `There is no <${name}>. It counts as empty here; Pacemaker's tools require <${name}/>.`;
+    problems.add("warning", "missing-section", place, text);
   }
   checkReferences(survey, problems);
   checkRules(survey, problems);

@@ -38,12 +38,8 @@ export function checkFenceSettings(survey: Survey, problems: Problems): void {
 function checkDuration({ element, place }: Found, name: string, problems: Problems): void {
   const value = element.attributes["value"] ?? "";
   if (DURATION.accepts(value)) return;
-  problems.add(
-    "error",
-    "invalid-value",
-    place,
-    `${shownValue(name, value)} is not a duration. Write for example 5s, or 0.`,
-  );
+  const text = `${shownValue(name, value)} is not a duration. Write for example 5s, or 0.`;
+  problems.add("error", "invalid-value", place, text);
 }
 
 function checkHostMap(found: Found, nodes: readonly string[], problems: Problems): void {

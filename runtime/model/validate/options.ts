@@ -180,12 +180,8 @@ export function checkOptions(survey: Survey, problems: Problems): void {
       const place = { parent: set.place, name: "nvpair", id };
       // A long node record has several parts.
       if (seen.has(name) && safetyKindOf("node", name) === undefined) {
-        problems.add(
-          "warning",
-          "duplicate-option",
-          place,
-          `"${name}" is set twice in this set, so only one of the two counts. Delete one.`,
-        );
+        const text = `"${name}" is set twice in this set, so only one of the two counts. Delete one.`;
+        problems.add("warning", "duplicate-option", place, text);
       }
       seen.add(name);
 
@@ -197,12 +193,8 @@ export function checkOptions(survey: Survey, problems: Problems): void {
       } else if (problems.wantsWarnings && !name.startsWith("systole-")) {
         const near = nearest(name, names);
         if (near !== undefined) {
-          problems.add(
-            "warning",
-            "unknown-option",
-            place,
-            `The option "${name}" is unknown, so it has no effect. Did you mean "${near}"?`,
-          );
+          const text = `The option "${name}" is unknown, so it has no effect. Did you mean "${near}"?`;
+          problems.add("warning", "unknown-option", place, text);
         }
       }
     }

@@ -78,19 +78,11 @@ function checkFencingLevels(survey: Survey, problems: Problems): void {
       if (device === "") continue;
       const target = survey.byId.get(device);
       if (target === undefined) {
-        problems.add(
-          "error",
-          "dangling-reference",
-          level.place,
-          `The fence device "${device}" does not exist.${didYouMean(device, devices())} A level with a missing device can never succeed.`,
-        );
+        const text = `The fence device "${device}" does not exist.${didYouMean(device, devices())} A level with a missing device can never succeed.`;
+        problems.add("error", "dangling-reference", level.place, text);
       } else if (target.place.name !== "primitive" || classOf(target, survey) !== "stonith") {
-        problems.add(
-          "error",
-          "not-a-fence-device",
-          level.place,
-          `"${device}" is not a fence device: only a <primitive> of class stonith is one.`,
-        );
+        const text = `"${device}" is not a fence device: only a <primitive> of class stonith is one.`;
+        problems.add("error", "not-a-fence-device", level.place, text);
       }
     }
 
@@ -98,12 +90,9 @@ function checkFencingLevels(survey: Survey, problems: Problems): void {
       .map((name) => attributes[name] ?? "")
       .join("\n");
     if (seen.has(key)) {
-      problems.add(
-        "warning",
-        "duplicate-level",
-        level.place,
-        "Another level has the same target and index, so the two are one level: all of their devices must fence the node. If one of them is enough, give this level another index.",
-      );
+      const text =
+        "Another level has the same target and index, so the two are one level: all of their devices must fence the node. If one of them is enough, give this level another index.";
+      problems.add("warning", "duplicate-level", level.place, text);
     }
     seen.add(key);
   }
@@ -120,12 +109,8 @@ function checkNodeNames(survey: Survey, problems: Problems): void {
     for (const found of foundNamed(survey, element)) {
       const node = found.element.attributes[attribute];
       if (node === undefined || names.has(node.toLowerCase())) continue;
-      problems.add(
-        "warning",
-        "unknown-node",
-        found.place,
-        `There is no node "${node}" (yet), so this has no effect.${didYouMean(node, [...names])}`,
-      );
+      const text = `There is no node "${node}" (yet), so this has no effect.${didYouMean(node, [...names])}`;
+      problems.add("warning", "unknown-node", found.place, text);
     }
   }
 }
@@ -146,11 +131,7 @@ function checkTags(survey: Survey, problems: Problems): void {
   for (const found of foundNamed(survey, "obj_ref")) {
     const id = found.element.attributes["id"];
     if (id === undefined || survey.byId.has(id) || nodes.has(id)) continue;
-    problems.add(
-      "warning",
-      "unknown-tagged",
-      found.place,
-      `The tag names "${id}", which does not exist.${didYouMean(id, idsNamed(survey, RESOURCE_ELEMENTS))}`,
-    );
+    const text = `The tag names "${id}", which does not exist.${didYouMean(id, idsNamed(survey, RESOURCE_ELEMENTS))}`;
+    problems.add("warning", "unknown-tagged", found.place, text);
   }
 }

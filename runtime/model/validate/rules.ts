@@ -66,12 +66,8 @@ function checkPrimitive(found: Found, problems: Problems): void {
   const { class: agentClass, provider, template } = found.element.attributes;
   if (template !== undefined) {
     if (agentClass !== undefined) {
-      problems.add(
-        "error",
-        "template-and-class",
-        found.place,
-        `It has both template="${template}" and a class of its own. Keep one of them.`,
-      );
+      const text = `It has both template="${template}" and a class of its own. Keep one of them.`;
+      problems.add("error", "template-and-class", found.place, text);
     }
     return;
   }
@@ -81,31 +77,19 @@ function checkPrimitive(found: Found, problems: Problems): void {
   if (problem !== undefined) problems.add("warning", "service-name", found.place, problem);
 
   if (agentClass === "ocf" && provider === undefined) {
-    problems.add(
-      "error",
-      "missing-attribute",
-      found.place,
-      'The class "ocf" needs a provider, such as provider="systole".',
-    );
+    const text = 'The class "ocf" needs a provider, such as provider="systole".';
+    problems.add("error", "missing-attribute", found.place, text);
   }
   if (agentClass !== undefined && agentClass !== "ocf" && provider !== undefined) {
-    problems.add(
-      "error",
-      "invalid-value",
-      found.place,
-      `Only the class "ocf" has providers. Remove provider="${provider}".`,
-    );
+    const text = `Only the class "ocf" has providers. Remove provider="${provider}".`;
+    problems.add("error", "invalid-value", found.place, text);
   }
 }
 
 function checkClone(found: Found, problems: Problems): void {
   if (has(found, "primitive") && has(found, "group")) {
-    problems.add(
-      "error",
-      "repeated-element",
-      found.place,
-      "A clone holds one primitive or one group, but this one has both. Use two clones.",
-    );
+    const text = "A clone holds one primitive or one group, but this one has both. Use two clones.";
+    problems.add("error", "repeated-element", found.place, text);
   }
 }
 
@@ -124,12 +108,8 @@ function checkLocation(found: Found, problems: Problems): void {
     if (node !== undefined)
       problems.add("error", "incomplete", found.place, "Give either node with score, or <rule>, not both.");
   } else if (node === undefined || score === undefined) {
-    problems.add(
-      "error",
-      "incomplete",
-      found.place,
-      "This location constraint names no node: give node and score, or a <rule>.",
-    );
+    const text = "This location constraint names no node: give node and score, or a <rule>.";
+    problems.add("error", "incomplete", found.place, text);
   }
 }
 
@@ -143,12 +123,8 @@ function checkPair(found: Found, one: string, other: string, problems: Problems)
   if (sets && (first !== undefined || second !== undefined)) {
     problems.add("error", "incomplete", found.place, `Give either ${names}, or <resource_set>, not both.`);
   } else if (!sets && !both) {
-    problems.add(
-      "error",
-      "incomplete",
-      found.place,
-      `This constraint names no resources: give ${names}, or <resource_set>.`,
-    );
+    const text = `This constraint names no resources: give ${names}, or <resource_set>.`;
+    problems.add("error", "incomplete", found.place, text);
   } else if (both && found.place.name === "rsc_colocation" && first === second) {
     problems.add("warning", "self-reference", found.place, `It relates "${first}" to itself, which has no effect.`);
   }
@@ -167,12 +143,8 @@ function checkOrderCycles(survey: Survey, problems: Problems): void {
 
 function checkSet(found: Found, problems: Problems): void {
   if (found.element.attributes["id-ref"] === undefined && !has(found, "resource_ref")) {
-    problems.add(
-      "error",
-      "empty",
-      found.place,
-      "This set names no resource: it needs a <resource_ref>. Add one, or delete it.",
-    );
+    const text = "This set names no resource: it needs a <resource_ref>. Add one, or delete it.";
+    problems.add("error", "empty", found.place, text);
   }
   if (found.element.attributes["score"] !== undefined && found.element.attributes["kind"] !== undefined) {
     problems.add("error", "incomplete", found.place, "Give score or kind, not both.");
@@ -225,12 +197,8 @@ function checkNodes(survey: Survey, problems: Problems): void {
     if (ids.has(id)) {
       problems.add("error", "duplicate-id", found.place, `Two nodes have the id "${id}". Give each its own.`);
     } else if (twin !== undefined) {
-      problems.add(
-        "error",
-        "duplicate-node",
-        found.place,
-        `The nodes "${twin}" and "${id}" have the same name "${uname}". Give each its own.`,
-      );
+      const text = `The nodes "${twin}" and "${id}" have the same name "${uname}". Give each its own.`;
+      problems.add("error", "duplicate-node", found.place, text);
     }
     ids.add(id);
     names.set(uname.toLowerCase(), id);
@@ -246,10 +214,7 @@ function checkFencing(survey: Survey, problems: Problems): void {
     if ((name === "stonith-enabled" || name === "fencing-enabled") && !isTrue(value)) return;
     if (name === UNFENCED && parseBoolean(value) !== false) return;
   }
-  problems.add(
-    "warning",
-    "no-fence-device",
-    { parent: undefined, name: "cib", id: undefined },
-    "Fencing is enabled, but there is no fence device, so no resource will be started. Add a primitive of class stonith, or set stonith-enabled to false and accept that a lost node may still be writing. Stateless services need neither on a cluster in the unfenced mode (systole cluster unfenced on).",
-  );
+  const text =
+    "Fencing is enabled, but there is no fence device, so no resource will be started. Add a primitive of class stonith, or set stonith-enabled to false and accept that a lost node may still be writing. Stateless services need neither on a cluster in the unfenced mode (systole cluster unfenced on).";
+  problems.add("warning", "no-fence-device", { parent: undefined, name: "cib", id: undefined }, text);
 }

@@ -99,12 +99,8 @@ function withinLimits(element: Element, place: Place, depth: number, survey: Sur
     const length = element.attributes[name]?.length ?? 0;
     const limit = name === "id" || name === "name" ? CIB_LIMITS.idCharacters : CIB_LIMITS.attributeCharacters;
     if (length > limit) {
-      problems.add(
-        "error",
-        "too-long",
-        place,
-        `"${name.slice(0, 80)}" has ${length} characters, more than the limit of ${limit}. Shorten it.`,
-      );
+      const text = `"${name.slice(0, 80)}" has ${length} characters, more than the limit of ${limit}. Shorten it.`;
+      problems.add("error", "too-long", place, text);
       return false;
     }
   }
@@ -119,12 +115,8 @@ function withinLimits(element: Element, place: Place, depth: number, survey: Sur
 function checkOperationNames({ element, place }: Found, problems: Problems): void {
   const check = (name: string, size: number, limit: number, unit: string): void => {
     if (size <= limit) return;
-    problems.add(
-      "error",
-      "too-long",
-      place,
-      `"${name}" has ${size} ${unit}, more than the limit of ${limit}. Shorten it.`,
-    );
+    const text = `"${name}" has ${size} ${unit}, more than the limit of ${limit}. Shorten it.`;
+    problems.add("error", "too-long", place, text);
   };
 
   const { attributes } = element;
@@ -148,12 +140,8 @@ function checkAttributes(found: Found, rule: ElementRule, survey: Survey, proble
   const { element, place } = found;
   for (const name in rule.required) {
     if (element.attributes[name] === undefined) {
-      problems.add(
-        "error",
-        "missing-attribute",
-        place,
-        `The attribute "${name}" is missing. Expected: ${rule.required[name]?.wanted}.`,
-      );
+      const text = `The attribute "${name}" is missing. Expected: ${rule.required[name]?.wanted}.`;
+      problems.add("error", "missing-attribute", place, text);
     }
   }
 
@@ -242,12 +230,8 @@ function checkChildren(found: Found, rule: ElementRule, counts: Record<string, n
   const isMisplaced = (child: Element) => MISPLACED[`${element.name} ${child.name}`] !== undefined;
   if (wanted?.every((name) => counts[name] === undefined) && !element.children.some(isMisplaced)) {
     const names = wanted.map((name) => `<${name}>`).join(" or ");
-    problems.add(
-      "error",
-      "empty",
-      place,
-      `This <${element.name}> is empty: it needs a ${names}. Add one, or delete it.`,
-    );
+    const text = `This <${element.name}> is empty: it needs a ${names}. Add one, or delete it.`;
+    problems.add("error", "empty", place, text);
   }
   for (const name of rule.once ?? []) {
     const count = counts[name] ?? 0;
