@@ -12,7 +12,7 @@ import {
   programOptions,
   startsLikeNode,
 } from "../commands/options.ts";
-import { systemError, toSystemError, unsupported } from "../errors.ts";
+import { systemError, toSystemError, unavailable } from "../errors.ts";
 import { checkOptions, keepsEarlierBehaviour } from "../options.ts";
 
 type Output = string | Buffer;
@@ -158,14 +158,10 @@ export const exec = promisifiable((command, ...rest) => {
   return execFile(command, { ...options, shell: options.shell || true }, callback);
 });
 
-const refused = (name: string, instead: string) => (): never => {
-  throw unsupported(`${name} of node:child_process`, instead);
-};
-
-export const spawnSync = refused("spawnSync", "Use spawn, or await $`...`.");
-export const execSync = refused("execSync", "Use exec, or await $`...`.");
-export const execFileSync = refused("execFileSync", "Use execFile, or await $`...`.");
-export const fork = refused("fork", "Use spawn or ctx.daemon.");
+export const spawnSync = unavailable("spawnSync of node:child_process", "Use spawn, or await $`...`.");
+export const execSync = unavailable("execSync of node:child_process", "Use exec, or await $`...`.");
+export const execFileSync = unavailable("execFileSync of node:child_process", "Use execFile, or await $`...`.");
+export const fork = unavailable("fork of node:child_process", "Use spawn or ctx.daemon.");
 export { Child as ChildProcess };
 
 export default { spawn, exec, execFile, spawnSync, execSync, execFileSync, fork, ChildProcess: Child };

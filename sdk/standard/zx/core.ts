@@ -2,8 +2,8 @@
 
 import { resolve } from "node:path";
 import { currentCall } from "../call.ts";
+import { unavailable } from "../errors.ts";
 import { bindDollar } from "./dollar.ts";
-import { refused } from "./refused.ts";
 import { currentSettings } from "./settings.ts";
 
 export { bus, chalk, Fail, log, os, ProcessOutput, ProcessPromise, path, quote, quotePowerShell } from "zx/core";
@@ -27,13 +27,13 @@ export function cd(directory: { toString(): string }): void {
 /** No effect: scripts run in bash already. */
 export function useBash(): void {}
 
-const lookUp = refused("which", "Run the program: a missing one rejects with the code not-installed.");
-const listProcesses = refused("ps", "Use ctx.processes.");
+const lookUp = unavailable("which of zx", "Run the program: a missing one rejects with the code not-installed.");
+const listProcesses = unavailable("ps of zx", "Use ctx.processes.");
 
 export const which = Object.assign(lookUp, { sync: lookUp });
 export const ps = { lookup: listProcesses, tree: listProcesses, kill: listProcesses };
-export const kill = refused("kill", "Use the method kill of a command, ctx.daemon or ctx.processes.");
-export const usePowerShell = refused("usePowerShell", "Scripts run in bash.");
-export const usePwsh = refused("usePwsh", "Scripts run in bash.");
-export const syncProcessCwd = refused("syncProcessCwd", "Use absolute paths.");
-export const resolveDefaults = refused("resolveDefaults", "Assign settings to $.");
+export const kill = unavailable("kill of zx", "Use the method kill of a command, ctx.daemon or ctx.processes.");
+export const usePowerShell = unavailable("usePowerShell of zx", "Scripts run in bash.");
+export const usePwsh = unavailable("usePwsh of zx", "Scripts run in bash.");
+export const syncProcessCwd = unavailable("syncProcessCwd of zx", "Use absolute paths.");
+export const resolveDefaults = unavailable("resolveDefaults of zx", "Assign settings to $.");

@@ -5,7 +5,7 @@ import { ProcessOutput } from "zx/core";
 import type { Command, CommandDuration } from "../../dollar.ts";
 import { AgentError, isAgentError } from "../../mod.ts";
 import { currentCall } from "../call.ts";
-import { refused } from "./refused.ts";
+import { unavailable } from "../errors.ts";
 
 export * from "./core.ts";
 export { dotenv, fs, glob, glob as globby, minimist, parseArgv, VERSION, version, versions, YAML } from "./extras.ts";
@@ -67,9 +67,9 @@ export function fetch(...args: Parameters<typeof globalThis.fetch>): Promise<Res
 export const nothrow = (command: Command): Command => command.nothrow();
 export const quiet = (command: Command): Command => command.quiet();
 export const argv = { _: [] };
-export const updateArgv = refused("updateArgv", "Settings reach a plugin as parameters.");
-export const question = refused("question", "Settings reach a plugin as parameters.");
-export const stdin = refused("stdin", "Settings reach a plugin as parameters.");
-export const tempdir = refused("tempdir", "Use mkdtemp of node:fs/promises.");
-export const tempfile = refused("tempfile", "Use writeFile of node:fs/promises.");
+export const updateArgv = unavailable("updateArgv of zx", "Settings reach a plugin as parameters.");
+export const question = unavailable("question of zx", "Settings reach a plugin as parameters.");
+export const stdin = unavailable("stdin of zx", "Settings reach a plugin as parameters.");
+export const tempdir = unavailable("tempdir of zx", "Use mkdtemp of node:fs/promises.");
+export const tempfile = unavailable("tempfile of zx", "Use writeFile of node:fs/promises.");
 export { tempdir as tmpdir, tempfile as tmpfile };
