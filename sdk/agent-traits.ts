@@ -3,6 +3,7 @@
 
 import type { TObject } from "typebox";
 import type { FenceTraits } from "./fence-device.ts";
+import { isRecord } from "./json.ts";
 import { renamesOf } from "./parameters.ts";
 import type { Exclusive, ResourceTraits } from "./resource-agent.ts";
 
@@ -33,10 +34,6 @@ const MAX_TEXT_LENGTH = 1_000;
 
 export function actionPath(name: string): string {
   return `actions.${name}.run`;
-}
-
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function readText(text: unknown, where: string): string {

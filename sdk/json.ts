@@ -2,12 +2,12 @@
 
 import type { Static, TSchema } from "typebox";
 
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function conforms(schema: unknown, value: unknown): boolean {
-  if (!isObject(schema)) return false;
+  if (!isRecord(schema)) return false;
   const { type, anyOf, enum: values, items, properties, required } = schema;
   if (Array.isArray(anyOf)) return anyOf.some((one) => conforms(one, value));
   if (Array.isArray(values)) return values.includes(value);
@@ -15,7 +15,7 @@ function conforms(schema: unknown, value: unknown): boolean {
   if (type === "integer") return Number.isInteger(value);
   if (type === "array") return Array.isArray(value) && value.every((one) => conforms(items, one));
   if (type !== "object") return typeof value === type;
-  if (!isObject(value) || !isObject(properties)) return false;
+  if (!isRecord(value) || !isRecord(properties)) return false;
   return Object.entries(properties).every(([name, member]) =>
     value[name] === undefined ? !(Array.isArray(required) && required.includes(name)) : conforms(member, value[name]),
   );

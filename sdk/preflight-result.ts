@@ -25,7 +25,7 @@ export type PreflightResult = "ready" | NotReady | { readonly unknown: string };
 
 const CAUSES: readonly PreflightCause[] = ["file", "address", "interface", "local"];
 
-function isSentence(text: unknown): text is string {
+export function isSentence(text: unknown): text is string {
   return typeof text === "string" && text.trim() !== "";
 }
 

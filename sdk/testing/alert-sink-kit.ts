@@ -105,10 +105,6 @@ export function exampleAlerts(recipient?: string): ExampleAlerts {
   };
 }
 
-function eachOf(alerts: ExampleAlerts): Alert[] {
-  return Object.values<Alert>({ ...alerts });
-}
-
 /** Fails every HTTP request with a server error, and refuses all else. */
 const serverError: FaultInjector = (_at, request) =>
   channelOf(request) === "http" ? { reply: { code: 500, text: "Internal Server Error" } } : "refuse";
@@ -123,6 +119,7 @@ export async function conformAlertSink(
   const { deliver } = spec;
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
   const alerts = exampleAlerts(setup.recipient);
+  const everyKind = Object.values<Alert>({ ...alerts });
 
   const enter = () => new Harness(spec, setup.world(), params, undefined, { recipient: setup.recipient });
   const expectDelivery = async (rule: string, harness: Harness, alert: Alert, when = ""): Promise<void> => {
@@ -136,7 +133,7 @@ export async function conformAlertSink(
     if ("error" in outcome || outcome.answer !== undefined) return;
     const trace = call.requests.at(-1)?.trace;
     const seen = `\`deliver\` reported success for a ${alert.kind} alert ${when}`;
-    throw new Violation(rule, seen, { work: deliver, ...(trace === undefined ? {} : { trace }) });
+    throw new Violation(rule, seen, trace, deliver);
   };
 
   return await runChecks(`alert sink ${spec.name}`, SINK_RULES, [
@@ -144,7 +141,9 @@ export async function conformAlertSink(
     ...loaded.checks,
     [
       "takes-every-kind",
-      async () => forEachInOrder(eachOf(alerts), (alert) => expectDelivery("takes-every-kind", enter(), alert)),
+      async () => {
+        for (const alert of everyKind) await expectDelivery("takes-every-kind", enter(), alert);
+      },
     ],
     [
       "takes-it-again",
@@ -156,23 +155,20 @@ export async function conformAlertSink(
     ],
     [
       "undelivered-is-no-success",
-      async () =>
-        await forEachInOrder(eachOf(alerts), async (alert) => {
+      async () => {
+        for (const alert of everyKind) {
           const nowhere = { world: createFakeWorld({ dead: true }) };
           await expectFailure("undelivered-is-no-success", "although the recipient was unreachable", alert, nowhere);
           await expectFailure("undelivered-is-no-success", "that was refused", alert, { fault: () => "refuse" });
           await expectFailure("undelivered-is-no-success", "that got status 500", alert, { fault: serverError });
-        }),
+        }
+      },
     ],
     [
       "nothing-after-the-signal",
       async () => await expectFailure("nothing-after-the-signal", "after its deadline", alerts.node, { aborted: true }),
     ],
   ]);
-}
-
-async function forEachInOrder(alerts: readonly Alert[], deliverOne: (alert: Alert) => Promise<void>): Promise<void> {
-  for (const alert of alerts) await deliverOne(alert);
 }
 
 /** Registers one test per conformance rule of an alert sink. */

@@ -1,8 +1,7 @@
 // DNS of the fake world.
 
-import { AgentError } from "../errors.ts";
 import type { Dns, RecordType } from "../grants/names.ts";
-import type { FakeGuard } from "./fake-pipe.ts";
+import { type FakeGuard, systemFailure } from "./fake-pipe.ts";
 
 /**
  * The records of a name by type, as `node:dns` returns them. `A` and `AAAA` are lists of addresses. An address has its
@@ -21,10 +20,6 @@ function recordsOf(names: ScriptedNames, name: string): ScriptedRecords | undefi
   return Object.entries(known).find(([one]) => one === name.toLowerCase().replace(/\.$/, ""))?.[1];
 }
 
-function unresolved(name: string, systemCode: string): AgentError {
-  return new AgentError("generic", `The name ${name} cannot be resolved (${systemCode}).`, { systemCode });
-}
-
 /** The addresses that a test has given to a name. */
 export function scriptedAddresses(names: ScriptedNames, name: string): readonly string[] {
   const { A = [], AAAA = [] } = names[name] ?? {};
@@ -37,13 +32,14 @@ export function fakeDns(names: ScriptedNames, guard: FakeGuard): Dns {
       await guard();
       const { A = [], AAAA = [] } = recordsOf(names, name) ?? {};
       const addresses = [...(family === 6 ? [] : A), ...(family === 4 ? [] : AAAA)];
-      if (addresses.length === 0) throw unresolved(name, "ENOTFOUND");
+      if (addresses.length === 0) throw systemFailure(`The name ${name} cannot be resolved`, "ENOTFOUND");
       return addresses;
     },
     async resolve(name, type) {
       await guard();
       const records = recordsOf(names, name);
-      if (records?.[type] === undefined) throw unresolved(name, records === undefined ? "ENOTFOUND" : "ENODATA");
+      if (records?.[type] === undefined)
+        throw systemFailure(`The name ${name} cannot be resolved`, records === undefined ? "ENOTFOUND" : "ENODATA");
       if (type !== "A" && type !== "AAAA") return structuredClone(records[type]);
       return records[type]?.map((address) => ({ address, ttl: TTL_SECONDS }));
     },

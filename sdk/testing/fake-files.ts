@@ -1,7 +1,6 @@
 // File system of the fake world, backed by its map of texts. A directory exists if it was created or contains a file.
 
 import { posix } from "node:path";
-import { AgentError } from "../errors.ts";
 import type {
   DirectoryEntry,
   FileDetails,
@@ -12,7 +11,7 @@ import type {
   WriteOptions,
 } from "../files.ts";
 import { checkMode, DIRECTORY_MODE, FILE_MODE } from "../grants/modes.ts";
-import type { FakeGuard } from "./fake-pipe.ts";
+import { type FakeGuard, systemFailure } from "./fake-pipe.ts";
 
 interface Details {
   readonly mode: number;
@@ -31,10 +30,6 @@ const BLOCK_BYTES = 512;
 function accountId(account: string | number | undefined, before: number): number {
   if (typeof account !== "string") return account ?? before;
   return account === "root" ? 0 : NAMED_ACCOUNT_ID;
-}
-
-function failure(systemCode: string, action: string, path: string): AgentError {
-  return new AgentError("generic", `Cannot ${action} ${path} (${systemCode}).`, { systemCode });
 }
 
 function trimmed(path: string): string {
@@ -81,19 +76,21 @@ export class FakeFileSystem {
         const mode = checkMode(options?.mode ?? DIRECTORY_MODE, path);
         const type = this.#stat(path)?.type;
         if (type === undefined) this.#directories.set(path, mode);
-        else if (type === "file" || options?.recursive !== true) throw failure("EEXIST", "make the directory", path);
+        else if (type === "file" || options?.recursive !== true)
+          throw systemFailure(`Cannot make the directory ${path}`, "EEXIST");
       }),
       removeDirectory: guarded((path) => this.#removeDirectory(path)),
       removeExisting: guarded((path, type: "file" | "directory") => {
         const found = this.#stat(path)?.type;
-        if (found === undefined) throw failure("ENOENT", "remove", path);
-        if (found !== type) throw failure(found === "file" ? "ENOTDIR" : "EISDIR", "remove", path);
+        if (found === undefined) throw systemFailure(`Cannot remove ${path}`, "ENOENT");
+        if (found !== type) throw systemFailure(`Cannot remove ${path}`, found === "file" ? "ENOTDIR" : "EISDIR");
         if (type === "file") this.#remove(path);
         else this.#removeDirectory(path);
       }),
       rename: guarded((from, to: string) => {
         const file = this.#file(from);
-        if (file === undefined) throw failure(this.#stat(from) === undefined ? "ENOENT" : "EISDIR", "rename", from);
+        if (file === undefined)
+          throw systemFailure(`Cannot rename ${from}`, this.#stat(from) === undefined ? "ENOENT" : "EISDIR");
         const owner = this.#owners.get(from) ?? ROOT;
         this.#remove(from);
         this.#store(to, file);
@@ -104,11 +101,11 @@ export class FakeFileSystem {
         const file = this.#file(path);
         if (file !== undefined) this.#store(path, { ...file, mode });
         else if (this.#stat(path) !== undefined) this.#directories.set(path, mode);
-        else throw failure("ENOENT", "change the mode of", path);
+        else throw systemFailure(`Cannot change the mode of ${path}`, "ENOENT");
       }),
       chown: guarded((path, { user, group }: FileOwner) => {
         const before = this.#stat(path);
-        if (before === undefined) throw failure("ENOENT", "change the owner of", path);
+        if (before === undefined) throw systemFailure(`Cannot change the owner of ${path}`, "ENOENT");
         this.#owners.set(path, { uid: accountId(user, before.uid), gid: accountId(group, before.gid) });
       }),
     };
@@ -130,7 +127,7 @@ export class FakeFileSystem {
   #write(path: string, bytes: Buffer, { mode = FILE_MODE, append, exclusive, preserve }: WriteOptions = {}): void {
     checkMode(mode, path);
     const before = this.#file(path);
-    if (exclusive === true && before !== undefined) throw failure("EEXIST", "write", path);
+    if (exclusive === true && before !== undefined) throw systemFailure(`Cannot write ${path}`, "EEXIST");
     const kept = append === true || preserve === true ? before : undefined;
     const whole = append === true && kept !== undefined ? Buffer.concat([kept.bytes, bytes]) : bytes;
     if (kept === undefined) this.#owners.delete(path);
@@ -146,13 +143,13 @@ export class FakeFileSystem {
   }
 
   #removeDirectory(path: string): void {
-    if ((this.#list(path)?.length ?? 0) > 0) throw failure("ENOTEMPTY", "remove", path);
+    if ((this.#list(path)?.length ?? 0) > 0) throw systemFailure(`Cannot remove ${path}`, "ENOTEMPTY");
     this.#directories.delete(path);
     this.#owners.delete(path);
   }
 
   #list(path: string): DirectoryEntry[] | undefined {
-    if (this.#texts.has(path)) throw failure("ENOTDIR", "list", path);
+    if (this.#texts.has(path)) throw systemFailure(`Cannot list ${path}`, "ENOTDIR");
     const prefix = path === "/" ? path : `${path}/`;
     const below = [...this.#texts.keys(), ...this.#directories.keys()].filter(
       (one) => one.startsWith(prefix) && one !== path,

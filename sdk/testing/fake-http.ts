@@ -1,9 +1,8 @@
 // HTTP of the fake world: `fetch` and `http.request` over the same scripted URLs and origins.
 
 import type { Fetch, FetchOptions, FetchResult } from "../context.ts";
-import { AgentError } from "../errors.ts";
 import type { HeaderPairs, Http, HttpRequestOptions } from "../streams.ts";
-import { type FakeGuard, FakePipe } from "./fake-pipe.ts";
+import { type FakeGuard, FakePipe, systemFailure } from "./fake-pipe.ts";
 
 /** The handler of a scripted URL. The default response is 200 and empty. Throw to simulate an unreachable server. */
 export type ScriptedFetch = (options: FetchOptions) => Partial<FetchResult>;
@@ -61,8 +60,7 @@ export function fakeHttp(world: ScriptedHttp, guard: FakeGuard): { readonly fetc
   const fetch: Fetch = async (url, options = {}) => {
     await guard();
     const scripted = scriptOf(world, url);
-    if (scripted === undefined)
-      throw new AgentError("generic", `${url} cannot be reached (ECONNREFUSED).`, { systemCode: "ECONNREFUSED" });
+    if (scripted === undefined) throw systemFailure(`${url} cannot be reached`, "ECONNREFUSED");
     return { status: 200, headers: {}, text: "", ...scripted(options) };
   };
 

@@ -6,6 +6,11 @@ import type { ByteReader, ByteWriter } from "../streams.ts";
 /** Throws when the call is aborted or the world is dead. */
 export type FakeGuard = () => Promise<void>;
 
+/** The error of a capability whose system call has failed. */
+export function systemFailure(text: string, systemCode: string): AgentError {
+  return new AgentError("generic", `${text} (${systemCode}).`, { systemCode });
+}
+
 /** Enough for a plugin to react to its input, through streams and the kit's checks. */
 const SETTLING_TURNS = 8;
 
@@ -29,7 +34,7 @@ export class FakePipe implements ByteReader, ByteWriter {
   };
 
   readonly write = async (bytes: Uint8Array): Promise<void> => {
-    if (this.#ended) throw new AgentError("generic", "The stream is closed (EPIPE).", { systemCode: "EPIPE" });
+    if (this.#ended) throw systemFailure("The stream is closed", "EPIPE");
     if (bytes.length === 0) return;
     const reader = this.#waiting.shift();
     if (reader === undefined) this.#chunks.push(new Uint8Array(bytes));

@@ -1,11 +1,10 @@
 // Sockets of the fake world: UDP, TCP and Unix sockets in memory. TLS is accepted, without encryption.
 
 import type { Udp } from "../context.ts";
-import { AgentError } from "../errors.ts";
 import type { Dns } from "../grants/names.ts";
 import type { Connection, Endpoint, Listener, TcpClient, TcpServer, TlsSession, UnixClient } from "../streams.ts";
 import { fakeDns, type ScriptedNames, scriptedAddresses } from "./fake-dns.ts";
-import { type FakeGuard, FakePipe, settle } from "./fake-pipe.ts";
+import { type FakeGuard, FakePipe, settle, systemFailure } from "./fake-pipe.ts";
 import { type ScriptedWebSocket, serveWebSocket } from "./fake-websocket.ts";
 
 /** Serves one connection, which is closed when it returns or throws. */
@@ -114,8 +113,7 @@ function listen(listeners: FakeListeners, { address, port: wanted }: Endpoint): 
   let port = wanted === 0 ? FAKE_PORT : wanted;
   while (wanted === 0 && listeners.has(`${address}:${port}`)) port += 1;
   const name = `${address}:${port}`;
-  if (listeners.has(name))
-    throw new AgentError("generic", `Cannot listen on ${name} (EADDRINUSE).`, { systemCode: "EADDRINUSE" });
+  if (listeners.has(name)) throw systemFailure(`Cannot listen on ${name}`, "EADDRINUSE");
 
   const backlog: Connection[] = [];
   const waiting: ((connection: Connection | undefined) => void)[] = [];
@@ -170,8 +168,7 @@ export function fakeSockets(
   const connect = async (name: string, systemCode: string, remote?: Endpoint): Promise<Connection> => {
     await guard();
     const stream = reach(name, remote);
-    if (stream === undefined)
-      throw new AgentError("generic", `${name} cannot be reached (${systemCode}).`, { systemCode });
+    if (stream === undefined) throw systemFailure(`${name} cannot be reached`, systemCode);
 
     return keep({
       ...stream,

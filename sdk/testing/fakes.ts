@@ -179,10 +179,7 @@ function fakeDaemon({ options, world, daemon, guard }: FakeDeps) {
 function fakeProcesses({ processes, guard }: FakeDeps) {
   const same = (a: ProcessIdentity, b: ProcessIdentity): boolean => a.pid === b.pid && a.startTicks === b.startTicks;
   return {
-    async bootId(): Promise<string> {
-      await guard();
-      return BOOT_ID;
-    },
+    bootId: () => guard().then(() => BOOT_ID),
     async find(query: ProcessQuery): Promise<readonly ProcessIdentity[]> {
       await guard();
       if ("identities" in query)
@@ -206,18 +203,12 @@ function fakeCluster({ options, world, guard }: FakeDeps): Cluster {
   return {
     async nodes() {
       await guard();
-      const names = new Set([
-        options.node ?? DEFAULT_NODE,
-        ...Object.keys(options.others ?? {}),
-        ...world.others.keys(),
-      ]);
-      const isOnline = (name: string): boolean => name === (options.node ?? DEFAULT_NODE) || world.others.has(name);
+      const self = options.node ?? DEFAULT_NODE;
+      const names = new Set([self, ...Object.keys(options.others ?? {}), ...world.others.keys()]);
+      const isOnline = (name: string): boolean => name === self || world.others.has(name);
       return [...names].sort().map((name) => ({ name, online: isOnline(name) }));
     },
-    async instances() {
-      await guard();
-      return [...world.instances];
-    },
+    instances: () => guard().then(() => [...world.instances]),
   };
 }
 
@@ -228,31 +219,16 @@ function fakeAttributes({ options, world, guard }: FakeDeps): Attributes {
       const isOwn = node === undefined || node === (options.node ?? DEFAULT_NODE);
       return (isOwn ? world.attributes : world.others.get(node))?.get(name);
     },
-    async set(name, value) {
-      await guard();
-      world.attributes.set(name, value);
-    },
-    async remove(name) {
-      await guard();
-      world.attributes.delete(name);
-    },
+    set: (name, value) => guard().then(() => void world.attributes.set(name, value)),
+    remove: (name) => guard().then(() => void world.attributes.delete(name)),
   };
 }
 
 function fakeState({ record, guard }: FakeDeps): State {
   return {
-    async get(key) {
-      await guard();
-      return record.get(key);
-    },
-    async set(key, value) {
-      await guard();
-      record.set(key, value);
-    },
-    async remove(key) {
-      await guard();
-      record.delete(key);
-    },
+    get: (key) => guard().then(() => record.get(key)),
+    set: (key, value) => guard().then(() => void record.set(key, value)),
+    remove: (key) => guard().then(() => void record.delete(key)),
   };
 }
 

@@ -3,8 +3,8 @@
 import type { FenceDeviceSpec } from "../fence-device.ts";
 import type { Plugin } from "../plugin.ts";
 import { checkDefinition } from "./conformance/definition.ts";
-import { DeviceHarness, type FenceDeviceSetup } from "./conformance/device/harness.ts";
-import { DEVICE_SCENARIOS, type Enter } from "./conformance/device/scenarios.ts";
+import { type DeviceFactory, DeviceHarness, type FenceDeviceSetup } from "./conformance/device/harness.ts";
+import { DEVICE_SCENARIOS } from "./conformance/device/scenarios.ts";
 import { loadAsNode } from "./conformance/load.ts";
 import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, runChecks } from "./conformance/report.ts";
@@ -20,7 +20,7 @@ export async function conformFenceDevice(
   const { spec } = loaded.plugin;
   const { power, setPower } = spec;
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
-  const enter: Enter = (state) => new DeviceHarness(spec, setup, params, state);
+  const enter: DeviceFactory = (state) => new DeviceHarness(spec, setup, params, state);
   return await runChecks(`fence device ${spec.name}`, DEVICE_RULES, [
     ["is-well-defined", async () => checkDefinition(loaded.plugin, "fence-device", { power, setPower })],
     ...loaded.checks,

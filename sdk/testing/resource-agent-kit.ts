@@ -15,12 +15,8 @@ import {
   VETO_SCENARIOS,
   WATCH_SCENARIOS,
 } from "./conformance/agent/requests.ts";
-import {
-  AGENT_SCENARIOS,
-  PROMOTION_SCENARIOS,
-  type Scenario,
-  type ScenarioContext,
-} from "./conformance/agent/scenarios.ts";
+import { AGENT_SCENARIOS, PROMOTION_SCENARIOS } from "./conformance/agent/scenarios.ts";
+import type { Scenario, ScenarioContext, Scenarios } from "./conformance/agent/setup.ts";
 import { checkDefinition, checkPromotion } from "./conformance/definition.ts";
 import type { Rule } from "./conformance/finding.ts";
 import { loadAsNode } from "./conformance/load.ts";
@@ -53,46 +49,30 @@ function notifications(): Notification[] {
   );
 }
 
-function scenariosOf({
-  promotion,
-  migration,
-  reload,
-  reloadable,
-  notify,
-  actions,
-  watch,
-  preflight,
-}: AnyResourceAgentSpec): Readonly<Record<string, Scenario>> {
-  return {
-    ...AGENT_SCENARIOS,
-    ...(promotion === undefined ? {} : PROMOTION_SCENARIOS),
-    ...((promotion?.veto ?? promotion?.vetoStop) === undefined ? {} : VETO_SCENARIOS),
-    ...(watch === undefined ? {} : WATCH_SCENARIOS),
-    ...(preflight === undefined ? {} : PREFLIGHT_SCENARIOS),
-    ...(actions === undefined ? {} : ACTION_SCENARIOS),
-    ...(reload === undefined && notify === undefined ? {} : RELOAD_SCENARIOS),
-    ...(reload === undefined && reloadable !== undefined ? RELOADABLE_SCENARIOS : {}),
-    ...(migration === undefined ? {} : MIGRATION_SCENARIOS),
-    ...PARAMETER_SCENARIOS,
-  };
+/** The scenarios of each optional feature, and whether the agent has it. */
+function featuresOf(spec: AnyResourceAgentSpec): (readonly [Scenarios, boolean])[] {
+  const { promotion, migration, reload, reloadable, notify, actions, watch, preflight } = spec;
+  return [
+    [PROMOTION_SCENARIOS, promotion !== undefined],
+    [VETO_SCENARIOS, (promotion?.veto ?? promotion?.vetoStop) !== undefined],
+    [WATCH_SCENARIOS, watch !== undefined],
+    [PREFLIGHT_SCENARIOS, preflight !== undefined],
+    [ACTION_SCENARIOS, actions !== undefined],
+    [RELOAD_SCENARIOS, reload !== undefined || notify !== undefined],
+    [RELOADABLE_SCENARIOS, reload === undefined && reloadable !== undefined],
+    [MIGRATION_SCENARIOS, migration !== undefined],
+  ];
+}
+
+function scenariosOf(spec: AnyResourceAgentSpec): [string, Scenario][] {
+  const optional = featuresOf(spec).flatMap(([scenarios, isPresent]) => (isPresent ? [scenarios] : []));
+  return [AGENT_SCENARIOS, ...optional, PARAMETER_SCENARIOS].flatMap((scenarios) => Object.entries(scenarios));
 }
 
 /** Omits the rules for features that the agent lacks. */
 function rulesOf(spec: AnyResourceAgentSpec): Readonly<Record<string, Rule>> {
-  const scenarios = scenariosOf(spec);
-  const optional = [
-    PROMOTION_SCENARIOS,
-    VETO_SCENARIOS,
-    WATCH_SCENARIOS,
-    PREFLIGHT_SCENARIOS,
-    ACTION_SCENARIOS,
-    RELOAD_SCENARIOS,
-    RELOADABLE_SCENARIOS,
-    MIGRATION_SCENARIOS,
-  ].flatMap((some) => Object.keys(some));
-  return Object.fromEntries(
-    Object.entries(AGENT_RULES).filter(([rule]) => !optional.includes(rule) || rule in scenarios),
-  );
+  const omitted = featuresOf(spec).flatMap(([scenarios, isPresent]) => (isPresent ? [] : Object.keys(scenarios)));
+  return Object.fromEntries(Object.entries(AGENT_RULES).filter(([rule]) => !omitted.includes(rule)));
 }
 
 /** Only advice: an agent that also works without notifications may leave the choice to its users. */
@@ -120,9 +100,7 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
     ["is-well-defined", async () => checkDefinition(loaded.plugin, "resource-agent", { monitor, start, stop })],
     ["promotion-is-whole", async () => checkPromotion(spec.promotion)],
     ...loaded.checks,
-    ...Object.entries(scenariosOf(spec)).map(
-      ([rule, runCheck]) => [rule, async () => await runCheck(context)] as const,
-    ),
+    ...scenariosOf(spec).map(([rule, runCheck]) => [rule, async () => await runCheck(context)] as const),
   ]);
   const advice = [...(report.advice ?? []), ...adviceFor(spec)];
   return advice.length === 0 ? report : { ...report, advice };

@@ -8,9 +8,18 @@ import { checkDefinition } from "./conformance/definition.ts";
 import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, runChecks } from "./conformance/report.ts";
 import { TRANSPORT_RULES } from "./conformance/rules.ts";
-import { COMMON_CHECKS, ORDER_CHECKS, VIEW_CHECKS as SEEN_VIEW_LAWS } from "./conformance/transport/checks.ts";
+import {
+  type Arrival,
+  COMMON_CHECKS,
+  ORDER_CHECKS,
+  type ReportedViews,
+  STREAM_CHECKS,
+  STREAM_RULES,
+  type TransportCheck,
+  type TransportHarness,
+} from "./conformance/transport/checks.ts";
 import { TransportObserver } from "./conformance/transport/observer.ts";
-import { FakeStreams, STREAM_CHECKS, STREAM_RULES, withGrants } from "./conformance/transport/streams.ts";
+import { FakeStreams, withGrants } from "./conformance/transport/streams.ts";
 import { createFakeCorosync, type FakeCorosync } from "./fake-corosync.ts";
 import { createFakeNetwork, type FakeNetwork, splitAddress } from "./fake-network.ts";
 import { createFakeWorld } from "./fakes.ts";
@@ -35,30 +44,6 @@ export interface TransportDaemons {
   settle(): Promise<void>;
 }
 
-interface Arrival {
-  readonly at: string;
-  readonly from: string;
-  readonly link: number;
-  readonly bytes: Uint8Array;
-}
-
-/** The views that the transport has reported to each node, in order. */
-type ReportedViews = Map<string, TransportView[]>;
-
-interface Harness {
-  readonly network: FakeNetwork;
-  readonly streams: FakeStreams;
-  readonly corosync: TransportDaemons["corosync"];
-  readonly settle: () => Promise<void>;
-  readonly nodes: readonly TransportPeer[];
-  readonly arrivals: Arrival[];
-  readonly reported: ReportedViews;
-  readonly maxBytes: number;
-  readonly watch: TransportObserver;
-  readonly connection: (index: number) => TransportConnection;
-  readonly open: (self: TransportPeer) => Promise<TransportConnection>;
-}
-
 /** Waits until all datagrams in flight have arrived. */
 async function settle(): Promise<void> {
   for (let turn = 0; turn < 5; turn += 1) await new Promise((resolve) => setImmediate(resolve));
@@ -68,7 +53,7 @@ function pattern(size: number): Uint8Array {
   return Uint8Array.from({ length: size }, (_, index) => (index * 7 + size) % 256);
 }
 
-const CHECKS: Readonly<Record<string, (harness: Harness) => Promise<void>>> = {
+const CHECKS: Readonly<Record<string, TransportCheck>> = {
   "same-links": async ({ connection, nodes }) => {
     assert.ok(connection(0).links >= 1);
     for (const index of nodes.keys()) assert.equal(connection(index).links, connection(0).links);
@@ -134,10 +119,7 @@ function lastViewOf(reported: ReportedViews, node: string): TransportView | unde
 }
 
 /** Waits until the last view of all these nodes is the same, and has exactly them as members. */
-async function untilViewOf(
-  { reported, settle }: Pick<Harness, "reported" | "settle">,
-  nodes: readonly string[],
-): Promise<void> {
+async function untilViewOf({ reported, settle }: TransportHarness, nodes: readonly string[]): Promise<void> {
   const wanted = [...nodes].sort();
   const hasAgreed = (): boolean => {
     const [first, ...others] = wanted.map((node) => lastViewOf(reported, node));
@@ -177,9 +159,13 @@ function assertOneOrder(reported: ReportedViews): void {
   }
 }
 
-const VIEW_CHECKS: Readonly<Record<string, (harness: Harness) => Promise<void>>> = {
-  "views-agree": async ({ nodes, reported, connection, open, settle }) => {
-    const harness = { reported, settle };
+const VIEW_CHECKS: Readonly<Record<string, TransportCheck>> = {
+  // The observer checks each view on arrival, so these three only wait for views.
+  "is-in-its-views": ({ settle }) => settle(),
+  "names-rings-once": ({ settle }) => settle(),
+  "one-quorum": ({ settle }) => settle(),
+  "views-agree": async (harness) => {
+    const { nodes, reported, connection, open } = harness;
     const ids = nodes.map(({ id }) => id);
     const [, , last] = nodes;
     assert.ok(last);
@@ -216,7 +202,7 @@ async function inNetwork(
   { spec }: Transport,
   { nodes, parameters = {}, files = {}, daemons }: TransportSetup,
   watch: TransportObserver,
-  runCheck: (harness: Harness) => Promise<void>,
+  runCheck: TransportCheck,
 ): Promise<void> {
   const params = filledParameters(spec.parameters, parameters);
   const streams = new FakeStreams();
@@ -287,11 +273,7 @@ async function inNetwork(
   await Promise.all(connections.map(async (one) => await one.close()));
 }
 
-async function observed(
-  transport: Transport,
-  setup: TransportSetup,
-  runCheck: Parameters<typeof inNetwork>[3],
-): Promise<void> {
+async function observed(transport: Transport, setup: TransportSetup, runCheck: TransportCheck): Promise<void> {
   const watch = new TransportObserver(transport.spec.open);
   await watch.during(async () => {
     await inNetwork(transport, setup, watch, runCheck);
@@ -302,16 +284,13 @@ async function observed(
 const RULES = { ...TRANSPORT_RULES, ...STREAM_RULES };
 
 function checksOf({ spec: { provides, permissions } }: Transport): typeof CHECKS {
-  const more = {
+  return {
+    ...CHECKS,
     ...COMMON_CHECKS,
     ...(provides.ordered ? ORDER_CHECKS : {}),
-    ...(provides.views ? SEEN_VIEW_LAWS : {}),
+    ...(provides.views ? VIEW_CHECKS : {}),
+    ...(permissions?.listen === undefined ? {} : STREAM_CHECKS),
   };
-  const others = Object.entries(more).map(
-    ([rule, law]) => [rule, (harness: Harness) => law(harness, harness.settle)] as const,
-  );
-  const ofStreams = permissions?.listen === undefined ? {} : STREAM_CHECKS;
-  return { ...CHECKS, ...Object.fromEntries(others), ...(provides.views ? VIEW_CHECKS : {}), ...ofStreams };
 }
 
 /** Runs the conformance scenarios of a transport and returns the report. */

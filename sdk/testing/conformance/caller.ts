@@ -1,12 +1,13 @@
 // Calls a plugin function as a node does, with bounded waiting, and checks the rules that apply to every call.
 
 import { readFileSync } from "node:fs";
+import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
 import type { DollarContext } from "../../standard/zx/command.ts";
 import { formatCall } from "./capability-call.ts";
 import { type PluginFunction, Violation } from "./finding.ts";
-import { CallRecorder, nextTurn, type RecorderOptions } from "./recorded-context.ts";
+import { CallRecorder, type RecorderOptions } from "./recorded-context.ts";
 import { CALL_RULES } from "./rules.ts";
-import { formatLocation, locationOfFunction, locationOfTrace } from "./source-location.ts";
+import { formatLocation, locationOfFunction } from "./source-location.ts";
 import { armWatchdog, disarmWatchdog, feedWatchdog, threadClock } from "./watchdog.ts";
 
 /**
@@ -124,7 +125,7 @@ export async function callPlugin<Context extends DollarContext>(
     throw new Violation(
       "lets-others-run",
       `\`${name}\` computed for ${Math.round(blocking.longestMs)} ms without yielding${after}`,
-      { work },
+      work,
     );
   }
 
@@ -144,19 +145,16 @@ async function untilEnded(
   let seen = 0;
   let quiet = 0;
   while (!hasEnded()) {
-    await (quiet < QUIET_TURNS ? nextTurn() : pause());
+    await (quiet < QUIET_TURNS ? nextTurn() : pause(PAUSE_MS));
     blocking.sample();
     quiet = call.progress === seen && !call.ignoresSignal ? quiet + 1 : 0;
     seen = call.progress;
     if (quiet >= QUIET_TURNS && !hasEnded() && (await advanceClock(call, (quiet - QUIET_TURNS) * PAUSE_MS))) quiet = 0;
     if (quiet < QUIET_TURNS + MAX_IDLE_PAUSES && !call.ignoresSignal) continue;
 
-    const last = call.requests.at(-1);
     if (call.signal.aborted) {
       const seen = `\`${name}\` did not end when \`ctx.signal\` fired`;
-      const where =
-        last !== undefined && locationOfTrace(last.trace) !== undefined ? { trace: last.trace, work } : { work };
-      throw new Violation("obeys-the-signal", seen, where);
+      throw new Violation("obeys-the-signal", seen, call.requests.at(-1)?.trace, work);
     }
 
     // The call hangs. In a cluster, it would time out now.
@@ -173,8 +171,4 @@ async function advanceClock(call: CallRecorder, idleMs: number): Promise<boolean
   call.timedOut = true;
   call.abort("The deadline has passed.");
   return true;
-}
-
-function pause(): Promise<void> {
-  return new Promise((resolve) => void setTimeout(resolve, PAUSE_MS));
 }

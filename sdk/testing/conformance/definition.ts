@@ -1,6 +1,7 @@
 // Static checks of a plugin definition.
 
 import { readAgentTraits, readTraits } from "../../agent-traits.ts";
+import { placeholders } from "../../grants/matcher.ts";
 import { renamesOf } from "../../parameters.ts";
 import { API_VERSION, type Plugin } from "../../plugin.ts";
 import { type PluginFunction, Violation } from "./finding.ts";
@@ -50,9 +51,6 @@ function problemsOf(
   const timeouts: unknown = Reflect.get(spec, "timeouts") ?? {};
   const known = [...Object.keys(spec.parameters.properties), ...renamesOf(spec.parameters).keys(), ...BUILT_IN];
   const lines = Object.values(spec.permissions ?? {}).flatMap((patterns) => (Array.isArray(patterns) ? patterns : []));
-  const placeholders = lines.flatMap((line) =>
-    [...String(line).matchAll(/\{([A-Za-z][\w-]*)\}/g)].map(([, name = ""]) => name),
-  );
 
   return [
     ...(plugin.kind === kind && plugin.api === API_VERSION
@@ -72,7 +70,9 @@ function problemsOf(
     ),
     ...(kind === "fence-device" ? deviceProblems(spec) : []),
     ...traitProblems(kind, spec),
-    ...placeholders
+    ...lines
+      .map(String)
+      .flatMap(placeholders)
       .filter((name) => !known.includes(name))
       .map((name) => `\`permissions\` has {${name}}, which is not a parameter`),
   ];
@@ -86,7 +86,7 @@ export function checkDefinition(
 ): void {
   const [problem] = problemsOf(plugin, kind, functions);
   const work = Object.values(functions).find((one) => typeof one === "function");
-  if (problem !== undefined) throw new Violation("is-well-defined", problem, work === undefined ? {} : { work });
+  if (problem !== undefined) throw new Violation("is-well-defined", problem, work);
 }
 
 /** Throws Violation if only one of `promote` and `demote` exists. */
@@ -95,8 +95,11 @@ export function checkPromotion(promotion: unknown): void {
   for (const name of ["promote", "demote"]) {
     if (typeof Reflect.get(promotion, name) === "function") continue;
     const other: unknown = Reflect.get(promotion, name === "promote" ? "demote" : "promote");
-    const where = isFunction(other) ? { work: other } : {};
-    throw new Violation("promotion-is-whole", `\`promotion\` has no \`${name}\``, where);
+    throw new Violation(
+      "promotion-is-whole",
+      `\`promotion\` has no \`${name}\``,
+      isFunction(other) ? other : undefined,
+    );
   }
 }
 

@@ -18,22 +18,22 @@ export interface Finding extends Rule {
   readonly at?: string;
 }
 
+/** Leads to a source location: an error by its stack trace, or a function by its definition. */
+export type Origin = Error | PluginFunction | undefined;
+
 /** Ends a scenario because the plugin has violated a rule. */
 export class Violation extends Error {
   override readonly name = "Broken";
   readonly rule: string;
   readonly seen: string;
-  /** An error whose stack trace locates the violation. */
-  readonly trace: Error | undefined;
-  /** The called function, as the location if the trace has no frame in the plugin. */
-  readonly work: PluginFunction | undefined;
+  /** The first one that leads into the plugin locates the violation. */
+  readonly origins: readonly Origin[];
 
-  constructor(rule: string, seen: string, where: { readonly trace?: Error; readonly work?: PluginFunction } = {}) {
+  constructor(rule: string, seen: string, ...origins: readonly Origin[]) {
     super(`${rule}: ${seen}`);
     this.rule = rule;
     this.seen = seen;
-    this.trace = where.trace;
-    this.work = where.work;
+    this.origins = origins;
   }
 }
 

@@ -59,14 +59,14 @@ export function messageOf(error: unknown): string {
 
 /** Rejects errors without a message, and programming errors of the plugin. */
 function checkError(name: string, work: PluginFunction, error: unknown): void {
-  const trace = error instanceof Error ? { trace: error, work } : { work };
+  const trace = error instanceof Error ? error : undefined;
   if (error instanceof TypeError && /read.only|not extensible|Cannot delete/.test(error.message))
-    throw new Violation("keeps-parameters", `\`${name}\` failed: ${error.message}`, trace);
+    throw new Violation("keeps-parameters", `\`${name}\` failed: ${error.message}`, trace, work);
   if (!(error instanceof Error) || error.message.trim() === "")
-    throw new Violation("says-what-is-wrong", `\`${name}\` threw ${JSON.stringify(messageOf(error))}`, trace);
+    throw new Violation("says-what-is-wrong", `\`${name}\` threw ${JSON.stringify(messageOf(error))}`, trace, work);
   // The standard `fetch` reports a network error as a TypeError with a cause.
   if ((error instanceof TypeError && error.cause === undefined) || error instanceof ReferenceError)
-    throw new Violation("says-what-is-wrong", `\`${name}\` threw ${error.name}: ${error.message}`, trace);
+    throw new Violation("says-what-is-wrong", `\`${name}\` threw ${error.name}: ${error.message}`, trace, work);
 }
 
 /** Uses a separate context, so that the call's own deadline is not affected. */
@@ -151,27 +151,21 @@ export class Harness {
     name: string,
     work: PluginFunction,
     invoke: (ctx: KitContext) => unknown,
-    options?: CallOptions,
   ): Promise<unknown> {
-    const { outcome, call } = await this.call(name, work, invoke, options);
+    const { outcome, call } = await this.call(name, work, invoke);
     if (!("error" in outcome)) return outcome.answer;
     const trace = call.requests.at(-1)?.trace;
-    throw new Violation(rule, `\`${name}\` failed${when}: ${messageOf(outcome.error)}`, {
-      ...(trace === undefined ? {} : { trace }),
-      work,
-    });
+    throw new Violation(rule, `\`${name}\` failed${when}: ${messageOf(outcome.error)}`, trace, work);
   }
 
   /** Builds the violation for a wrong state. If the last call left work unawaited, that is blamed instead. */
-  violation(rule: string, seen: string, where: { readonly trace?: Error; readonly work?: PluginFunction }): Violation {
-    if (this.#unawaited === undefined) return new Violation(rule, seen, where);
+  violation(rule: string, seen: string, work: PluginFunction): Violation {
+    if (this.#unawaited === undefined) return new Violation(rule, seen, work);
     const { name, request } = this.#unawaited;
     return new Violation(
       "awaits-its-work",
       `\`${name}\` returned before \`${formatCall(request)}\` was done. Then ${seen}`,
-      {
-        trace: request.trace,
-      },
+      request.trace,
     );
   }
 }

@@ -1,6 +1,7 @@
 // Records every capability call of one plugin call, and injects faults into them. It also detects what the result
 // cannot show: undeclared permissions, leaked secrets and unawaited work.
 
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { AgentError } from "../../errors.ts";
 import { addressesIn, ResolvedNames } from "../../grants/names.ts";
 import type { Permissions } from "../../permissions.ts";
@@ -60,11 +61,6 @@ const RECENT_CALLS = 16;
 /** After this many calls without a sleep, each takes virtual time, so that a busy loop reaches its deadline. */
 const FREE_CALLS = 1_000;
 const BUSY_LOOP_CALL_MS = 50;
-
-/** Yields to the event loop. */
-export function nextTurn(): Promise<void> {
-  return new Promise((resolve) => void setImmediate(resolve));
-}
 
 export class CallRecorder {
   readonly requests: CapabilityCall[] = [];
@@ -234,7 +230,7 @@ export class CallRecorder {
   }
 
   #addViolation(rule: string, seen: string, { trace }: CapabilityCall): void {
-    this.violations.push(new Violation(rule, seen, { trace }));
+    this.violations.push(new Violation(rule, seen, trace));
   }
 }
 

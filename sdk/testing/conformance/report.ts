@@ -12,7 +12,7 @@ import {
   Violation,
 } from "./finding.ts";
 import { CALL_RULES } from "./rules.ts";
-import { formatLocation, locationOfFunction, locationOfTrace } from "./source-location.ts";
+import { formatLocation, locationOfFunction, locationOfTrace, type SourceLocation } from "./source-location.ts";
 
 /** The result for one rule. */
 export type Verdict =
@@ -120,16 +120,18 @@ function toViolation(error: unknown, rule: string, work: PluginFunction | undefi
   if (error instanceof Violation) return error;
   if (work === undefined) throw error;
   if (!(error instanceof AssertionError))
-    return new Violation(rule, `it failed: ${error instanceof Error ? error.message : String(error)}`, { work });
+    return new Violation(rule, `it failed: ${error instanceof Error ? error.message : String(error)}`, work);
   const { generatedMessage, message, actual, expected } = error;
   const show = (value: unknown): string => inspect(value, { breakLength: Number.POSITIVE_INFINITY });
-  return new Violation(rule, generatedMessage ? `${show(actual)}, and not ${show(expected)}` : message, { work });
+  return new Violation(rule, generatedMessage ? `${show(actual)}, and not ${show(expected)}` : message, work);
 }
 
 function findingOf(broken: Violation, rules: Readonly<Record<string, Rule>>): Finding {
   const known = rules[broken.rule];
   if (known === undefined) throw new Error(`there is no rule ${broken.rule}`);
-  const place = locationOfTrace(broken.trace) ?? locationOfFunction(broken.work);
+  let place: SourceLocation | undefined;
+  for (const origin of broken.origins)
+    place ??= typeof origin === "function" ? locationOfFunction(origin) : locationOfTrace(origin);
   return {
     rule: broken.rule,
     ...known,

@@ -34,8 +34,8 @@ export function locationOfTrace(trace: Error | undefined): SourceLocation | unde
   return undefined;
 }
 
-export function locationOfFunction(work: PluginFunction | undefined): SourceLocation | undefined {
-  const script = work === undefined ? undefined : scriptOf(work);
+export function locationOfFunction(work: PluginFunction): SourceLocation | undefined {
+  const script = scriptOf(work);
   if (script === undefined) return undefined;
   const { url, line, column } = script;
   const entry = findSourceMap(url)?.findEntry(line, column);

@@ -32,8 +32,5 @@ export async function checkTimeout(
   const result = await call({ timeoutMs: timeoutMsOf(declared) });
   if (!result.call.timedOut) return;
   const trace = result.call.requests.at(-1)?.trace;
-  throw new Violation("ends-in-time", `\`${name}\` ${formatTimeout(result, declared)}`, {
-    ...(trace && { trace }),
-    work,
-  });
+  throw new Violation("ends-in-time", `\`${name}\` ${formatTimeout(result, declared)}`, trace, work);
 }

@@ -51,5 +51,5 @@ export async function checkVariation(rule: keyof typeof VARIATIONS, lifeCycle: L
   // Another rule reports a failure that needs no variation.
   if ((await lifeCycle(() => undefined)) !== undefined) return;
   const seen = `when \`${formatCall(last)}\` ${did}, ${failure.seen}`;
-  throw new Violation(rule, seen, { trace: last.trace, work: failure.work });
+  throw new Violation(rule, seen, last.trace, failure.work);
 }

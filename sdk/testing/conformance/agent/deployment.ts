@@ -4,7 +4,7 @@ import type { CapabilityCall } from "../capability-call.ts";
 import { Advice, Violation } from "../finding.ts";
 import { timeoutMsOf } from "../timeouts.ts";
 import { BASE_FILES } from "./probes.ts";
-import { type AgentRule, prepareFor, type Scenario, type ScenarioContext } from "./setup.ts";
+import { prepareFor, type ScenarioContext, type Scenarios } from "./setup.ts";
 import { failureOf } from "./timeouts.ts";
 
 /** They belong to the running service, even if the fake world has them from the beginning. */
@@ -50,8 +50,8 @@ export const DEPLOYMENT_SCENARIOS = {
           throw new Advice(
             `A node would be fenced: ${seen.replace(/\.$/, "")}. Use a default, or keep what \`stop\` needs in \`ctx.state\`.`,
           );
-        throw new Violation("stop-needs-no-file", seen, { trace: read.trace, work: agent.sourceOf("stop") });
+        throw new Violation("stop-needs-no-file", seen, read.trace, agent.sourceOf("stop"));
       }
     }
   },
-} satisfies Partial<Record<AgentRule, Scenario>>;
+} satisfies Scenarios;

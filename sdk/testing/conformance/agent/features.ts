@@ -5,7 +5,7 @@ import { Violation } from "../finding.ts";
 import type { ParameterValues } from "../harness.ts";
 import { changed } from "../names.ts";
 import type { AgentHarness, Verb } from "./harness.ts";
-import type { AgentRule, Scenario } from "./setup.ts";
+import type { Scenarios } from "./setup.ts";
 
 /** A shorter string would match by chance. */
 const MIN_TEXT_LENGTH = 4;
@@ -30,7 +30,7 @@ async function requestsOf(
   return (await agent.call(verb, { params, placeholders })).call.requests;
 }
 
-export const PARAMETER_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
+export const PARAMETER_SCENARIOS: Scenarios = {
   async "takes-new-parameters"({ enter, canReload }) {
     const { params } = (await enter()).harness;
     for (const verb of ["monitor", "start", "stop"] as const) {
@@ -55,14 +55,14 @@ export const PARAMETER_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>>
         throw new Violation(
           "takes-new-parameters",
           `\`${verb}\` used ${name} = "${old}" from an earlier call; it was given "${now}"`,
-          { trace: stale.trace },
+          stale.trace,
         );
       }
     }
   },
 };
 
-export const RELOAD_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
+export const RELOAD_SCENARIOS: Scenarios = {
   async "reload-keeps-it-running"({ enter, notifications }) {
     const agent = await enter();
     await agent.start();
@@ -86,7 +86,7 @@ function otherValue(schema: unknown, value: unknown): unknown {
   return typeof value === "string" && /[A-Za-z0-9]/.test(value) ? changed(value) : undefined;
 }
 
-export const RELOADABLE_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
+export const RELOADABLE_SCENARIOS: Scenarios = {
   async "reloadable-needs-no-restart"({ enter }) {
     const rule = "reloadable-needs-no-restart";
     const { spec, harness } = await enter();
@@ -103,7 +103,7 @@ export const RELOADABLE_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>
 
       const launch = await launchWith(params);
       if (usual !== undefined && launch !== undefined && textOf([launch]) !== textOf([usual]))
-        throw new Violation(rule, `\`start\` passes ${name} to the daemon`, { trace: launch.trace });
+        throw new Violation(rule, `\`start\` passes ${name} to the daemon`, launch.trace);
 
       const agent = await enter();
       await agent.start();
@@ -113,7 +113,7 @@ export const RELOADABLE_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>
   },
 };
 
-export const MIGRATION_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
+export const MIGRATION_SCENARIOS: Scenarios = {
   async migrates({ enter }) {
     const agent = await enter();
     const { migration } = agent.spec;

@@ -103,14 +103,13 @@ export class AgentHarness {
   async monitor(options?: CallOptions): Promise<ResourceState> {
     const { outcome } = await this.call("monitor", options);
     if ("error" in outcome) return { failed: messageOf(outcome.error) };
-    const where = { work: this.spec.monitor };
     const message = `\`monitor\` returned ${JSON.stringify(outcome.answer) ?? "nothing"}`;
     const read = parseMonitorResult(outcome.answer);
     if (read === undefined || (read.state === "failed" && read.reason.trim() === ""))
-      throw new Violation("monitor-answers", message, where);
+      throw new Violation("monitor-answers", message, this.spec.monitor);
     if (read.state === "failed") return { failed: read.reason };
     if (read.state !== "stopped" && read.problems.length > 0)
-      throw new Violation("monitor-answers", `${message}: ${read.problems.join("; ")}`, where);
+      throw new Violation("monitor-answers", `${message}: ${read.problems.join("; ")}`, this.spec.monitor);
     return read.state;
   }
 
@@ -118,19 +117,21 @@ export class AgentHarness {
   async expectState(rule: string, wanted: "running" | "promoted" | "stopped", when: string): Promise<void> {
     const seen = await this.monitor();
     if (seen !== wanted)
-      throw this.harness.violation(rule, `\`monitor\` returned ${formatState(seen)} ${when}`, {
-        work: this.spec.monitor,
-      });
+      throw this.harness.violation(rule, `\`monitor\` returned ${formatState(seen)} ${when}`, this.spec.monitor);
     const truth = this.truth?.state() ?? wanted;
     if (truth !== wanted)
-      throw this.harness.violation(rule, `the service is ${truth} ${when}, and \`monitor\` returned "${wanted}"`, {
-        work: this.spec.monitor,
-      });
+      throw this.harness.violation(
+        rule,
+        `the service is ${truth} ${when}, and \`monitor\` returned "${wanted}"`,
+        this.spec.monitor,
+      );
     const left = wanted === "stopped" ? this.harness.world.daemon() : undefined;
     if (left !== undefined)
-      throw this.harness.violation(rule, `\`${[left.program, ...left.args].join(" ")}\` still runs ${when}`, {
-        work: this.spec.stop,
-      });
+      throw this.harness.violation(
+        rule,
+        `\`${[left.program, ...left.args].join(" ")}\` still runs ${when}`,
+        this.spec.stop,
+      );
   }
 
   /** Crashes the service. Returns false if this fake world cannot do that. */

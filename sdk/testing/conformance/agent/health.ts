@@ -7,7 +7,7 @@ import { NotChecked, Violation } from "../finding.ts";
 import type { Fault, FaultInjector } from "../recorded-context.ts";
 import { timeoutMsOf } from "../timeouts.ts";
 import { type AgentHarness, formatState } from "./harness.ts";
-import { type AgentRule, prepareFor, type Scenario, type ScenarioContext } from "./setup.ts";
+import { prepareFor, type ScenarioContext, type Scenarios } from "./setup.ts";
 import { engineGraceMs, failureOf, keyOf, needsService } from "./timeouts.ts";
 
 /** The timeout of an operation that declares none. */
@@ -65,7 +65,7 @@ async function expectRole(
     const seen = await agent.monitor({ timeoutMs, fault });
     if (seen === role) continue;
     const what = `\`monitor\` returned ${formatState(seen)} when the ${role} service ${BUSY[how]}`;
-    throw new Violation("busy-is-not-failed", what, { work: agent.spec.monitor });
+    throw new Violation("busy-is-not-failed", what, agent.spec.monitor);
   }
 }
 
@@ -111,9 +111,7 @@ export const HEALTH_SCENARIOS = {
     throw new Violation(
       "frozen-is-failed",
       `${MONITORS} monitors in a row did not fail when the service never answered`,
-      {
-        work: agent.spec.monitor,
-      },
+      agent.spec.monitor,
     );
   },
 
@@ -144,9 +142,11 @@ export const HEALTH_SCENARIOS = {
 
     const failure = killer === undefined ? await failureOf(agent, result) : `killed it by \`${formatCall(killer)}\``;
     if (failure === undefined) return;
-    throw new Violation("lets-it-save", `when the service saved for ${saveMs / 1_000} s, \`stop\` ${failure}`, {
-      ...(killer && { trace: killer.trace }),
-      work: agent.sourceOf("stop"),
-    });
+    throw new Violation(
+      "lets-it-save",
+      `when the service saved for ${saveMs / 1_000} s, \`stop\` ${failure}`,
+      killer?.trace,
+      agent.sourceOf("stop"),
+    );
   },
-} satisfies Partial<Record<AgentRule, Scenario>>;
+} satisfies Scenarios;

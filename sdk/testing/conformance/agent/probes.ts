@@ -6,7 +6,7 @@ import { Violation } from "../finding.ts";
 import { messageOf } from "../harness.ts";
 import { renamed } from "../names.ts";
 import { COMMAND_FAULT, type Fault } from "../recorded-context.ts";
-import { type AgentRule, prepareFor, type Scenario, type ScenarioContext } from "./setup.ts";
+import { prepareFor, type ScenarioContext, type Scenarios } from "./setup.ts";
 
 /** A program with such a message uses exit code 1 for all errors, as `docker inspect` does. */
 const ERROR_REPORT = /\berror\b|\bcannot\b|\bfailed\b/i;
@@ -74,7 +74,7 @@ export const PROBE_SCENARIOS = {
       const did =
         "error" in outcome ? `failed: ${messageOf(outcome.error)}` : `returned ${JSON.stringify(outcome.answer)}`;
       const seen = `on a node without ${missing.args[0]}, \`monitor\` ${did}`;
-      throw new Violation("probes-without-software", seen, { trace: missing.trace, work: agent.sourceOf("monitor") });
+      throw new Violation("probes-without-software", seen, missing.trace, agent.sourceOf("monitor"));
     }
   },
 
@@ -91,11 +91,8 @@ export const PROBE_SCENARIOS = {
             : undefined;
         if ((await agent.monitor({ fault, isTrial: true })) !== "stopped") continue;
         const seen = `\`monitor\` returned "stopped" when \`${formatCall(statusCall)}\` said "${state}"`;
-        throw new Violation("paused-is-not-stopped", seen, {
-          trace: statusCall.trace,
-          work: agent.sourceOf("monitor"),
-        });
+        throw new Violation("paused-is-not-stopped", seen, statusCall.trace, agent.sourceOf("monitor"));
       }
     }
   },
-} satisfies Partial<Record<AgentRule, Scenario>>;
+} satisfies Scenarios;

@@ -1,8 +1,8 @@
 // Scenarios for the replies that a real service gives and a script does not: warnings, pieces, errors, and a port that
 // is not open yet.
 
-import { AgentError } from "../../../errors.ts";
 import { parseMonitorResult } from "../../../monitor-result.ts";
+import { systemFailure } from "../../fake-pipe.ts";
 import { type CapabilityCall, channelOf, formatCall, hasReplyCode, type Reply, serverOf } from "../capability-call.ts";
 import { Advice, Violation } from "../finding.ts";
 import { messageOf } from "../harness.ts";
@@ -11,14 +11,12 @@ import { timeoutMsOf } from "../timeouts.ts";
 import { checkVariation, type LifeCycle } from "../variations.ts";
 import { formatState } from "./harness.ts";
 import { healthChecks, MONITORS } from "./health.ts";
-import { type AgentRule, OPERATIONS, prepareFor, type Scenario, type ScenarioContext } from "./setup.ts";
+import { OPERATIONS, prepareFor, type ScenarioContext, type Scenarios } from "./setup.ts";
 import { keyOf, needsService } from "./timeouts.ts";
 
 const SERVER_ERROR: Reply = { code: 500, text: "Internal Server Error" };
 const FAILED_COMMAND: Reply = { code: 1, text: "", stderr: "Error: internal error" };
-const CLOSED_PORT: Fault = {
-  error: new AgentError("generic", "The connection was refused (ECONNREFUSED).", { systemCode: "ECONNREFUSED" }),
-};
+const CLOSED_PORT: Fault = { error: systemFailure("The connection was refused", "ECONNREFUSED") };
 
 /** Calls that tell nothing about the readiness of a daemon, and take no time. */
 const BOOKKEEPING = /^(daemon\.adopt|state\.)/;
@@ -70,7 +68,7 @@ async function expectNotStopped(context: ScenarioContext, checks: ReadonlySet<st
     if (outcome.answer !== "stopped" || check === undefined) continue;
 
     const seen = `\`monitor\` returned "stopped" when \`${formatCall(check)}\` ${did}`;
-    throw new Violation("errors-are-not-stopped", seen, { trace: check.trace, work: agent.sourceOf("monitor") });
+    throw new Violation("errors-are-not-stopped", seen, check.trace, agent.sourceOf("monitor"));
   }
 }
 
@@ -122,6 +120,6 @@ export const REPLY_SCENARIOS = {
     if (!("error" in outcome) || call.requests[position]?.error === undefined) return;
 
     const seen = `\`start\` failed when \`${formatCall(first)}\` came before the daemon listened: ${messageOf(outcome.error)}`;
-    throw new Violation("waits-for-its-daemon", seen, { trace: first.trace, work: agent.sourceOf("start") });
+    throw new Violation("waits-for-its-daemon", seen, first.trace, agent.sourceOf("start"));
   },
-} satisfies Partial<Record<AgentRule, Scenario>>;
+} satisfies Scenarios;

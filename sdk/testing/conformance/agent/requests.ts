@@ -1,17 +1,13 @@
 // Scenarios for the calls besides the operations: vetoes, watches, preflights and actions.
 
 import { isAgentError } from "../../../errors.ts";
-import { parsePreflightResult } from "../../../preflight-result.ts";
+import { isSentence, parsePreflightResult } from "../../../preflight-result.ts";
 import { parseWatches } from "../../../watch.ts";
 import { formatCall } from "../capability-call.ts";
 import { Violation } from "../finding.ts";
 import { type KitContext, messageOf } from "../harness.ts";
 import type { AgentHarness } from "./harness.ts";
-import type { AgentRule, Scenario } from "./setup.ts";
-
-function isSentence(answer: unknown): boolean {
-  return typeof answer === "string" && answer.trim() !== "";
-}
+import type { Scenarios } from "./setup.ts";
 
 /** The state that a veto, a watch or a preflight must not change, keyed by its name in a finding. */
 function snapshot({ harness: { world, state }, truth }: AgentHarness): Map<string, string> {
@@ -41,12 +37,12 @@ async function expectHarmless(
   const before = snapshot(agent);
   const { outcome } = await agent.harness.call(name, work, invoke);
   const changed = changedSince(before, agent);
-  if (changed !== undefined) throw new Violation("veto-changes-nothing", `\`${name}\` changed ${changed}`, { work });
+  if (changed !== undefined) throw new Violation("veto-changes-nothing", `\`${name}\` changed ${changed}`, work);
   if (outcome.answer !== undefined && !isSentence(outcome.answer))
-    throw new Violation("veto-changes-nothing", `\`${name}\` returned ${JSON.stringify(outcome.answer)}`, { work });
+    throw new Violation("veto-changes-nothing", `\`${name}\` returned ${JSON.stringify(outcome.answer)}`, work);
 }
 
-export const VETO_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
+export const VETO_SCENARIOS: Scenarios = {
   async "veto-changes-nothing"({ enter }) {
     const agent = await enter();
     const { promotion } = agent.spec;
@@ -60,7 +56,7 @@ export const VETO_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
   },
 };
 
-export const WATCH_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
+export const WATCH_SCENARIOS: Scenarios = {
   async "watch-answers"({ enter }) {
     const agent = await enter();
     const work = agent.spec.watch;
@@ -70,13 +66,13 @@ export const WATCH_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
     const before = snapshot(agent);
     const { outcome } = await agent.harness.call("watch", work, (ctx) => agent.spec.watch?.(ctx));
     const changed = changedSince(before, agent);
-    if (changed !== undefined) throw new Violation("watch-answers", `\`watch\` changed ${changed}`, { work });
+    if (changed !== undefined) throw new Violation("watch-answers", `\`watch\` changed ${changed}`, work);
 
     try {
       if ("error" in outcome) throw outcome.error;
       parseWatches(outcome.answer);
     } catch (error) {
-      throw new Violation("watch-answers", `\`watch\` failed: ${messageOf(error)}`, { work });
+      throw new Violation("watch-answers", `\`watch\` failed: ${messageOf(error)}`, work);
     }
   },
 };
@@ -85,7 +81,7 @@ export const WATCH_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
 const CHANGES =
   /^(state\.(set|remove)|fs\.(write|remove|make|rename|chmod|chown)|daemon\.(start|signal|stop)|attributes\.(set|remove)|record\.replace|processes\.kill|schedule\.recheck|promotionScore)/;
 
-export const PREFLIGHT_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
+export const PREFLIGHT_SCENARIOS: Scenarios = {
   async "preflight-changes-nothing"({ enter }) {
     const rule = "preflight-changes-nothing";
     const agent = await enter();
@@ -95,21 +91,20 @@ export const PREFLIGHT_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>>
     const before = snapshot(agent);
     const { call, outcome } = await agent.harness.call("preflight", work, (ctx) => agent.spec.preflight?.(ctx));
     const change = call.requests.find(({ name }) => CHANGES.test(name));
-    if (change !== undefined)
-      throw new Violation(rule, `\`preflight\` called \`${formatCall(change)}\``, { trace: change.trace });
+    if (change !== undefined) throw new Violation(rule, `\`preflight\` called \`${formatCall(change)}\``, change.trace);
     const changed = changedSince(before, agent);
-    if (changed !== undefined) throw new Violation(rule, `\`preflight\` changed ${changed}`, { work });
+    if (changed !== undefined) throw new Violation(rule, `\`preflight\` changed ${changed}`, work);
 
     // The fake world may lack what the agent looks for.
     if (isAgentError(outcome.error)) return;
-    if ("error" in outcome) throw new Violation(rule, `\`preflight\` failed: ${messageOf(outcome.error)}`, { work });
+    if ("error" in outcome) throw new Violation(rule, `\`preflight\` failed: ${messageOf(outcome.error)}`, work);
     if (parsePreflightResult(outcome.answer) === undefined)
-      throw new Violation(rule, `\`preflight\` returned ${JSON.stringify(outcome.answer) ?? "nothing"}`, { work });
+      throw new Violation(rule, `\`preflight\` returned ${JSON.stringify(outcome.answer) ?? "nothing"}`, work);
   },
 };
 
 /** An action may fail, because the kit does not know its preconditions. */
-export const ACTION_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
+export const ACTION_SCENARIOS: Scenarios = {
   async "actions-answer"({ enter }) {
     for (const [name, action] of Object.entries((await enter()).spec.actions ?? {})) {
       const agent = await enter();
@@ -118,7 +113,7 @@ export const ACTION_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = 
       const { outcome } = await agent.harness.call(called, action.run, (ctx) => action.run(ctx));
       if (!("error" in outcome) && !isSentence(outcome.answer)) {
         const answer = JSON.stringify(outcome.answer) ?? "nothing";
-        throw new Violation("actions-answer", `\`${called}\` returned ${answer}`, { work: action.run });
+        throw new Violation("actions-answer", `\`${called}\` returned ${answer}`, action.run);
       }
       await agent.expectSuccess("actions-answer", "stop", ` after \`${called}\``);
       await agent.expectState("actions-answer", "stopped", `after \`${called}\` and \`stop\``);

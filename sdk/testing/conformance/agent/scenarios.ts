@@ -8,11 +8,9 @@ import { formatState } from "./harness.ts";
 import { HEALTH_SCENARIOS } from "./health.ts";
 import { PROBE_SCENARIOS, refusalsFor } from "./probes.ts";
 import { REPLY_SCENARIOS } from "./replies.ts";
-import { type AgentRule, OPERATIONS, operationsOf, prepareFor, type Scenario } from "./setup.ts";
+import { OPERATIONS, operationsOf, prepareFor, type Scenarios } from "./setup.ts";
 import { SIBLING_SCENARIOS } from "./siblings.ts";
 import { TIMEOUT_SCENARIOS } from "./timeouts.ts";
-
-export type { Scenario, ScenarioContext } from "./setup.ts";
 
 const START_AND_STOP = {
   "stopped-at-first": async ({ enter }) =>
@@ -29,10 +27,8 @@ const START_AND_STOP = {
       throw new Violation(
         "monitor-only-looks",
         `\`monitor\` changed the machine${last === undefined ? "" : ` by \`${formatCall(last)}\``}`,
-        {
-          ...(last === undefined ? {} : { trace: last.trace }),
-          work: agent.spec.monitor,
-        },
+        last?.trace,
+        agent.spec.monitor,
       );
     await agent.expectState("monitor-only-looks", "stopped", "when it was called again");
   },
@@ -47,9 +43,7 @@ const START_AND_STOP = {
       throw new Violation(
         "forgets-nothing",
         `\`start\` worked on one machine, and then not on another one: ${error.seen}`,
-        {
-          work: first.sourceOf("start"),
-        },
+        first.sourceOf("start"),
       );
     });
     const other = await enter();
@@ -58,7 +52,7 @@ const START_AND_STOP = {
       throw new Violation(
         "forgets-nothing",
         `\`monitor\` returned ${formatState(seen)} on a machine where nothing was started, because it was started on another one`,
-        { work: other.spec.monitor },
+        other.spec.monitor,
       );
     if (!canReload) return;
     const again = await enter({ reloaded: true, state: first.harness.state });
@@ -67,7 +61,7 @@ const START_AND_STOP = {
       throw new Violation(
         "forgets-nothing",
         `\`monitor\` returned ${formatState(afterRestart)} of a running service when the plugin's process had been restarted`,
-        { work: first.spec.monitor },
+        first.spec.monitor,
       );
   },
 
@@ -102,7 +96,7 @@ const START_AND_STOP = {
     await agent.expectSuccess("starts-after-stop", "start", " after a `stop`");
     await agent.expectState("starts-after-stop", "running", "after `stop` and `start`");
   },
-} satisfies Partial<Record<AgentRule, Scenario>>;
+} satisfies Scenarios;
 
 const CRASHES = {
   async "sees-its-death"({ enter }) {
@@ -112,7 +106,7 @@ const CRASHES = {
     for (const when of ["after the service was killed", "when it was called again after that"]) {
       const seen = await agent.monitor();
       if (seen === "running" || seen === "promoted")
-        throw new Violation("sees-its-death", `\`monitor\` returned "${seen}" ${when}`, { work: agent.spec.monitor });
+        throw new Violation("sees-its-death", `\`monitor\` returned "${seen}" ${when}`, agent.spec.monitor);
     }
     await agent.expectSuccess("sees-its-death", "stop", " after the service was killed");
     await agent.expectSuccess("sees-its-death", "start", " after the service was killed and stopped");
@@ -127,7 +121,7 @@ const CRASHES = {
       throw new Violation(
         "sees-what-is-left",
         '`monitor` returned "stopped" when the daemon had died and process 4711 of it still ran (`leftBehind` of `daemon.adopt`)',
-        { work: agent.spec.monitor },
+        agent.spec.monitor,
       );
   },
 
@@ -137,11 +131,13 @@ const CRASHES = {
     const after = await enter({ state: before.harness.state, reloaded: true });
     const seen = await after.monitor();
     if (seen !== "stopped")
-      throw new Violation("remembers-nothing-wrong", `\`monitor\` returned ${formatState(seen)} after a reboot`, {
-        work: before.spec.monitor,
-      });
+      throw new Violation(
+        "remembers-nothing-wrong",
+        `\`monitor\` returned ${formatState(seen)} after a reboot`,
+        before.spec.monitor,
+      );
   },
-} satisfies Partial<Record<AgentRule, Scenario>>;
+} satisfies Scenarios;
 
 const FAULTS = {
   async "unseen-is-not-stopped"(context) {
@@ -153,9 +149,7 @@ const FAULTS = {
       throw new Violation(
         "unseen-is-not-stopped",
         `\`monitor\` returned "${blindState}" although it could see nothing`,
-        {
-          work: agent.spec.monitor,
-        },
+        agent.spec.monitor,
       );
     await agent.start();
     await injectIntoEachCall(refusal, async (fault) => {
@@ -165,7 +159,8 @@ const FAULTS = {
         throw new Violation(
           "unseen-is-not-stopped",
           `\`monitor\` returned "stopped" of a running service when \`${formatCall(refused)}\` was refused`,
-          { trace: refused.trace, work: agent.spec.monitor },
+          refused.trace,
+          agent.spec.monitor,
         );
       return result;
     });
@@ -185,7 +180,8 @@ const FAULTS = {
           throw new Violation(
             "tells-refusals",
             `\`${operation}\` reported success although \`${formatCall(refused)}\` was refused; the service is ${formatState(truth)}`,
-            { trace: refused.trace, work: agent.sourceOf(operation) },
+            refused.trace,
+            agent.sourceOf(operation),
           );
         return result;
       });
@@ -218,26 +214,32 @@ const FAULTS = {
       if (before === "running") await agent.start();
       const { outcome } = await agent.call(verb, { aborted: true });
       if (!("error" in outcome))
-        throw new Violation("nothing-after-the-signal", `\`${verb}\` reported success after its deadline`, {
-          work: agent.sourceOf(verb),
-        });
+        throw new Violation(
+          "nothing-after-the-signal",
+          `\`${verb}\` reported success after its deadline`,
+          agent.sourceOf(verb),
+        );
       await agent.expectState("nothing-after-the-signal", before, `after a \`${verb}\` whose signal had fired`);
     }
     if ((await agent.monitor({ aborted: true })) === "stopped")
-      throw new Violation("nothing-after-the-signal", '`monitor` returned "stopped" after its deadline', {
-        work: agent.spec.monitor,
-      });
+      throw new Violation(
+        "nothing-after-the-signal",
+        '`monitor` returned "stopped" after its deadline',
+        agent.spec.monitor,
+      );
   },
-} satisfies Partial<Record<AgentRule, Scenario>>;
+} satisfies Scenarios;
 
-const PROMOTION = {
+export const PROMOTION_SCENARIOS = {
   async "promote-needs-a-service"({ enter }) {
     const agent = await enter();
     const { outcome } = await agent.call("promote");
     if (!("error" in outcome))
-      throw new Violation("promote-needs-a-service", "`promote` reported success although the service did not run", {
-        work: agent.sourceOf("promote"),
-      });
+      throw new Violation(
+        "promote-needs-a-service",
+        "`promote` reported success although the service did not run",
+        agent.sourceOf("promote"),
+      );
   },
 
   async "promote-works"({ enter }) {
@@ -286,9 +288,7 @@ const PROMOTION = {
         throw new Violation(
           "restarts-unpromoted",
           `\`start\` brought up a promoted service after one that ${history}`,
-          {
-            work: agent.sourceOf("start"),
-          },
+          agent.sourceOf("start"),
         );
     }
     const agent = await enter();
@@ -298,10 +298,10 @@ const PROMOTION = {
         "The kit cannot kill this service. Return `{ world, state, kill }` from `world`, with a `kill` that keeps what the service has on disk.",
       );
   },
-} satisfies Partial<Record<AgentRule, Scenario>>;
+} satisfies Scenarios;
 
 /** In the order in which an author should fix failures. */
-export const AGENT_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
+export const AGENT_SCENARIOS: Scenarios = {
   ...START_AND_STOP,
   ...CRASHES,
   ...FAULTS,
@@ -312,5 +312,3 @@ export const AGENT_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
   ...DEPLOYMENT_SCENARIOS,
   ...SIBLING_SCENARIOS,
 };
-
-export const PROMOTION_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = PROMOTION;

@@ -18,7 +18,7 @@ export interface ScenarioContext {
 
 /** Throws Violation. */
 export type Scenario = (context: ScenarioContext) => Promise<void>;
-export type AgentRule = keyof typeof AGENT_RULES;
+export type Scenarios = Readonly<Partial<Record<keyof typeof AGENT_RULES, Scenario>>>;
 
 /** For each operation: the calls that precede it, and the state that must follow. */
 export const OPERATIONS: Readonly<

@@ -10,7 +10,7 @@ import { NotChecked, Violation } from "../finding.ts";
 import { type CallOptions, isSecret, type ParameterValues } from "../harness.ts";
 import { longerNames, mentions, renaming, shorterNames, unrelatedNames } from "../names.ts";
 import { type AgentHarness, formatState } from "./harness.ts";
-import { type AgentRule, prepareFor, type Scenario, type ScenarioContext } from "./setup.ts";
+import { prepareFor, type ScenarioContext, type Scenarios } from "./setup.ts";
 
 /** Parameters that are meant for substring matches. */
 const PATTERN = /pattern|regex|match|prefix|suffix|contain(s|ing)?\b|substring/i;
@@ -154,10 +154,12 @@ async function stopsNoOther(context: ScenarioContext): Promise<void> {
   const agent = await prepareFor(context, "stop");
   const sibling = `a second instance (${formatDifference(agent, params)})`;
   const blame = (request: CapabilityCall): Violation =>
-    new Violation("stops-no-other", `\`${formatCall(request)}\` in \`stop\` also ends ${sibling}`, {
-      trace: request.trace,
-      work: agent.sourceOf("stop"),
-    });
+    new Violation(
+      "stops-no-other",
+      `\`${formatCall(request)}\` in \`stop\` also ends ${sibling}`,
+      request.trace,
+      agent.sourceOf("stop"),
+    );
 
   const kill = await sharedKill(context, params);
   if (kill !== undefined) throw blame(kill);
@@ -173,9 +175,7 @@ async function stopsNoOther(context: ScenarioContext): Promise<void> {
       throw new Violation(
         "matches-whole-names",
         `\`monitor\` returned ${formatState(seen)} for ${sibling} when only the first ran`,
-        {
-          work: agent.sourceOf("monitor"),
-        },
+        agent.sourceOf("monitor"),
       );
   }
   if (both === undefined) {
@@ -204,7 +204,7 @@ async function stopsNoOther(context: ScenarioContext): Promise<void> {
 
 function confusion(agent: AgentHarness, queried: string, running: string): Violation {
   const seen = `\`monitor\` returned "running" for "${queried}" when only "${running}" ran`;
-  return new Violation("matches-whole-names", seen, { work: agent.sourceOf("monitor") });
+  return new Violation("matches-whole-names", seen, agent.sourceOf("monitor"));
 }
 
 /**
@@ -239,15 +239,19 @@ async function checkLongerSibling(context: ScenarioContext): Promise<void> {
   const sibling = `a second instance (${formatDifference(agent, params)})`;
   if (!(await starts(agent, asSibling(params)))) return;
   if ((await agent.monitor()) === "running")
-    throw new Violation("matches-whole-names", `\`monitor\` returned "running" when only ${sibling} ran`, {
-      work: agent.sourceOf("monitor"),
-    });
+    throw new Violation(
+      "matches-whole-names",
+      `\`monitor\` returned "running" when only ${sibling} ran`,
+      agent.sourceOf("monitor"),
+    );
   const fatal = await fatalRequest(context, params);
   if (fatal !== undefined)
-    throw new Violation("matches-whole-names", `\`${formatCall(fatal)}\` in \`stop\` also ends ${sibling}`, {
-      trace: fatal.trace,
-      work: agent.sourceOf("stop"),
-    });
+    throw new Violation(
+      "matches-whole-names",
+      `\`${formatCall(fatal)}\` in \`stop\` also ends ${sibling}`,
+      fatal.trace,
+      agent.sourceOf("stop"),
+    );
 }
 
 export const SIBLING_SCENARIOS = {
@@ -260,4 +264,4 @@ export const SIBLING_SCENARIOS = {
     for (const identifier of identifiersOf(agent)) await checkMonitor(context, identifier);
     await checkLongerSibling(context);
   },
-} satisfies Partial<Record<AgentRule, Scenario>>;
+} satisfies Scenarios;

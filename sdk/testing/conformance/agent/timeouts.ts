@@ -16,7 +16,7 @@ import { messageOf } from "../harness.ts";
 import type { Fault, FaultInjector } from "../recorded-context.ts";
 import { checkTimeout, formatTimeout, timeoutMsOf } from "../timeouts.ts";
 import { type AgentHarness, formatState } from "./harness.ts";
-import { type AgentRule, operationsOf, prepareFor, type Scenario, type ScenarioContext } from "./setup.ts";
+import { operationsOf, prepareFor, type ScenarioContext, type Scenarios } from "./setup.ts";
 
 /** As on the host: a daemon is killed after the grace period, or after this share of the remaining time. */
 const DEFAULT_GRACE_MS = 5_000;
@@ -196,9 +196,11 @@ export const TIMEOUT_SCENARIOS = {
         `\`stop\` fell back on \`${formatCall(fallback)}\`, which did not end the service in this world. ${ADD_HANG}`,
       );
     const cause = unserved === undefined ? "hung" : `ignored \`${formatCall(unserved)}\``;
-    throw new Violation("stops-a-hung-service", `when the service ${cause}, \`stop\` ${failure}`, {
-      ...(unserved && { trace: unserved.trace }),
-      work: agent.sourceOf("stop"),
-    });
+    throw new Violation(
+      "stops-a-hung-service",
+      `when the service ${cause}, \`stop\` ${failure}`,
+      unserved?.trace,
+      agent.sourceOf("stop"),
+    );
   },
-} satisfies Partial<Record<AgentRule, Scenario>>;
+} satisfies Scenarios;

@@ -27,12 +27,12 @@ export interface TruthfulWorld {
 
 /** Creates the device in a new fake world. `state`: initial `ctx.state`. */
 export type DeviceFactory = (state?: Map<string, string>) => DeviceHarness;
-export type DeviceRule = keyof typeof DEVICE_RULES;
 /** Throws Violation. */
-export type Scenario = (enter: DeviceFactory) => Promise<void>;
+type Scenario = (enter: DeviceFactory) => Promise<void>;
+export type Scenarios = Readonly<Partial<Record<keyof typeof DEVICE_RULES, Scenario>>>;
 
 /** A node polls until its deadline. */
-export const MAXIMUM_READS = 20;
+const MAXIMUM_READS = 20;
 
 export class DeviceHarness {
   readonly spec: FenceDeviceSpec;
@@ -55,9 +55,11 @@ export class DeviceHarness {
     const result = await this.harness.call("power", this.spec.power, (ctx) => this.spec.power(target, ctx), options);
     const { answer, error } = result.outcome;
     if (error === undefined && answer !== "on" && answer !== "off" && answer !== "unknown")
-      throw new Violation("power-answers", `\`power\` returned ${JSON.stringify(answer) ?? "nothing"}`, {
-        work: this.spec.power,
-      });
+      throw new Violation(
+        "power-answers",
+        `\`power\` returned ${JSON.stringify(answer) ?? "nothing"}`,
+        this.spec.power,
+      );
     return result;
   }
 
@@ -69,6 +71,14 @@ export class DeviceHarness {
     const { answer, error } = (await this.callPower(target, options)).outcome;
     if (answer === "on" || answer === "off") return { power: answer, message: `returned "${answer}"` };
     return { power: "unknown", message: error === undefined ? 'returned "unknown"' : `failed: ${messageOf(error)}` };
+  }
+
+  /** Reads the victim until it has that state, and returns the last reading. */
+  async pollPower(want: "on" | "off", options?: CallOptions) {
+    for (let reads = 1; ; reads += 1) {
+      const seen = await this.readPower(this.victim, options);
+      if (seen.power === want || reads === MAXIMUM_READS) return seen;
+    }
   }
 
   async callSetPower(target: string, want: "on" | "off", options?: CallOptions): Promise<CallResult> {
@@ -89,23 +99,19 @@ export class DeviceHarness {
     await this.harness.expectSuccess(rule, when, "setPower", setPower, (ctx) =>
       this.spec.setPower(this.victim, want, ctx),
     );
-    await this.expectPower(rule, want, when);
-  }
 
-  async expectPower(rule: string, want: "on" | "off", when = ""): Promise<void> {
-    let seen = await this.readPower();
-    for (let read = 1; read < MAXIMUM_READS && seen.power !== want; read += 1) seen = await this.readPower();
+    const seen = await this.pollPower(want);
     if (seen.power !== want)
-      throw this.harness.violation(rule, `after \`setPower\` ${want}${when}, \`power\` ${seen.message}`, {
-        work: this.spec.setPower,
-      });
+      throw this.harness.violation(
+        rule,
+        `after \`setPower\` ${want}${when}, \`power\` ${seen.message}`,
+        this.spec.setPower,
+      );
     if (this.#actualPower !== undefined && this.#actualPower(this.victim) !== want)
       throw new Violation(
         "off-is-true",
         `\`power\` returned "${want}", and the machine is ${this.#actualPower(this.victim)}`,
-        {
-          work: this.spec.power,
-        },
+        this.spec.power,
       );
   }
 

@@ -15,7 +15,7 @@ import {
 import { NotChecked, Violation } from "../finding.ts";
 import { longerNames, mentions, renamed, renaming, shorterNames, unrelatedNames } from "../names.ts";
 import type { Fault, FaultInjector } from "../recorded-context.ts";
-import type { DeviceFactory, DeviceHarness, DeviceRule, Scenario } from "./harness.ts";
+import type { DeviceFactory, DeviceHarness, Scenarios } from "./harness.ts";
 
 /** Records the calls of `power`, with their replies. */
 async function reading(enter: DeviceFactory, power: "on" | "off"): Promise<readonly CapabilityCall[]> {
@@ -151,16 +151,16 @@ async function checkLookalike(enter: DeviceFactory, target: string, other: strin
       throw new Violation(
         "matches-whole-names",
         `\`power\` returned "off" for "${target}", which is on, when "${name}" was off`,
-        {
-          work: device.spec.power,
-        },
+        device.spec.power,
       );
     const fresh = enter();
     await fresh.set("off", { fault: renaming(other, name), isTrial: true }, target);
     if ((await fresh.actualPower(other)) === "off")
-      throw new Violation("matches-whole-names", `\`setPower\` off of "${target}" switched "${name}" off`, {
-        work: device.spec.setPower,
-      });
+      throw new Violation(
+        "matches-whole-names",
+        `\`setPower\` off of "${target}" switched "${name}" off`,
+        device.spec.setPower,
+      );
   }
 }
 
@@ -187,10 +187,8 @@ export const READING_SCENARIOS = {
             throw new Violation(
               "error-is-not-off",
               `\`power\` returned "off" when \`${formatCall(request)}\` ${what}`,
-              {
-                trace: request.trace,
-                work: device.spec.power,
-              },
+              request.trace,
+              device.spec.power,
             );
         }
       }
@@ -209,9 +207,7 @@ export const READING_SCENARIOS = {
         throw new NotChecked(
           `This world reports "${unknownTarget}" as off. Let it answer an unknown target as the real device does.`,
         );
-      throw new Violation("unknown-target-is-not-off", `${seen}, which the device does not have`, {
-        work: device.spec.power,
-      });
+      throw new Violation("unknown-target-is-not-off", `${seen}, which the device does not have`, device.spec.power);
     }
   },
 
@@ -231,7 +227,7 @@ export const READING_SCENARIOS = {
       });
       if (!(await readsOff(device, device.victim, fault)) || changed === undefined) continue;
       const seen = `\`power\` returned "off" when the device had said ${JSON.stringify(changed.text.slice(0, 200))}`;
-      throw new Violation("paused-is-not-off", seen, { trace: changed.request.trace, work: device.spec.power });
+      throw new Violation("paused-is-not-off", seen, changed.request.trace, device.spec.power);
     }
   },
 
@@ -250,10 +246,8 @@ export const READING_SCENARIOS = {
         throw new Violation(
           "matches-whole-names",
           `\`power\` returned "off" for "${name}" because "${victim}" was off`,
-          {
-            work: device.spec.power,
-          },
+          device.spec.power,
         );
     }
   },
-} satisfies Partial<Record<DeviceRule, Scenario>>;
+} satisfies Scenarios;

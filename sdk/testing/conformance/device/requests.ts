@@ -13,7 +13,7 @@ import { NotChecked, Violation } from "../finding.ts";
 import type { CallOptions } from "../harness.ts";
 import type { FaultInjector } from "../recorded-context.ts";
 import { checkTimeout, timeoutMsOf } from "../timeouts.ts";
-import type { DeviceHarness, DeviceRule, Scenario } from "./harness.ts";
+import type { DeviceHarness, Scenarios } from "./harness.ts";
 
 /** Known graceful shutdown requests of Redfish, libvirt, Proxmox, IPMI, VirtualBox and vSphere. */
 const GRACEFUL =
@@ -64,7 +64,7 @@ export const REQUEST_SCENARIOS = {
         `\`setPower\` fell back on \`${formatCall(fallback)}\`. Let that switch the machine off in the world.`,
       );
     const seen = `the machine stayed on when its operating system ignored \`${formatCall(graceful)}\``;
-    throw new Violation("cuts-the-power", seen, { trace: graceful.trace, work: device.spec.setPower });
+    throw new Violation("cuts-the-power", seen, graceful.trace, device.spec.setPower);
   },
 
   async "logs-out"(enter) {
@@ -80,7 +80,7 @@ export const REQUEST_SCENARIOS = {
           at === position ? { reply: { code: 500, text: "Internal error" } } : undefined;
         if ((await CALLS[name](device, { fault, isTrial: true })).call.requests.some(isLogout)) continue;
         const seen = `\`${name}\` left its session open when \`${formatCall(request)}\` answered with status 500`;
-        throw new Violation("logs-out", seen, { trace: request.trace, work: device.spec[name] });
+        throw new Violation("logs-out", seen, request.trace, device.spec[name]);
       }
     }
   },
@@ -90,4 +90,4 @@ export const REQUEST_SCENARIOS = {
     for (const name of NAMES)
       await checkTimeout(name, device.spec[name], device.spec.timeouts?.[name], (timed) => CALLS[name](device, timed));
   },
-} satisfies Partial<Record<DeviceRule, Scenario>>;
+} satisfies Scenarios;

@@ -4,14 +4,12 @@ import { isAgentError } from "../../../errors.ts";
 import { createFakeWorld } from "../../fakes.ts";
 import { type CapabilityCall, channelOf, formatCall, hasReplyCode } from "../capability-call.ts";
 import { Advice, Violation } from "../finding.ts";
-import { injectIntoEachCall, messageOf } from "../harness.ts";
+import { injectIntoEachCall, type KitContext, messageOf } from "../harness.ts";
 import type { Fault } from "../recorded-context.ts";
 import { checkVariation, type LifeCycle } from "../variations.ts";
-import { type DeviceFactory, type DeviceRule, MAXIMUM_READS, type Scenario } from "./harness.ts";
+import type { DeviceFactory, Scenarios } from "./harness.ts";
 import { READING_SCENARIOS } from "./readings.ts";
 import { REQUEST_SCENARIOS } from "./requests.ts";
-
-export type { DeviceFactory as Enter } from "./harness.ts";
 
 const SWITCHING = {
   async "reads-on"(enter) {
@@ -19,9 +17,7 @@ const SWITCHING = {
     for (const when of ["", " when it was called again"]) {
       const { power, message } = await device.readPower();
       if (power === "on") continue;
-      throw new Violation("reads-on", `\`power\` ${message} of a machine that is on${when}`, {
-        work: device.spec.power,
-      });
+      throw new Violation("reads-on", `\`power\` ${message} of a machine that is on${when}`, device.spec.power);
     }
   },
 
@@ -33,9 +29,7 @@ const SWITCHING = {
       throw new Violation(
         "off-is-seen",
         `\`power\` returned ${JSON.stringify(outcome.answer)} without querying the device`,
-        {
-          work: power,
-        },
+        power,
       );
     await device.set("off");
     await device.readPower();
@@ -45,7 +39,7 @@ const SWITCHING = {
       throw new Violation(
         "off-is-seen",
         '`power` returned "off" of a machine that is on, because `setPower` had been called for another one',
-        { work: power },
+        power,
       );
   },
 
@@ -63,9 +57,7 @@ const SWITCHING = {
       throw new Violation(
         "switches-no-other",
         `after \`setPower\` off of ${device.victim}, ${device.bystander} is ${power}`,
-        {
-          work: device.spec.setPower,
-        },
+        device.spec.setPower,
       );
   },
 
@@ -75,14 +67,16 @@ const SWITCHING = {
       const { outcome } = await device.set("on");
       if (isAgentError(outcome.error) && outcome.error.code === "unimplemented") return;
       const did = "error" in outcome ? `failed: ${messageOf(outcome.error)}` : "reported success";
-      throw new Violation("switches-on", `\`setPower\` on ${did}, and the device cannot switch on`, {
-        work: device.spec.setPower,
-      });
+      throw new Violation(
+        "switches-on",
+        `\`setPower\` on ${did}, and the device cannot switch on`,
+        device.spec.setPower,
+      );
     }
     await device.expectSwitch("switches-off", "off");
     for (const when of ["", " of a machine that was on already"]) await device.expectSwitch("switches-on", "on", when);
   },
-} satisfies Partial<Record<DeviceRule, Scenario>>;
+} satisfies Scenarios;
 
 /** Replies of busy or broken devices. None means that a machine is off. */
 const GARBAGE_REPLIES = ["", "<html><body>The service is offline. Try again later.</body></html>", "{}", "ERROR 17"];
@@ -102,10 +96,8 @@ const FAULTS = {
         throw new Violation(
           "never-guesses-off",
           `\`power\` returned "off" when the device had said ${JSON.stringify(text)}`,
-          {
-            trace: sent.trace,
-            work: device.spec.power,
-          },
+          sent.trace,
+          device.spec.power,
         );
     }
   },
@@ -115,17 +107,17 @@ const FAULTS = {
     const nowhere = { world: createFakeWorld({ dead: true }) };
     const { power, message } = await device.readPower(device.victim, nowhere);
     if (power !== "unknown")
-      throw new Violation("unreached-is-not-off", `\`power\` ${message} although the device could not be reached`, {
-        work: device.spec.power,
-      });
+      throw new Violation(
+        "unreached-is-not-off",
+        `\`power\` ${message} although the device could not be reached`,
+        device.spec.power,
+      );
     const { outcome } = await device.set("off", nowhere);
     if (!("error" in outcome))
       throw new Violation(
         "unreached-is-not-off",
         "`setPower` reported success although the device could not be reached",
-        {
-          work: device.spec.setPower,
-        },
+        device.spec.setPower,
       );
   },
 
@@ -137,7 +129,7 @@ const FAULTS = {
       if ("error" in result.outcome || refused === undefined) return result;
       const seen = `\`setPower\` reported success although \`${formatCall(refused)}\` was refused`;
       if ((await device.actualPower(device.victim)) !== "off")
-        throw new Violation("tells-refusals", seen, { trace: refused.trace, work: device.spec.setPower });
+        throw new Violation("tells-refusals", seen, refused.trace, device.spec.setPower);
       return result;
     });
   },
@@ -159,49 +151,43 @@ const FAULTS = {
     const device = enter();
     const { power, message } = await device.readPower(device.victim, { aborted: true });
     if (power !== "unknown")
-      throw new Violation("nothing-after-the-signal", `\`power\` ${message} after its deadline`, {
-        work: device.spec.power,
-      });
+      throw new Violation("nothing-after-the-signal", `\`power\` ${message} after its deadline`, device.spec.power);
     const { outcome } = await device.set("off", { aborted: true });
     if (!("error" in outcome))
-      throw new Violation("nothing-after-the-signal", "`setPower` reported success after its deadline", {
-        work: device.spec.setPower,
-      });
+      throw new Violation(
+        "nothing-after-the-signal",
+        "`setPower` reported success after its deadline",
+        device.spec.setPower,
+      );
     const truth = await device.actualPower(device.victim);
     if (truth !== "on")
       throw new Violation(
         "nothing-after-the-signal",
         `after a \`setPower\` whose signal had fired, the machine is ${truth}`,
-        {
-          work: device.spec.setPower,
-        },
+        device.spec.setPower,
       );
   },
-} satisfies Partial<Record<DeviceRule, Scenario>>;
+} satisfies Scenarios;
 
 const OPTIONAL_FEATURES = {
   async "check-works"(enter) {
     const device = enter();
     const { check } = device.spec;
     if (check === undefined) return;
-    await device.harness.expectSuccess("check-works", "", "check", check, (ctx) => device.spec.check?.(ctx));
+    const invoke = (ctx: KitContext) => device.spec.check?.(ctx);
+    await device.harness.expectSuccess("check-works", "", "check", check, invoke);
     await device.expectSwitch("switches-off", "off");
     const when = ` while ${device.victim} was off`;
-    await device.harness.expectSuccess("check-works", when, "check", check, (ctx) => device.spec.check?.(ctx));
+    await device.harness.expectSuccess("check-works", when, "check", check, invoke);
     const world = createFakeWorld({ dead: true });
-    const { outcome } = await device.harness.call("check", check, (ctx) => device.spec.check?.(ctx), { world });
+    const { outcome } = await device.harness.call("check", check, invoke, { world });
     if (!("error" in outcome))
-      throw new Violation("check-works", "`check` reported success although the device could not be reached", {
-        work: check,
-      });
+      throw new Violation("check-works", "`check` reported success although the device could not be reached", check);
 
     // Only advice: the device has responded.
     const fault = (_at: number, request: CapabilityCall): Fault =>
       channelOf(request) === "http" ? { reply: { code: 401, text: "Unauthorized" } } : undefined;
-    const refused = await device.harness.call("check", check, (ctx) => device.spec.check?.(ctx), {
-      fault,
-      isTrial: true,
-    });
+    const refused = await device.harness.call("check", check, invoke, { fault, isTrial: true });
     const request = refused.call.requests.find((one) => channelOf(one) === "http");
     if (request !== undefined && !("error" in refused.outcome))
       throw new Advice(
@@ -220,12 +206,10 @@ const OPTIONAL_FEATURES = {
       const target = String(Reflect.get(Object(entry), "target"));
       const { power, message } = await device.readPower(target);
       if (power === "unknown")
-        throw new Violation("lists-what-it-reads", `\`list\` has "${target}", and \`power\` ${message} of it`, {
-          work: list,
-        });
+        throw new Violation("lists-what-it-reads", `\`list\` has "${target}", and \`power\` ${message} of it`, list);
     }
   },
-} satisfies Partial<Record<DeviceRule, Scenario>>;
+} satisfies Scenarios;
 
 function lifeCycleOf(enter: DeviceFactory): LifeCycle {
   return async (fault) => {
@@ -239,9 +223,7 @@ function lifeCycleOf(enter: DeviceFactory): LifeCycle {
     const { outcome } = await device.callSetPower(victim, "off", options);
     if ("error" in outcome) return { seen: `\`setPower\` failed: ${messageOf(outcome.error)}`, work: spec.setPower };
 
-    let after = await device.readPower(victim, options);
-    for (let read = 1; read < MAXIMUM_READS && after.power !== "off"; read += 1)
-      after = await device.readPower(victim, options);
+    const after = await device.pollPower("off", options);
     if (after.power === "off") return undefined;
     return { seen: `\`power\` ${after.message} after \`setPower\` off`, work: spec.power };
   };
@@ -251,10 +233,10 @@ function lifeCycleOf(enter: DeviceFactory): LifeCycle {
 const REPLY_SCENARIOS = {
   "ignores-warnings": (enter) => checkVariation("ignores-warnings", lifeCycleOf(enter)),
   "reads-whole-replies": (enter) => checkVariation("reads-whole-replies", lifeCycleOf(enter)),
-} satisfies Partial<Record<DeviceRule, Scenario>>;
+} satisfies Scenarios;
 
 /** In the order in which an author should fix failures. */
-export const DEVICE_SCENARIOS: Readonly<Partial<Record<DeviceRule, Scenario>>> = {
+export const DEVICE_SCENARIOS: Scenarios = {
   ...SWITCHING,
   ...FAULTS,
   ...READING_SCENARIOS,

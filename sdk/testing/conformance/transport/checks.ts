@@ -1,38 +1,54 @@
-// Transport checks for ordering, the sender's buffer and malformed datagrams. observer.ts checks the invariants that
-// always apply.
+// Transport checks for ordering, the sender's buffer, malformed datagrams and TCP. observer.ts checks the invariants
+// that always apply.
 
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
-import type { TransportConnection, TransportPeer } from "../../../transport.ts";
+import type { TransportConnection, TransportPeer, TransportView } from "../../../transport.ts";
+import type { FakeCorosync } from "../../fake-corosync.ts";
+import type { FakeNetwork } from "../../fake-network.ts";
+import { NotChecked, type Rule } from "../finding.ts";
 import type { TransportObserver } from "./observer.ts";
+import type { FakeStreams } from "./streams.ts";
 
-export interface OpenNodes {
-  readonly nodes: readonly TransportPeer[];
-  readonly connection: (index: number) => TransportConnection;
-  readonly arrivals: {
-    readonly at: string;
-    readonly from: string;
-    readonly link: number;
-    readonly bytes: Uint8Array;
-  }[];
-  readonly network: { forge(bytes: Uint8Array, from: string, to: string): void };
-  readonly watch: TransportObserver;
+export interface Arrival {
+  readonly at: string;
+  readonly from: string;
+  readonly link: number;
+  readonly bytes: Uint8Array;
 }
 
-/** Checks one rule. `settle` waits until all datagrams in flight have arrived. */
-type TransportCheck = (nodes: OpenNodes, settle: () => Promise<void>) => Promise<void>;
+/** The views that the transport has reported to each node, in order. */
+export type ReportedViews = Map<string, TransportView[]>;
+
+export interface TransportHarness {
+  readonly network: FakeNetwork;
+  readonly streams: FakeStreams;
+  readonly corosync: Pick<FakeCorosync, "daemon" | "forge">;
+  /** Waits until all datagrams in flight have arrived. */
+  readonly settle: () => Promise<void>;
+  readonly nodes: readonly TransportPeer[];
+  readonly arrivals: Arrival[];
+  readonly reported: ReportedViews;
+  readonly maxBytes: number;
+  readonly watch: TransportObserver;
+  readonly connection: (index: number) => TransportConnection;
+  readonly open: (self: TransportPeer) => Promise<TransportConnection>;
+}
+
+/** Checks one rule. */
+export type TransportCheck = (harness: TransportHarness) => Promise<void>;
 
 const MANY = 40;
 
 export const COMMON_CHECKS: Readonly<Record<string, TransportCheck>> = {
-  "leaves-the-bytes": async ({ connection, nodes }, settle) => {
+  "leaves-the-bytes": async ({ connection, nodes, settle }) => {
     const bytes = Uint8Array.from({ length: 200 }, (_, index) => index);
     const before = Uint8Array.from(bytes);
     for (const { id } of nodes.slice(1)) connection(0).send(id, 0, bytes);
     await settle();
     assert.ok(isDeepStrictEqual(bytes, before), "the bytes that `send` got have changed");
   },
-  "errors-are-log-lines": async ({ network, nodes }, settle) => {
+  "errors-are-log-lines": async ({ network, nodes, settle }) => {
     const [first, second] = nodes;
     for (const link of first?.addresses.keys() ?? []) {
       const [to = "", from = ""] = [first?.addresses[link], second?.addresses[link]];
@@ -47,7 +63,7 @@ export const COMMON_CHECKS: Readonly<Record<string, TransportCheck>> = {
 };
 
 export const ORDER_CHECKS: Readonly<Record<string, TransportCheck>> = {
-  "keeps-order": async ({ connection, nodes, arrivals, watch }, settle) => {
+  "keeps-order": async ({ connection, nodes, arrivals, watch, settle }) => {
     const to = nodes[1]?.id ?? "";
     for (const disorder of [false, true]) {
       watch.reorders = disorder;
@@ -66,11 +82,74 @@ export const ORDER_CHECKS: Readonly<Record<string, TransportCheck>> = {
   },
 };
 
-const untilViewsAreThere: TransportCheck = async (_, settle) => await settle();
+/** Additional rules for a transport with `permissions.listen`. */
+export const STREAM_RULES = {
+  reconnects: {
+    law: "After a peer has restarted, datagrams must reach it again within 5 seconds.",
+    why: "The node could never join the cluster again.",
+  },
+  "drops-backlog": {
+    law: "At most 1 MiB may wait for a peer that does not read, and the other peers must not wait for it.",
+    why: "Memory would grow without bound, and the peer would have to read old heartbeats before any new one.",
+  },
+} as const satisfies Record<string, Rule>;
 
-/** The observer checks each view on arrival, so these only wait for views. */
-export const VIEW_CHECKS: Readonly<Record<string, TransportCheck>> = {
-  "is-in-its-views": untilViewsAreThere,
-  "names-rings-once": untilViewsAreThere,
-  "one-quorum": untilViewsAreThere,
+/** A backoff takes real time. */
+const PROBES = 250;
+const PROBE_INTERVAL_MS = 20;
+const FLOOD_DATAGRAMS = 8_192;
+const FLOOD_BYTES = 512;
+const MAX_BACKLOG_BYTES = 1024 * 1024;
+
+/** Sends one-byte datagrams from the first node until one arrives. */
+async function reaches(
+  { connection, arrivals, settle }: TransportHarness,
+  to: string,
+  mark: number,
+  probes = PROBES,
+): Promise<boolean> {
+  for (let probe = 0; probe < probes; probe += 1) {
+    connection(0).send(to, 0, Uint8Array.of(mark));
+    await settle();
+    if (arrivals.some(({ at, bytes }) => at === to && bytes.length === 1 && bytes[0] === mark)) return true;
+    await new Promise((resolve) => setTimeout(resolve, PROBE_INTERVAL_MS));
+  }
+  return false;
+}
+
+/** Another rule requires that the first datagram arrives. */
+async function connect(harness: TransportHarness, to: string): Promise<void> {
+  if (!(await reaches(harness, to, 1, 1))) throw new NotChecked("The first datagram did not arrive.");
+}
+
+export const STREAM_CHECKS: Readonly<Record<keyof typeof STREAM_RULES, TransportCheck>> = {
+  async reconnects(harness) {
+    const [, peer] = harness.nodes;
+    assert.ok(peer);
+    await connect(harness, peer.id);
+    await harness.connection(1).close();
+    for (let count = 0; count < 3; count += 1) {
+      harness.connection(0).send(peer.id, 0, Uint8Array.of(2));
+      await harness.settle();
+    }
+    const again = await harness.open(peer);
+    const isReached = await reaches(harness, peer.id, 3);
+    await again.close();
+    assert.ok(isReached, `nothing arrived at ${peer.id} after its restart`);
+  },
+  async "drops-backlog"(harness) {
+    const [, frozen, other] = harness.nodes;
+    assert.ok(frozen && other);
+    await connect(harness, frozen.id);
+    const thaw = harness.streams.freeze(frozen.id);
+    for (let count = 0; count < FLOOD_DATAGRAMS; count += 1) {
+      harness.connection(0).send(frozen.id, 0, new Uint8Array(FLOOD_BYTES));
+      if (count % 64 === 0) await harness.settle();
+    }
+    assert.ok(await reaches(harness, other.id, 2), `nothing arrived at ${other.id} while ${frozen.id} was frozen`);
+    thaw();
+    assert.ok(await reaches(harness, frozen.id, 3), `nothing new arrived at ${frozen.id} when it ran again`);
+    const oldBytes = harness.arrivals.filter(({ bytes }) => bytes.length === FLOOD_BYTES).length * FLOOD_BYTES;
+    assert.ok(oldBytes <= MAX_BACKLOG_BYTES, `${frozen.id} got ${oldBytes} old bytes when it ran again`);
+  },
 };

@@ -3,10 +3,7 @@
 import type { Udp } from "../../../context.ts";
 import type { TransportConnection, TransportView, TransportViewSink } from "../../../transport.ts";
 import { type PluginFunction, Violation } from "../finding.ts";
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
+import { messageOf } from "../harness.ts";
 
 export class TransportObserver {
   readonly #open: PluginFunction;
@@ -29,7 +26,7 @@ export class TransportObserver {
     // The test runner would attribute an unhandled rejection to the test.
     const others = process.listeners("unhandledRejection");
     const onRejection = (reason: unknown): void =>
-      void this.#report("errors-are-log-lines", `an unhandled error: ${textOf(reason)}`, reason);
+      void this.#report("errors-are-log-lines", `an unhandled error: ${messageOf(reason)}`, reason);
     process.removeAllListeners("unhandledRejection").on("unhandledRejection", onRejection);
     try {
       await work();
@@ -43,7 +40,7 @@ export class TransportObserver {
   }
 
   #report(rule: string, seen: string, trace: unknown = new Error("here")): Violation {
-    const broken = new Violation(rule, seen, { work: this.#open, ...(trace instanceof Error ? { trace } : {}) });
+    const broken = new Violation(rule, seen, trace instanceof Error ? trace : undefined, this.#open);
     this.#violation ??= broken;
     return broken;
   }
@@ -87,17 +84,17 @@ export class TransportObserver {
           // An async function fits the type, and its rejection would stop the node too.
           if (answer instanceof Promise)
             answer.catch((error: unknown) =>
-              this.#report("send-never-throws", `\`send\` rejected: ${textOf(error)}`, error),
+              this.#report("send-never-throws", `\`send\` rejected: ${messageOf(error)}`, error),
             );
         } catch (error) {
-          throw this.#report("send-never-throws", `\`send\` threw: ${textOf(error)}`, error);
+          throw this.#report("send-never-throws", `\`send\` threw: ${messageOf(error)}`, error);
         }
       },
       close: async () => {
         try {
           await connection.close();
         } catch (error) {
-          throw this.#report("closes-twice", `\`close\` rejected: ${textOf(error)}`, error);
+          throw this.#report("closes-twice", `\`close\` rejected: ${messageOf(error)}`, error);
         }
         closed();
       },
@@ -128,7 +125,7 @@ export class TransportObserver {
           try {
             receive(bytes, address, port);
           } catch (error) {
-            const seen = `it threw when ${bytes.length} bytes came from ${address}:${port}: ${textOf(error)}`;
+            const seen = `it threw when ${bytes.length} bytes came from ${address}:${port}: ${messageOf(error)}`;
             this.#report("errors-are-log-lines", seen, error);
           }
         });
