@@ -27,6 +27,7 @@ import type { NodeFacts, Observation } from "./observations.ts";
 import type { ProcessOptions } from "./options.ts";
 import type { EventQueue } from "./queue.ts";
 import type { Random } from "./random.ts";
+import type { Watchdog } from "./watchdog.ts";
 
 /** The kernel and services of a node, or the kernel alone. */
 export interface SimNode extends Machine<NodeInput, NodeEffect> {
@@ -49,13 +50,6 @@ export interface SinkHost {
   abort(id: number, why: string): void;
 }
 
-export interface WatchdogHost {
-  readonly isArmed: boolean;
-  arm(timeoutMs: number): void;
-  feed(): void;
-  disarm(): void;
-}
-
 /** The shared SBD disk. */
 export interface SbdHost {
   /** Clears a message that was meant for an earlier incarnation. */
@@ -76,7 +70,7 @@ export interface SimMachine extends NodeFacts {
   readonly boots: number;
   readonly disk: Disk;
   readonly agents: AgentHost;
-  readonly watchdog?: WatchdogHost;
+  readonly watchdog?: Watchdog;
   readonly sinks: SinkHost | undefined;
   /** Absent: its files list all nodes, and never change. */
   readonly settings?: SettingsHost;

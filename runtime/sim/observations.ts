@@ -37,7 +37,7 @@ export interface ProcessFacts {
   readonly cib: Element | undefined;
 }
 
-interface Actor {
+export interface Actor {
   readonly node: NodeFacts;
   readonly incarnation: Incarnation;
 }

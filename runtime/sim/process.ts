@@ -22,7 +22,7 @@ import type { LinkEffect } from "../services/remote/contract.ts";
 import { schedule } from "../services/scheduler/mod.ts";
 import { baseName, type SimEnvironment, type SimMachine, type SimNode } from "./environment.ts";
 import { md5Hex } from "./hashes.ts";
-import type { ProcessFacts } from "./observations.ts";
+import type { Actor, ProcessFacts } from "./observations.ts";
 import { OwnerLinks } from "./owner-links.ts";
 import { describeBug, ProcessExited } from "./process-end.ts";
 import { Thread } from "./thread.ts";
@@ -44,6 +44,7 @@ export class Process implements ProcessFacts {
   effectsUntilCrash: number | undefined;
   readonly #environment: SimEnvironment;
   readonly #computer: SimMachine;
+  readonly #actor: Actor;
   readonly #worker: Driver<WorkerInput, WorkerEffect>;
   readonly #main: NodeDriver;
   readonly #links: OwnerLinks;
@@ -56,6 +57,7 @@ export class Process implements ProcessFacts {
   constructor(environment: SimEnvironment, computer: SimMachine, incarnation: Incarnation, initial: KernelInitial) {
     this.#environment = environment;
     this.#computer = computer;
+    this.#actor = { node: computer, incarnation };
     this.incarnation = incarnation;
     this.#runningSinceMs = environment.queue.nowMs;
 
@@ -239,7 +241,7 @@ export class Process implements ProcessFacts {
     this.view = view;
     const detectedAfterMs: Record<string, number> = {};
     for (const [id, seenMs] of Object.entries(lastHeardMs)) detectedAfterMs[id] = Math.max(0, atMs - seenMs);
-    this.#environment.observe({ seen: "view", node: this.#computer, incarnation: this.incarnation, view });
+    this.#environment.observe({ seen: "view", ...this.#actor, view });
     this.mainThread.post(() => this.#main.input({ type: "view", view, detectedAfterMs }));
   }
 
@@ -310,7 +312,6 @@ export class Process implements ProcessFacts {
     effect: Extract<NodeEffect, { type: "change-answer" | "request-answer" | "cib" | "standing" | "event" }>,
   ): void {
     const environment = this.#environment;
-    const by = { node: this.#computer, incarnation: this.incarnation };
     switch (effect.type) {
       case "change-answer":
         environment.operators.answered(effect.requestId, effect.outcome);
@@ -321,25 +322,24 @@ export class Process implements ProcessFacts {
         return;
       case "cib":
         this.cib = effect.cib;
-        environment.observe({ seen: "cib", ...by, cib: effect.cib });
+        environment.observe({ seen: "cib", ...this.#actor, cib: effect.cib });
         this.#observeCommitted();
         return;
       case "standing":
         this.standing = effect.standing;
-        environment.observe({ seen: "standing", ...by, standing: effect.standing });
+        environment.observe({ seen: "standing", ...this.#actor, standing: effect.standing });
         this.#observeCommitted();
         return;
       case "event":
         environment.note(this.#computer.name, `${effect.event.kind} ${effect.event.code}: ${effect.event.text}`);
-        environment.observe({ seen: "event", ...by, event: effect.event });
+        environment.observe({ seen: "event", ...this.#actor, event: effect.event });
         return;
     }
   }
 
   #useLink(effect: LinkEffect): void {
     if (effect.type === "link-send" && effect.message.type === "call") {
-      const by = { node: this.#computer, incarnation: this.incarnation };
-      this.#environment.observe({ seen: "link-call", ...by, call: effect.message.call });
+      this.#environment.observe({ seen: "link-call", ...this.#actor, call: effect.message.call });
     }
     this.#links.perform(effect);
   }
@@ -430,18 +430,21 @@ export class Process implements ProcessFacts {
   #callAgent(call: AgentCall): void {
     const resource = baseName(call.resource.id);
     this.#computer.agents.perform(call, (outcome) => {
-      const by = { node: this.#computer, incarnation: this.incarnation };
-      this.#environment.observe({ seen: "agent-answer", ...by, resource, call, outcome });
+      this.#environment.observe({ seen: "agent-answer", ...this.#actor, resource, call, outcome });
       this.input({ type: "plugin-outcome", kind: "resource-agent", id: call.id, outcome });
     });
   }
 
   #callSink(call: AlertCall): void {
     const { sinks } = this.#computer;
-    const by = { node: this.#computer, incarnation: this.incarnation };
-    this.#environment.observe({ seen: "alert-call", ...by, call, others: sinks?.underWay(call.sink.id) ?? [] });
+    this.#environment.observe({
+      seen: "alert-call",
+      ...this.#actor,
+      call,
+      others: sinks?.underWay(call.sink.id) ?? [],
+    });
     sinks?.perform(call, (outcome) => {
-      this.#environment.observe({ seen: "alert-answer", ...by, call, outcome });
+      this.#environment.observe({ seen: "alert-answer", ...this.#actor, call, outcome });
       this.input({ type: "plugin-outcome", kind: "alert", id: call.id, outcome });
     });
   }
@@ -465,21 +468,20 @@ export class Process implements ProcessFacts {
   }
 
   #submit(to: NodeId, message: Message): void {
-    this.#environment.observe({ seen: "send", node: this.#computer, incarnation: this.incarnation, to, message });
+    this.#environment.observe({ seen: "send", ...this.#actor, to, message });
     const bytes = this.#environment.codec.wrap(message);
     this.networkThread.post(() => this.#worker.input({ type: "submit", to, bytes }));
   }
 
   #persist(id: number, records: Parameters<SimMachine["disk"]["persist"]>[0]): void {
-    const by = { node: this.#computer, incarnation: this.incarnation };
-    this.#environment.observe({ seen: "persisting", ...by, records });
+    this.#environment.observe({ seen: "persisting", ...this.#actor, records });
     this.#computer.disk.persist(records, (result) => {
       if (this.ended) return;
       if (!result.ok) {
         this.input({ type: "persist-failed", id, code: result.code, text: result.text });
         return;
       }
-      this.#environment.observe({ seen: "persisted", ...by, records });
+      this.#environment.observe({ seen: "persisted", ...this.#actor, records });
       this.input({ type: "persisted", id });
     });
   }

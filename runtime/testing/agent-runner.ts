@@ -12,7 +12,7 @@ import { type AgentHost, baseName } from "../sim/environment.ts";
 import type { ResourceState } from "../sim/observations.ts";
 import { inCluster, type LocalNode } from "./cluster-context.ts";
 import type { Service } from "./types.ts";
-import type { CallResult, VirtualCalls } from "./virtual-call.ts";
+import type { CallResult, RunningCall, VirtualCalls } from "./virtual-call.ts";
 
 /** A fault injected into the next call of a verb. */
 export type InjectedFault = "hang" | "fail";
@@ -38,11 +38,6 @@ interface InstalledService {
   isDaemon: boolean;
   /** The error of its last reload, until a later reload or start. */
   failedReload?: string | undefined;
-}
-
-interface RunningCall {
-  readonly abort: () => void;
-  readonly drop: () => void;
 }
 
 /** Directories that are empty after a boot. */
@@ -114,7 +109,7 @@ export class AgentRunner implements AgentHost {
 
   /** Systole has exited; the services keep running. */
   processEnded(): void {
-    for (const { drop } of this.#calls.values()) drop();
+    for (const running of this.#calls.values()) running.drop();
     this.#calls.clear();
   }
 

@@ -5,7 +5,7 @@ import type { FakeWorld } from "../../sdk/testing/mod.ts";
 import type { AlertCall, AlertOutcome } from "../services/calls.ts";
 import type { SinkHost } from "../sim/environment.ts";
 import type { Recipient } from "./types.ts";
-import type { CallResult, VirtualCalls } from "./virtual-call.ts";
+import type { CallResult, RunningCall, VirtualCalls } from "./virtual-call.ts";
 
 export interface AlertRunnerDeps {
   readonly recipients: Readonly<Record<string, Recipient>>;
@@ -19,10 +19,7 @@ export interface AlertRunnerDeps {
 export class AlertRunner implements SinkHost {
   readonly #node: string;
   readonly #deps: AlertRunnerDeps;
-  readonly #running = new Map<
-    number,
-    { readonly call: AlertCall; readonly abort: () => void; readonly drop: () => void }
-  >();
+  readonly #running = new Map<number, { readonly call: AlertCall; readonly running: RunningCall }>();
   readonly #states = new Map<string, Map<string, string>>();
 
   constructor(node: string, setup: AlertRunnerDeps) {
@@ -58,7 +55,6 @@ export class AlertRunner implements SinkHost {
       invoke: async (ctx) => await recipient.sink.spec.deliver(alert, ctx),
       timeoutMs: call.timeoutMs,
       state,
-      onCapabilityCall: () => undefined,
       ended: (result) => {
         this.#running.delete(call.id);
         const outcome = outcomeOf(result);
@@ -66,16 +62,16 @@ export class AlertRunner implements SinkHost {
         respond(outcome);
       },
     });
-    this.#running.set(call.id, { call, ...running });
+    this.#running.set(call.id, { call, running });
   }
 
   abort(id: number): void {
-    this.#running.get(id)?.abort();
+    this.#running.get(id)?.running.abort();
   }
 
   /** Drops all pending calls, because the process has exited. */
   forget(): void {
-    for (const { drop } of this.#running.values()) drop();
+    for (const { running } of this.#running.values()) running.drop();
     this.#running.clear();
   }
 }

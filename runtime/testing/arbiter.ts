@@ -1,5 +1,6 @@
 // Runs the arbiter plugin of a test cluster. Every node can reach its server, even an isolated one.
 
+import { filledParameters } from "../../sdk/testing/parameters.ts";
 import type { ArbiterCall, ArbiterOutcome } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import type { SimEnvironment } from "../sim/environment.ts";
@@ -8,10 +9,10 @@ import type { VirtualCalls } from "./virtual-call.ts";
 
 export function pluginArbiter(
   calls: VirtualCalls,
-  { arbiter, world }: ClusterArbiter,
-  params: Readonly<Record<string, unknown>>,
+  { arbiter, parameters, world }: ClusterArbiter,
 ): NonNullable<SimEnvironment["arbiter"]> {
   const { spec } = arbiter;
+  const params = filledParameters(spec.parameters, parameters ?? {});
   const fake = world();
   const state = new Map<string, string>();
 
@@ -26,7 +27,6 @@ export function pluginArbiter(
         },
         timeoutMs,
         state,
-        onCapabilityCall: () => undefined,
         ended: (result) => response("error" in result ? failure(result) : outcomeOf(call, result.answer)),
       });
     },

@@ -1,7 +1,6 @@
 // Implements `testCluster`: injects faults, runs operator commands and waits until the cluster settles.
 
 import type { FakeWorld } from "../../sdk/testing/mod.ts";
-import { filledParameters } from "../../sdk/testing/parameters.ts";
 import { applyEdits } from "../kernel/cib/edits.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/objects.ts";
@@ -41,18 +40,7 @@ class SimulatedCluster implements TestCluster {
 
   constructor(scenario: Scenario) {
     this.#scenario = scenario;
-    const { resources, fencing, alerts = {}, arbiter } = scenario;
-    this.#harness = new ClusterHarness(scenario, {
-      resources: mapValues(resources, ({ agent, parameters }) =>
-        filledParameters(agent.spec.parameters, parameters ?? {}),
-      ),
-      device:
-        fencing === undefined || fencing === "watchdog"
-          ? {}
-          : filledParameters(fencing.device.spec.parameters, fencing.parameters ?? {}),
-      alerts: mapValues(alerts, ({ sink, parameters }) => filledParameters(sink.spec.parameters, parameters ?? {})),
-      arbiter: arbiter === undefined ? {} : filledParameters(arbiter.arbiter.spec.parameters, arbiter.parameters ?? {}),
-    });
+    this.#harness = new ClusterHarness(scenario);
   }
 
   get nodes(): readonly string[] {
@@ -345,10 +333,6 @@ class SimulatedCluster implements TestCluster {
   #failure(text: string): Error {
     return new Error(`${text}\n${this.log.slice(-SHOWN_LINES).join("\n")}`);
   }
-}
-
-function mapValues<From, To>(members: Readonly<Record<string, From>>, make: (from: From) => To): Record<string, To> {
-  return Object.fromEntries(Object.entries(members).map(([name, from]) => [name, make(from)]));
 }
 
 /** Finds the primitive inside groups and clones too. */

@@ -110,11 +110,7 @@ export function initialCib(
   const services = Object.entries(resources);
   const configuration = element("configuration", {}, [
     element("crm_config", {}, [options]),
-    element(
-      "nodes",
-      {},
-      nodes.map(({ id, name }) => element("node", { id: `${id}`, uname: name })),
-    ),
+    nodesSection(nodes),
     element("resources", {}, [
       device,
       ...remoteNodes.map(connection),
@@ -128,6 +124,15 @@ export function initialCib(
     ...alertsOf(alerts),
   ]);
 
+  return cibWith(configuration);
+}
+
+export function nodesSection(nodes: readonly { id: number; name: string }[]): Element {
+  const list = nodes.map(({ id, name }) => element("node", { id: `${id}`, uname: name }));
+  return element("nodes", {}, list);
+}
+
+export function cibWith(configuration: Element): Element {
   const version = { admin_epoch: "0", epoch: "1", num_updates: "0", "validate-with": "pacemaker-3.9" };
   return element("cib", version, [configuration, element("status")]);
 }

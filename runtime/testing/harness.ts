@@ -2,6 +2,7 @@
 // the test injects faults.
 
 import assert from "node:assert/strict";
+import { filledParameters } from "../../sdk/testing/parameters.ts";
 import type { KernelInitial } from "../kernel/kernel.ts";
 import type { Incarnation } from "../kernel/membership/view.ts";
 import type { ChangeOutcome } from "../kernel/messages.ts";
@@ -25,16 +26,6 @@ import { RemoteHost } from "./remote-host.ts";
 import { PendingRequests } from "./requests.ts";
 import type { NamedNode, Scenario } from "./scenario.ts";
 import { VirtualCalls } from "./virtual-call.ts";
-
-type ParameterValues = Readonly<Record<string, unknown>>;
-
-/** Validated parameters, with defaults. */
-export interface PluginParameters {
-  readonly resources: Readonly<Record<string, ParameterValues>>;
-  readonly device: ParameterValues;
-  readonly alerts: Readonly<Record<string, ParameterValues>>;
-  readonly arbiter: ParameterValues;
-}
 
 /** Longest step of virtual time before pending promises get to run. */
 const MAX_STEP_MS = 1_000;
@@ -75,7 +66,7 @@ export class ClusterHarness implements SimEnvironment {
   readonly #nodeMachines = new Map<SimMachine, NodeMachine>();
   readonly #power: PowerHost;
 
-  constructor(scenario: Scenario, parameters: PluginParameters) {
+  constructor(scenario: Scenario) {
     const { names, initialCib: founding, seed = 1, fencing } = scenario;
     this.#scenario = scenario;
     this.random = new Random(`story-${seed}`);
@@ -97,16 +88,15 @@ export class ClusterHarness implements SimEnvironment {
     this.links = new Links(this.queue, this.network);
     this.codec = new HandleCodec(this.random.fork("mailbag"));
     this.calls = new VirtualCalls(this.queue, this.random.fork("calls"));
-    this.arbiter = scenario.arbiter && pluginArbiter(this.calls, scenario.arbiter, parameters.arbiter);
+    this.arbiter = scenario.arbiter && pluginArbiter(this.calls, scenario.arbiter);
 
-    const createComponents = this.#componentFactory(parameters);
+    const createComponents = this.#componentFactory();
     const disk = { syncMs: speed.between(0.1, 3), slowRate: 0, slowMs: 0, realStore: false, forgetful: false };
     this.nodes = this.names.map(
       (node) => new SimulatedHost(this, node, this.random.fork(node.name), disk, founding, createComponents),
     );
     this.remotes = scenario.remotes.map(
-      (node) =>
-        new RemoteHost(this, node, this.random.fork(node.name), (home) => this.#remoteServices(home, parameters)),
+      (node) => new RemoteHost(this, node, this.random.fork(node.name), (home) => this.#remoteServices(home)),
     );
     this.machines = [...this.nodes, ...this.remotes];
 
@@ -114,37 +104,34 @@ export class ClusterHarness implements SimEnvironment {
     this.#power =
       fencing === undefined || fencing === "watchdog"
         ? builtInSwitch(this.queue, this.random.fork("power"), outlets, readDevices(founding))
-        : pluginDevice(this.calls, fencing, parameters.device, outlets);
+        : pluginDevice(this.calls, fencing, outlets);
   }
 
-  #componentFactory(parameters: PluginParameters): (home: SimulatedHost) => HostComponents {
+  #componentFactory(): (home: SimulatedHost) => HostComponents {
     const { alerts: recipients, fencing } = this.#scenario;
+    const parameters = mapValues(recipients ?? {}, ({ sink, parameters }) =>
+      filledParameters(sink.spec.parameters, parameters ?? {}),
+    );
     const worlds = new Map(Object.entries(recipients ?? {}).map(([id, { world }]) => [id, world()]));
     const onDelivery: AlertRunnerDeps["onDelivery"] = (node, id, { text }, outcome) =>
       this.record(`${node} notifies ${id}: ${text}${"reason" in outcome ? ` (failed: ${outcome.reason})` : ""}`);
-    const deps = recipients && {
-      recipients,
-      parameters: parameters.alerts,
-      worlds,
-      calls: this.calls,
-      onDelivery,
-    };
+    const deps = recipients && { recipients, parameters, worlds, calls: this.calls, onDelivery };
     return (home) => ({
-      services: this.#services(home, () => home, parameters),
+      services: this.#services(home, () => home),
       sinks: deps && new AlertRunner(home.name, deps),
       hasWatchdog: fencing === "watchdog",
     });
   }
 
-  #remoteServices(home: RemoteHost, parameters: PluginParameters): AgentRunner {
+  #remoteServices(home: RemoteHost): AgentRunner {
     const owner = (): SimulatedHost =>
       this.nodes.find(({ name }) => name === home.ownership?.owner) ??
       assert.fail(`${home.name} has never had an owner`);
-    return this.#services(home, owner, parameters);
+    return this.#services(home, owner);
   }
 
   /** `member`: where the agents read the cluster's state, and send their requests. */
-  #services(home: SimulatedHost | RemoteHost, member: () => SimulatedHost, parameters: PluginParameters): AgentRunner {
+  #services(home: SimulatedHost | RemoteHost, member: () => SimulatedHost): AgentRunner {
     return new AgentRunner({
       node: {
         name: home.name,
@@ -153,7 +140,9 @@ export class ClusterHarness implements SimEnvironment {
         request: (input) => this.requests.send(member(), input),
       },
       resources: this.#scenario.resources,
-      parameters: parameters.resources,
+      parameters: mapValues(this.#scenario.resources, ({ agent, parameters }) =>
+        filledParameters(agent.spec.parameters, parameters ?? {}),
+      ),
       calls: this.calls,
       takeFault: (resource, verb) => this.#takeFault(resource, verb),
       onAttribute: (name, value) => home.life?.input({ type: "attribute", name, value, dampeningMs: 0 }),
@@ -240,4 +229,8 @@ export class ClusterHarness implements SimEnvironment {
       while (!this.queue.runUntil(stepEndMs, () => false)) await this.calls.settled();
     }
   }
+}
+
+function mapValues<From, To>(members: Readonly<Record<string, From>>, make: (from: From) => To): Record<string, To> {
+  return Object.fromEntries(Object.entries(members).map(([name, from]) => [name, make(from)]));
 }

@@ -8,12 +8,10 @@ import { schedule } from "../services/scheduler/mod.ts";
 import { createValidator, quorumUnder, type VoteSettings, wantedVoters } from "../services/validation.ts";
 import { md5Hex, quickHex } from "../sim/hashes.ts";
 import type { SimulatedHost } from "./host.ts";
+import type { NamedNode } from "./scenario.ts";
 
 /** One vote per node. Two nodes without an arbiter use two-node mode and wait for each other at startup. */
-function voteSettings(
-  names: readonly { readonly id: number; readonly name: string }[],
-  hasArbiter: boolean,
-): VoteSettings {
+function voteSettings(names: readonly NamedNode[], hasArbiter: boolean): VoteSettings {
   const isTwoNode = names.length === 2 && !hasArbiter;
   return {
     nodes: names.map(({ id, name }) => ({ id, name, votes: 1, place: `the file of ${name}` })),
@@ -26,7 +24,7 @@ function voteSettings(
 
 export function createNodeMachine(
   machine: SimulatedHost,
-  names: readonly { readonly id: number; readonly name: string }[],
+  names: readonly NamedNode[],
   options: {
     readonly incarnation: Incarnation;
     readonly nowMs: number;

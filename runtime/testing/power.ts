@@ -1,5 +1,6 @@
 // Fencing in a test cluster: a built-in power switch, or the fence plugin under test with its fake device.
 
+import { filledParameters } from "../../sdk/testing/parameters.ts";
 import { parseIntervalMs } from "../model/values/duration.ts";
 import type { DeviceCall, DeviceOutcome, OffTiming } from "../services/calls.ts";
 import type { FenceDevice } from "../services/fencer/device.ts";
@@ -45,11 +46,11 @@ export function builtInSwitch(
 /** Runs the fence plugin under test. A node loses power when the fake device switches its outlet off. */
 export function pluginDevice(
   calls: VirtualCalls,
-  { device, world }: Fencing,
-  params: Readonly<Record<string, unknown>>,
+  { device, parameters, world }: Fencing,
   outlets: readonly Outlet[],
 ): PowerHost {
   const { spec } = device;
+  const params = filledParameters(spec.parameters, parameters ?? {});
   const timing = { settleMs: parseIntervalMs(spec.settleTime), minOffMs: parseIntervalMs(spec.minOffTime) };
   const fake = world();
   const state = new Map<string, string>();

@@ -14,7 +14,7 @@ import { resourcePlaces } from "../model/edits/plan.ts";
 import { isPromotable as isPromotableClone } from "../model/status/resources.ts";
 import { WATCHDOG } from "../model/watchdog.ts";
 import { withRemoteKeys } from "../sim/remote-keys.ts";
-import { initialCib, topLevelId } from "./configuration.ts";
+import { cibWith, initialCib, nodesSection, topLevelId } from "./configuration.ts";
 import type { ClusterSetup, ConfiguredCluster, Service } from "./types.ts";
 
 export interface NamedNode {
@@ -74,20 +74,14 @@ export function buildScenario(setup: ClusterSetup | ConfiguredCluster): Scenario
 
 function scenarioOfConfiguration({ configuration, nodes = ["n1", "n2", "n3"], seed = 1 }: ConfiguredCluster): Scenario {
   const names = numbered(nodes);
-  const section = element(
-    "nodes",
-    {},
-    names.map(({ id, name }) => element("node", { id: `${id}`, uname: name })),
-  );
-  const version = { admin_epoch: "0", epoch: "1", num_updates: "0", "validate-with": "pacemaker-3.9" };
-  const cibWith = (content: Element): Element => element("cib", version, [content, element("status")]);
+  const empty = cibWith(element("configuration", {}, [nodesSection(names)]));
 
   // Plain data, as it would come out of the sandbox.
   const document = readDocument(JSON.parse(JSON.stringify(configuration)));
   // A fenced node stays off until the test boots it.
   const { "fencing-action": _, ...others } = document.properties ?? {};
   const adjusted = { ...document, properties: { ...others, "stonith-action": "off" } };
-  const built = configurationOf(adjusted, cibWith(element("configuration", {}, [section])), () => ({ timeouts: {} }));
+  const built = configurationOf(adjusted, empty, () => ({ timeouts: {} }));
   const initialCib = cibWith(built.configuration);
 
   const reading = configurationAt(initialCib, lastWritten(initialCib));

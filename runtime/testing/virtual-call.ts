@@ -10,8 +10,6 @@ const CAPABILITY_LATENCY_MS = 8;
 /** A function with no pending capability call counts as hung after this many turns of the real event loop. */
 const MAX_IDLE_TURNS = 50;
 
-export type CapabilityListener = (name: string, args: readonly unknown[]) => void;
-
 /** The result of a call. `late`: it timed out. */
 export type CallResult = { readonly answer: unknown } | { readonly error: unknown; readonly late: boolean };
 
@@ -20,10 +18,12 @@ export interface CallPlan<Context extends object> {
   readonly invoke: (context: Context) => unknown;
   readonly timeoutMs: number;
   readonly state: Map<string, string>;
-  readonly onCapabilityCall: CapabilityListener;
+  readonly onCapabilityCall?: (name: string, args: readonly unknown[]) => void;
   /** Called once, unless the call is dropped first. */
   readonly ended: (result: CallResult) => void;
 }
+
+export type RunningCall = Pick<VirtualCall<object>, "abort" | "drop">;
 
 /** All running plugin calls of a cluster. */
 export class VirtualCalls {
@@ -36,11 +36,11 @@ export class VirtualCalls {
     this.#random = random;
   }
 
-  begin<Context extends object>(plan: CallPlan<Context>): { readonly abort: () => void; readonly drop: () => void } {
+  begin<Context extends object>(plan: CallPlan<Context>): RunningCall {
     const call = new VirtualCall(this.#queue, this.#random, plan, () => this.#running.delete(call));
     this.#running.add(call);
     call.begin();
-    return { abort: () => call.abort("The call was cancelled."), drop: () => call.drop() };
+    return call;
   }
 
   /** Resolves when every function is waiting for virtual time. */
@@ -99,7 +99,7 @@ class VirtualCall<Context extends object> {
     this.#queue.after(timeoutMs + 1, () => finish({ error: new Error("It did not end at its deadline."), late: true }));
   }
 
-  abort(why: string): void {
+  abort(why = "The call was cancelled."): void {
     if (this.#dropped) return;
     this.#queue.yield();
     this.#controller.abort(new Error(why));
@@ -119,7 +119,7 @@ class VirtualCall<Context extends object> {
       if (name === "sleep") return this.#later(Number(args[0]), () => undefined);
       return this.#later(this.#random.exponential(CAPABILITY_LATENCY_MS), async () => {
         const result = name.startsWith("state.") ? accessState(this.#plan.state, name, args) : await send(args);
-        this.#plan.onCapabilityCall(name, args);
+        this.#plan.onCapabilityCall?.(name, args);
         return result;
       });
     });

@@ -62,17 +62,12 @@ export class FakeRedfish {
     return Object.fromEntries(
       Object.entries(responses).map(([path, answer]) => [
         `${origin}${path}`,
-        (options) =>
-          this.#received(() =>
-            alter(path === sessions || this.#isAuthenticated(options) ? answer(options) : { status: 401 }),
-          ),
+        (options) => {
+          if (this.outlets.faults.silent === true) throw new Error("The BMC does not answer (ETIMEDOUT).");
+          return alter(path === sessions || this.#isAuthenticated(options) ? answer(options) : { status: 401 });
+        },
       ]),
     );
-  }
-
-  #received(answer: () => Partial<FetchResult>): Partial<FetchResult> {
-    if (this.outlets.faults.silent === true) throw new Error("The BMC does not answer (ETIMEDOUT).");
-    return answer();
   }
 
   #isAuthenticated({ headers = {} }: FetchOptions): boolean {

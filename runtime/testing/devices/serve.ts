@@ -2,9 +2,10 @@
 
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { createServer as createHttpServer, type IncomingMessage, type RequestListener } from "node:http";
+import { createServer as createHttpServer, type RequestListener } from "node:http";
 import { createServer as createHttpsServer } from "node:https";
 import { createServer, type Server, type Socket } from "node:net";
+import { buffer } from "node:stream/consumers";
 import type { ScriptedFetch, ScriptedOrigin } from "../../../sdk/testing/mod.ts";
 import type { Outlets } from "./outlets.ts";
 
@@ -111,7 +112,7 @@ export async function serveHttp(device: HttpDevice | OriginDevice, options: Serv
 
   const listener: RequestListener = async (request, response) => {
     const { method = "GET", url: path = "" } = request;
-    const body = await textOf(request);
+    const body = (await buffer(request)).toString("utf8");
     const headers = Object.fromEntries(Object.entries(request.headers).map(([name, value]) => [name, String(value)]));
     afterDelay(device, () => {
       try {
@@ -128,12 +129,6 @@ export async function serveHttp(device: HttpDevice | OriginDevice, options: Serv
 
   const server = options.tls === undefined ? createHttpServer(listener) : createHttpsServer(options.tls, listener);
   return await listening(server, () => server.closeAllConnections(), options);
-}
-
-async function textOf(request: IncomingMessage): Promise<string> {
-  const pieces: Buffer[] = [];
-  for await (const piece of request) pieces.push(Buffer.from(piece));
-  return Buffer.concat(pieces).toString("utf8");
 }
 
 async function listening(

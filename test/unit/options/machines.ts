@@ -8,7 +8,6 @@ import type { ChangeOutcome } from "../../../runtime/kernel/messages.ts";
 import type { EditResult } from "../../../runtime/model/edits/plan.ts";
 import { ClusterHarness } from "../../../runtime/testing/harness.ts";
 import type { SimulatedHost } from "../../../runtime/testing/host.ts";
-import { filledParameters } from "../../../sdk/testing/parameters.ts";
 import { type Parts, sections } from "./configuration.ts";
 
 const NAMES = [1, 2, 3].map((id) => ({ id, name: `n${id}` }));
@@ -30,11 +29,7 @@ export class Machines {
   constructor(parts: Parts) {
     const resources = { web: { agent: dummy } };
     const scenario = { names: NAMES, initialCib: cibOf(parts), resources, topLevelIds: {}, cloned: new Set<string>() };
-    const parameters = { web: filledParameters(dummy.spec.parameters, {}) };
-    this.#harness = new ClusterHarness(
-      { ...scenario, remotes: [], fencing: "watchdog" },
-      { resources: parameters, device: {}, alerts: {}, arbiter: {} },
-    );
+    this.#harness = new ClusterHarness({ ...scenario, remotes: [], fencing: "watchdog" });
   }
 
   static async start(parts: Parts): Promise<Machines> {
