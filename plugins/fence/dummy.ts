@@ -1,6 +1,6 @@
 // Dummy fence device for trials and tests: it only writes a file, and can inject faults. Never use it with real data.
 
-import { AgentError, defineFenceDevice, type ReadFiles, Type, type WriteFiles } from "systole/sdk";
+import { AgentError, defineFenceDevice, type ReadFiles, Type } from "systole/sdk";
 
 const modes = ["ok", "fail", "lie", "hang", "unknown"] as const;
 
@@ -9,10 +9,6 @@ async function readPower(files: ReadFiles, path: string): Promise<"on" | "off" |
   const text = (await files.readText(path))?.trim();
   if (text === undefined) return "on";
   return text === "on" || text === "off" ? text : "unknown";
-}
-
-async function writePower(files: WriteFiles, path: string, want: "on" | "off"): Promise<void> {
-  await files.writeText(path, `${want}\n`);
 }
 
 export default defineFenceDevice({
@@ -41,7 +37,7 @@ export default defineFenceDevice({
         `The device refuses to switch ${target} ${want}, because its parameter mode is fail.`,
       );
     if (params.mode === "lie") return;
-    await writePower(fs, `${params.directory}/${target}.power`, want);
+    await fs.writeText(`${params.directory}/${target}.power`, `${want}\n`);
   },
   async check({ fs, node, params }) {
     if (params.mode === "hang") await new Promise(() => undefined);

@@ -4,12 +4,14 @@
 
 import {
   AgentError,
+  type BaseContext,
   basicAuthorization,
   Duration,
   defineFenceDevice,
   type Fetch,
   type FetchResult,
   type Power,
+  parseJson,
   Secret,
   type State,
   type Static,
@@ -17,6 +19,7 @@ import {
   Type,
   Words,
 } from "systole/sdk";
+import { originOf } from "./shared/https.ts";
 import { LegacyTls, obsoleteTls } from "./shared/legacy-tls.ts";
 
 const ROOT = "/redfish/v1";
@@ -55,14 +58,7 @@ const parameters = Type.Object({
   answerTimeout: Duration("Timeout of each request", { defaultMs: 8_000 }),
 });
 
-type Settings = Static<typeof parameters>;
-
-interface Deps {
-  readonly state: State;
-  readonly fetch: Fetch;
-  readonly sleep: (ms: number) => Promise<void>;
-  readonly params: Settings;
-}
+type Deps = BaseContext<Static<typeof parameters>> & { readonly fetch: Fetch };
 
 /** Redfish client for one BMC. */
 class Bmc {
@@ -100,14 +96,10 @@ class Bmc {
     if (status === MISSING && mayMiss) return undefined;
     if (status < 200 || status > 299) throw this.#refusal(status, text);
     if (body !== undefined) return undefined;
-    try {
-      return JSON.parse(text);
-    } catch {
-      throw new AgentError(
-        "generic",
-        `${this.name} answered ${path} with a response that is not Redfish. Is it a BMC?`,
-      );
-    }
+
+    const document = parseJson(text);
+    if (document !== undefined) return document;
+    throw new AgentError("generic", `${this.name} answered ${path} with a response that is not Redfish. Is it a BMC?`);
   }
 
   /** BMCs allow only a few sessions. */
@@ -159,8 +151,7 @@ class Bmc {
 
   /** Follows redirects within the Redfish service of this BMC: some add a slash to each path. */
   async #request(method: string, path: string, body?: object): Promise<FetchResult> {
-    const host = this.address.includes(":") ? `[${this.address}]` : this.address;
-    const origin = `https://${host}:${this.#deps.params.port}`;
+    const origin = originOf("https", this.address, this.#deps.params.port);
     let url = `${origin}${path}`;
     for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects += 1) {
       const response = await this.#send(method, url, body);

@@ -51,11 +51,7 @@ class Shelly implements Plug {
     return components.flatMap((name) => /^switch:(\d+)$/.exec(name)?.[1] ?? []).map(Number);
   }
 
-  relay(channel: number) {
-    return { read: () => this.#read(channel), set: (want: "on" | "off") => this.#set(channel, want) };
-  }
-
-  async #read(channel: number): Promise<Power> {
+  async read(channel: number): Promise<Power> {
     const { hasAutoOn, isOn, hasTimer } = await this.#stateOf(channel);
     if (hasAutoOn)
       throw new AgentError(
@@ -77,7 +73,7 @@ class Shelly implements Plug {
     return { hasAutoOn: auto_on, isOn: output, hasTimer: timer_duration !== undefined };
   }
 
-  async #set(channel: number, want: "on" | "off"): Promise<void> {
+  async set(channel: number, want: "on" | "off"): Promise<void> {
     if (this.#isFirstGeneration) await this.#get(`/relay/${channel}?turn=${want}`, Relay);
     else await this.#get(`/rpc/Switch.Set?id=${channel}&on=${want === "on"}`, Anything);
   }

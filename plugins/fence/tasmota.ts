@@ -51,11 +51,7 @@ class Tasmota implements Plug {
     return [...(await this.#relays()).keys()];
   }
 
-  relay(channel: number) {
-    return { read: () => this.#read(channel), set: (want: "on" | "off") => this.#set(channel, want) };
-  }
-
-  async #read(channel: number): Promise<Power> {
+  async read(channel: number): Promise<Power> {
     const pulse = (await this.#command(`PulseTime${channel}`)).get(`PulseTime${channel}`);
     // Firmware without PulseTime for this relay has no such member.
     if (pulse !== undefined && !(matchesSchema(Pulse, pulse) && pulse.Set === 0))
@@ -75,7 +71,7 @@ class Tasmota implements Plug {
     );
   }
 
-  async #set(channel: number, want: "on" | "off"): Promise<void> {
+  async set(channel: number, want: "on" | "off"): Promise<void> {
     const result = await this.#command(`Power${channel} ${want.toUpperCase()}`);
     // A command that is unknown or ignored has the status 200 too.
     if (POWERS.get(relaysIn(result).get(channel)) === want) return;

@@ -20,13 +20,6 @@ import {
 } from "./packet.ts";
 import { constantTimeEqual, hmacOf, SUITES, type Suite } from "./suites.ts";
 
-export interface Session {
-  /** Raises the session from its initial read-only level to the account's privilege. */
-  raisePrivilege(): Promise<void>;
-  /** Resolves with the response data. Rejects with the BMC's error. */
-  command(command: Command): Promise<Uint8Array>;
-}
-
 const KEY_BYTES = 20;
 const MAX_NAME_BYTES = 16;
 /** Name-only lookup. The HMACs cover this whole byte. */
@@ -39,10 +32,6 @@ const TRANSIENT_DELAY_MS = 200;
 const LOGINS = 3;
 /** For requests that have a fallback. */
 const FEW_TRIES = 3;
-
-function keyOf(what: string, text: string): Uint8Array {
-  return filled(what, new TextEncoder().encode(text));
-}
 
 /** A BMC key may be binary. */
 function bmcKeyOf(text: string): Uint8Array {
@@ -82,10 +71,10 @@ interface Login {
   readonly isConfirmed: boolean;
 }
 
-async function begin(ctx: DatagramContext, peer: UdpClient, account: Account): Promise<OpenSession> {
+async function begin(ctx: DatagramContext, peer: UdpClient, account: Account): Promise<Session> {
   for (let attempt = 1; ; attempt += 1) {
     const login = await logIn(peer, account);
-    const session = new OpenSession(ctx, peer, account, login);
+    const session = new Session(ctx, peer, account, login);
     if (login.isConfirmed) return session;
     try {
       await session.raisePrivilege();
@@ -104,7 +93,7 @@ async function logIn(peer: UdpClient, account: Account): Promise<Login> {
     throw new AgentError("arguments", `The user name has ${name.length} bytes, and IPMI allows ${MAX_NAME_BYTES}.`);
 
   const { suite, own, theirs } = await open(peer, account);
-  const userKey = keyOf("password", password);
+  const userKey = filled("password", new TextEncoder().encode(password));
   const role = BY_NAME | PRIVILEGES[privilege];
   const identity = Uint8Array.from([role, name.length, ...name]);
   const ownId = number32(own);
@@ -223,7 +212,7 @@ function openRequest(tag: number, own: number, privilege: Account["privilege"], 
   return Uint8Array.from([tag, level, 0, 0, ...number32(own), ...records]);
 }
 
-class OpenSession implements Session {
+export class Session {
   readonly #ctx: DatagramContext;
   readonly #peer: UdpClient;
   readonly #account: Account;
@@ -240,6 +229,7 @@ class OpenSession implements Session {
     this.#login = login;
   }
 
+  /** Raises the session from its initial read-only level to the account's privilege. */
   async raisePrivilege(): Promise<void> {
     const command = { function: 0x06, command: 0x3b, data: [PRIVILEGES[this.#account.privilege]] };
     await this.command(command, this.#login.isConfirmed ? undefined : FEW_TRIES);
@@ -251,6 +241,7 @@ class OpenSession implements Session {
     this.#peer.send(this.#encode(requestMessage(close, this.#nextNumber())));
   }
 
+  /** Resolves with the response data. Rejects with the BMC's error. */
   async command(command: Command, tries?: number): Promise<Uint8Array> {
     for (let attempt = 1; ; attempt += 1) {
       const { completion, data } = await this.#request(command, tries);

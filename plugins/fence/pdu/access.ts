@@ -24,30 +24,16 @@ export function timeoutError(access: Access): AgentError {
 /** Errors by usmStats counter: RFC 3414, 5. */
 export function loginFault(access: Access, counter: number): AgentError {
   const name = "name" in access.as ? access.as.name : "";
-  switch (counter) {
-    case 1:
-      return new AgentError(
-        "not-configured",
-        `${at(access)} rejected the SNMP security level of "${name}". Set password and privacyPassword to match that user.`,
-      );
-    case 3:
-      return new AgentError(
-        "not-configured",
-        `${at(access)} has no SNMP user "${name}". Correct the parameter username.`,
-      );
-    case 5:
-      return new AgentError(
-        "not-configured",
-        `${at(access)} refuses the password of "${name}". Correct password or authProtocol.`,
-      );
-    case 6:
-      return new AgentError(
-        "not-configured",
-        `${at(access)} cannot decrypt the requests of "${name}". Correct privacyPassword or privacyProtocol.`,
-      );
-    default:
-      return new AgentError("generic", `${at(access)} refuses the message (usmStats ${counter}).`);
-  }
+  const misconfigurations: Readonly<Record<number, string>> = {
+    1: `rejected the SNMP security level of "${name}". Set password and privacyPassword to match that user.`,
+    3: `has no SNMP user "${name}". Correct the parameter username.`,
+    5: `refuses the password of "${name}". Correct password or authProtocol.`,
+    6: `cannot decrypt the requests of "${name}". Correct privacyPassword or privacyProtocol.`,
+  };
+
+  const problem = misconfigurations[counter];
+  if (problem !== undefined) return new AgentError("not-configured", `${at(access)} ${problem}`);
+  return new AgentError("generic", `${at(access)} refuses the message (usmStats ${counter}).`);
 }
 
 /** Error codes for missing write access: RFC 3416, 3. */

@@ -20,16 +20,10 @@ const NUMBER_BYTES = 5;
 const LENGTH_BYTES = 4;
 
 export function item(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
-  const length = parts.reduce((sum, part) => sum + part.length, 0);
+  const content = parts.flatMap((part) => [...part]);
+  const { length } = content;
   const head = length < 0x80 ? [tag, length] : [tag, 0x82, length >> 8, length & 0xff];
-  const bytes = new Uint8Array(head.length + length);
-  bytes.set(head);
-  let at = head.length;
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
-  }
-  return bytes;
+  return Uint8Array.from([...head, ...content]);
 }
 
 /** Encodes a signed 32-bit integer. */

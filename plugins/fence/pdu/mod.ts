@@ -13,7 +13,7 @@ import {
   Type,
 } from "systole/sdk";
 import type { Access } from "./access.ts";
-import { type Deps, withOutlets } from "./outlets.ts";
+import { connect, type Deps } from "./outlets.ts";
 import { CIPHERS, HASHES } from "./security.ts";
 
 const DEFAULT_PORT = 161;
@@ -58,11 +58,10 @@ function outletsOf(target: string): string[] {
 }
 
 async function readPower(target: string, ctx: Deps & { readonly params: Settings }): Promise<Power> {
-  return await withOutlets(ctx, accessOf(ctx.params), async (outlets) => {
-    const powers: Power[] = [];
-    for (const outlet of outletsOf(target)) powers.push(await outlets.power(outlet));
-    return powerOfAll(powers);
-  });
+  const outlets = await connect(ctx, accessOf(ctx.params));
+  const powers: Power[] = [];
+  for (const outlet of outletsOf(target)) powers.push(await outlets.power(outlet));
+  return powerOfAll(powers);
 }
 
 export default defineFenceDevice({
@@ -76,15 +75,14 @@ export default defineFenceDevice({
   /** The outlet lookup is repeated too, because it can also be corrupted. */
   power: async (target, ctx) => await readOffTwice(async () => await readPower(target, ctx)),
   async setPower(target, want, ctx) {
-    await withOutlets(ctx, accessOf(ctx.params), async (outlets) => {
-      for (const outlet of outletsOf(target)) await outlets.switch(outlet, want);
-    });
+    const outlets = await connect(ctx, accessOf(ctx.params));
+    for (const outlet of outletsOf(target)) await outlets.switch(outlet, want);
   },
-  list: (ctx) =>
-    withOutlets(ctx, accessOf(ctx.params), async (outlets) =>
-      (await outlets.list()).map(({ number, name }) => ({ target: number, ...(name === "" ? {} : { name }) })),
-    ),
+  async list(ctx) {
+    const outlets = await connect(ctx, accessOf(ctx.params));
+    return (await outlets.list()).map(({ number, name }) => ({ target: number, ...(name === "" ? {} : { name }) }));
+  },
   async check(ctx) {
-    await withOutlets(ctx, accessOf(ctx.params), async () => undefined);
+    await connect(ctx, accessOf(ctx.params));
   },
 });

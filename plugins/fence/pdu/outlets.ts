@@ -13,29 +13,31 @@ const READABLE = /^[\P{C}]*$/u;
 
 export type Deps = DatagramContext & { readonly crypto: HostCrypto };
 
-export interface Outlet {
+interface Outlet {
   readonly number: string;
   readonly name: string;
-}
-
-interface Row extends Outlet {
   readonly index: string;
 }
 
 /** The socket is closed with the call. */
-export async function withOutlets<Result>(
-  ctx: Deps,
-  access: Access,
-  work: (outlets: Outlets) => Promise<Result>,
-): Promise<Result> {
+export async function connect(ctx: Deps, access: Access): Promise<Outlets> {
   const peer = await connectUdp(ctx, access);
   const { as } = access;
   const channel =
     "name" in as ? usmChannel(peer, ctx.crypto, access, as) : communityChannel(peer, access, as.version, as.community);
-  return await work(await Outlets.of(channel, access));
+
+  for (const model of MODELS) {
+    const first = await nextIn(channel, model.state.column, "");
+    if (first !== undefined) return new Outlets(channel, access, model, first);
+  }
+  const known = MODELS.map(({ mib }) => mib).join(", ");
+  throw new AgentError(
+    "not-configured",
+    `The device at ${access.address} has no outlets that this driver knows, or does not show them to this user. It knows: ${known}.`,
+  );
 }
 
-export class Outlets {
+class Outlets {
   readonly #channel: Channel;
   readonly #access: Access;
   readonly #model: Model;
@@ -44,28 +46,12 @@ export class Outlets {
   /** Most tables count from 1, some from 0. Users count from 1. */
   readonly #first: 0 | 1;
 
-  private constructor(channel: Channel, access: Access, model: Model, firstIndex: string) {
+  constructor(channel: Channel, access: Access, model: Model, firstIndex: string) {
     this.#channel = channel;
     this.#access = access;
     this.#model = model;
     this.#unit = firstIndex.replace(/\d+$/, "");
     this.#first = placeOf(firstIndex) === 0 ? 0 : 1;
-  }
-
-  static async of(channel: Channel, access: Access): Promise<Outlets> {
-    for (const model of MODELS) {
-      const first = await nextIn(channel, model.state.column, "");
-      if (first !== undefined) return new Outlets(channel, access, model, first);
-    }
-    const known = MODELS.map(({ mib }) => mib).join(", ");
-    throw new AgentError(
-      "not-configured",
-      `The device at ${access.address} has no outlets that this driver knows, or does not show them to this user. It knows: ${known}.`,
-    );
-  }
-
-  async list(): Promise<Outlet[]> {
-    return (await this.#rows()).map(({ number, name }) => ({ number, name }));
   }
 
   async power(outlet: string): Promise<Power> {
@@ -93,7 +79,7 @@ export class Outlets {
   async #indexOf(outlet: string): Promise<string> {
     if (/^\d+(?:\.\d+)+$/.test(outlet)) return outlet;
     if (/^\d{1,4}$/.test(outlet)) return `${this.#unit}${Number(outlet) - 1 + this.#first}`;
-    const rows = (await this.#rows()).filter(({ name }) => name === outlet);
+    const rows = (await this.list()).filter(({ name }) => name === outlet);
     const [row, ...others] = rows;
     if (row !== undefined && others.length === 0) return row.index;
     if (row === undefined) throw await this.#noSuch(outlet);
@@ -104,8 +90,8 @@ export class Outlets {
     );
   }
 
-  async #rows(): Promise<Row[]> {
-    const rows: Row[] = [];
+  async list(): Promise<Outlet[]> {
+    const rows: Outlet[] = [];
     let index = "";
     while (rows.length < MAX_OUTLETS) {
       const next = await nextIn(this.#channel, this.#model.state.column, index);
@@ -123,7 +109,7 @@ export class Outlets {
   }
 
   async #noSuch(outlet: string): Promise<AgentError> {
-    const known = (await this.#rows()).map(({ number, name }) => (name === "" ? number : `${number} (${name})`));
+    const known = (await this.list()).map(({ number, name }) => (name === "" ? number : `${number} (${name})`));
     return new AgentError(
       "not-configured",
       `The power switch at ${this.#access.address} has no outlet "${outlet}". It has: ${known.join(", ") || "none"}.`,

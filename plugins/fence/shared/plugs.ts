@@ -16,25 +16,26 @@ export interface PlugContext {
   readonly signal: AbortSignal;
 }
 
-/** The relay of a plug that feeds a node. */
-export interface Relay {
-  /** Rejects if a setting would undo a switch, so that the regular readings reveal it before a node must be fenced. */
-  read(): Promise<Power>;
-  set(want: "on" | "off"): Promise<void>;
-}
-
 /** A connection to one plug. */
 export interface Plug {
   /** The numbers of its relays. Rejects unless the plug responds and accepts the password. */
   channels(): Promise<readonly number[]>;
-  relay(channel: number): Relay;
+  /** Rejects if a setting would undo a switch, so that the regular readings reveal it before a node must be fenced. */
+  read(channel: number): Promise<Power>;
+  set(channel: number, want: "on" | "off"): Promise<void>;
+}
+
+/** The relay of a plug that feeds a node. */
+interface Relay {
+  readonly plug: Plug;
+  readonly channel: number;
 }
 
 async function relayOf(plug: Plug, address: string, written: string | undefined): Promise<Relay> {
   const channels = await plug.channels();
   // With several relays, no default is safe: it could be another node's.
   const [channel, ...others] = channels.filter((one) => written === undefined || written === `${one}`);
-  if (channel !== undefined && others.length === 0) return plug.relay(channel);
+  if (channel !== undefined && others.length === 0) return { plug, channel };
   throw new AgentError(
     "not-configured",
     `The plug at ${address} has the channels ${channels.join(", ") || "none"}. Write ${address}/CHANNEL in pcmk_host_map, with one of them.`,
@@ -68,16 +69,16 @@ export function plugFunctions<Context extends PlugContext>(connect: (address: st
   return {
     async power(target: string, ctx: Context): Promise<Power> {
       const powers: Power[] = [];
-      for (const relay of await relaysOf(target, ctx, (address) => connect(address, ctx)))
-        powers.push(await relay.read());
+      for (const { plug, channel } of await relaysOf(target, ctx, (address) => connect(address, ctx)))
+        powers.push(await plug.read(channel));
       return powerOfAll(powers);
     },
 
     async setPower(target: string, want: "on" | "off", ctx: Context): Promise<void> {
       const relays = await relaysOf(target, ctx, (address) => connect(address, ctx));
       // A relay that cannot confirm "off" is left alone: each retry of the fence would cycle the machine's power.
-      if (want === "off") for (const relay of relays) await relay.read();
-      for (const relay of relays) await relay.set(want);
+      if (want === "off") for (const { plug, channel } of relays) await plug.read(channel);
+      for (const { plug, channel } of relays) await plug.set(channel, want);
     },
 
     async check(ctx: Context): Promise<void> {
