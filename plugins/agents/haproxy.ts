@@ -97,7 +97,7 @@ export default defineResourceAgent({
       await checkConfiguration(run, params, "start");
       await startServer(ctx, [...AS_MASTER, "-f", params.configuration]);
     }
-    await untilServing(ctx, params.url);
+    await untilServing(ctx);
   },
   stop: (ctx) => stopServer(ctx, "SIGUSR1"),
   async reload(ctx) {

@@ -122,7 +122,7 @@ export default defineResourceAgent({
     const { daemon, params, run } = ctx;
     if ((await daemon.adopt()).identity === undefined)
       await startServer(ctx, await checkConfiguration(run, params, "start"));
-    await untilServing(ctx, params.url);
+    await untilServing(ctx);
   },
   stop: (ctx) => stopServer(ctx, "SIGQUIT"),
   async reload(ctx) {

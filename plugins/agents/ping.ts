@@ -4,16 +4,16 @@
 // An unreachable host is no resource failure: the attribute drops, and the rules move resources. A sleeping process
 // marks where the agent is active, so that it dies with the machine and survives a restart of Systole.
 
-import { AgentError, type Context, Duration, defineResourceAgent, type Run, Type, Words } from "systole/sdk";
-
-interface Parameters {
-  readonly hosts: readonly string[];
-  readonly multiplier: number;
-  readonly attribute: string;
-  readonly dampening: number;
-  readonly attempts: number;
-  readonly timeout: number;
-}
+import {
+  AgentError,
+  type Context,
+  Duration,
+  defineResourceAgent,
+  type Run,
+  type Static,
+  Type,
+  Words,
+} from "systole/sdk";
 
 const parameters = Type.Object({
   hosts: Words("Names or addresses of hosts to ping, such as gateways. Use several", { maxItems: 32 }),
@@ -41,6 +41,8 @@ const parameters = Type.Object({
   timeout: Duration("Timeout of each packet", { defaultMs: 1_000, minimumMs: 100 }),
 });
 
+type Parameters = Static<typeof parameters>;
+
 const NO_HOSTS = "The parameter hosts names no host.";
 
 const permissions = {
@@ -48,6 +50,8 @@ const permissions = {
   daemon: ["sleep infinity"],
   attributes: ["{attribute}"],
 } as const;
+
+type Ctx = Context<Parameters, typeof permissions>;
 
 /** A failure of `ping` itself is an error, not an unreachable host. */
 async function isReachable(run: Run, host: string, { attempts, timeout }: Parameters): Promise<boolean> {
@@ -61,12 +65,7 @@ async function isReachable(run: Run, host: string, { attempts, timeout }: Parame
   return false;
 }
 
-async function publishReachable({
-  attributes,
-  log,
-  params,
-  run,
-}: Context<Parameters, typeof permissions>): Promise<void> {
+async function publishReachable({ attributes, log, params, run }: Ctx): Promise<void> {
   const reached = await Promise.all(params.hosts.map((host) => isReachable(run, host, params)));
   const lost = params.hosts.filter((_, at) => reached[at] !== true);
   if (lost.length > 0) log.warn(`No answer to ping from ${lost.join(", ")}`);

@@ -12,11 +12,12 @@ import {
   LIMIT_NAMES,
   type ProcessLimits,
   Signal,
+  type Static,
   Type,
   Words,
 } from "systole/sdk";
 import { CLIENTS_COMMAND, hasClients } from "./shared/connections.ts";
-import { untilReady } from "./shared/http.ts";
+import { ReadyUrl, untilReady } from "./shared/http.ts";
 import { serverState } from "./shared/web-server.ts";
 
 const LIMIT = `(${LIMIT_NAMES.join("|")})=(\\d{1,15}|unlimited)`;
@@ -37,16 +38,36 @@ function readEnvironment(args: readonly string[]): Record<string, string> {
   return environment;
 }
 
-interface Launch {
-  readonly directory: string;
-  readonly environment: readonly string[];
-  readonly user?: string;
-  readonly group?: string;
-  readonly limits?: string;
-  readonly logFile?: string;
-}
+const parameters = Type.Object({
+  program: Type.String({ description: "Absolute path of the program, or its name in PATH", minLength: 1 }),
+  arguments: Words("Arguments of the program", { default: [] }),
+  directory: Type.String({ description: "Working directory", default: "/" }),
+  environment: Words("Environment variables, as NAME=value", { default: [] }),
+  user: Type.Optional(
+    Type.String({ description: "User to run as; by default the node's, usually root", minLength: 1 }),
+  ),
+  group: Type.Optional(Type.String({ description: "Primary group; by default that of the user", minLength: 1 })),
+  limits: Type.Optional(
+    Type.String({
+      description: "Resource limits, as NAME=value: `nofile=65536 core=unlimited`",
+      title: `limits such as nofile=65536 or core=unlimited, separated by spaces. The names are ${LIMIT_NAMES.join(", ")}`,
+      pattern: `^ *(${LIMIT}( +|$))*$`,
+    }),
+  ),
+  readyUrl: ReadyUrl("service"),
+  stopSignal: Signal("Signal for a graceful stop", { default: "SIGTERM" }),
+  killAfter: Type.Optional(
+    Duration("Grace period before SIGKILL. Without it, 5s, and longer while the program saves data"),
+  ),
+  logFile: Type.Optional(
+    Type.String({
+      description: "File to append the output to; by default its end is kept in the node's state directory",
+    }),
+  ),
+});
 
-function daemonOptions({ directory, environment, user, group, limits, logFile }: Launch): DaemonOptions {
+function daemonOptions(params: Static<typeof parameters>): DaemonOptions {
+  const { directory, environment, user, group, limits, logFile } = params;
   return {
     directory,
     env: readEnvironment(environment),
@@ -69,39 +90,7 @@ const starting = new Set<string>();
 export default defineResourceAgent({
   name: "process",
   summary: "Runs a program in the foreground and monitors it",
-  parameters: Type.Object({
-    program: Type.String({ description: "Absolute path of the program, or its name in PATH", minLength: 1 }),
-    arguments: Words("Arguments of the program", { default: [] }),
-    directory: Type.String({ description: "Working directory", default: "/" }),
-    environment: Words("Environment variables, as NAME=value", { default: [] }),
-    user: Type.Optional(
-      Type.String({ description: "User to run as; by default the node's, usually root", minLength: 1 }),
-    ),
-    group: Type.Optional(Type.String({ description: "Primary group; by default that of the user", minLength: 1 })),
-    limits: Type.Optional(
-      Type.String({
-        description: "Resource limits, as NAME=value: `nofile=65536 core=unlimited`",
-        title: `limits such as nofile=65536 or core=unlimited, separated by spaces. The names are ${LIMIT_NAMES.join(", ")}`,
-        pattern: `^ *(${LIMIT}( +|$))*$`,
-      }),
-    ),
-    readyUrl: Type.Optional(
-      Type.String({
-        description:
-          "Health check URL. The service counts as started and healthy while it responds with a status below 400",
-        pattern: "^https?://",
-      }),
-    ),
-    stopSignal: Signal("Signal for a graceful stop", { default: "SIGTERM" }),
-    killAfter: Type.Optional(
-      Duration("Grace period before SIGKILL. Without it, 5s, and longer while the program saves data"),
-    ),
-    logFile: Type.Optional(
-      Type.String({
-        description: "File to append the output to; by default its end is kept in the node's state directory",
-      }),
-    ),
-  }),
+  parameters,
   reloadable: ["readyUrl", "stopSignal", "killAfter"],
   permissions: {
     run: [CLIENTS_COMMAND],

@@ -1,7 +1,7 @@
 // Alert sink for syslog (RFC 5424). Over TCP or TLS (RFC 6587 and 5425, octet counting) a failed delivery is retried;
 // over UDP (RFC 5426) it goes unnoticed.
 
-import { AgentError, type Alert, defineAlertSink, type Tcp, Type } from "systole/sdk";
+import { AgentError, type Alert, defineAlertSink, type Static, type Tcp, Type } from "systole/sdk";
 
 /** Codes of RFC 5424, table 1. */
 const FACILITIES: Readonly<Record<string, number>> = {
@@ -19,13 +19,25 @@ const MAXIMUM_SEQUENCE = 2_147_483_647;
 const DATAGRAM_MS = 20;
 const BYTE_ORDER_MARK = "\ufeff";
 
-interface Parameters {
-  readonly address: string;
-  readonly port: number;
-  readonly transport: string;
-  readonly ca?: string;
-  readonly pinSha256?: string;
-}
+const parameters = Type.Object({
+  address: Type.String({ description: "Address of the server; an IP address for udp", minLength: 1 }),
+  port: Type.Integer({
+    description: "Port of the server; usually 601 for tcp, 6514 for tls, 514 for udp",
+    minimum: 1,
+    maximum: 65_535,
+  }),
+  transport: Type.Enum(["tcp", "tls", "udp"], {
+    description: "Protocol; udp does not detect lost messages",
+    default: "tcp",
+  }),
+  facility: Type.Enum(Object.keys(FACILITIES), { description: "Facility of the messages", default: "daemon" }),
+  ca: Type.Optional(
+    Type.String({ description: "Certificate authorities in PEM that are trusted instead of this machine's" }),
+  ),
+  pinSha256: Type.Optional(
+    Type.String({ description: "SHA-256 fingerprint in hexadecimal that pins the server's certificate" }),
+  ),
+});
 
 function severityOf(alert: Alert): number {
   if (alert.kind === "fencing") return alert.ok ? WARNING : ERROR;
@@ -47,7 +59,7 @@ function messageOf(alert: Alert, facility: string): Uint8Array {
   return new TextEncoder().encode(`${header} ${mark}${text}`);
 }
 
-async function sendStream(message: Uint8Array, params: Parameters, tcp: Tcp): Promise<void> {
+async function sendStream(message: Uint8Array, params: Static<typeof parameters>, tcp: Tcp): Promise<void> {
   const { address: host, port, transport, ca, pinSha256 } = params;
   const tls = { ...(ca === undefined ? {} : { ca }), ...(pinSha256 === undefined ? {} : { pinSha256 }) };
   const socket = await tcp.connect({ host, port, ...(transport === "tls" ? { tls } : {}) });
@@ -59,25 +71,7 @@ async function sendStream(message: Uint8Array, params: Parameters, tcp: Tcp): Pr
 export default defineAlertSink({
   name: "syslog",
   summary: "Writes each alert to a syslog server (RFC 5424)",
-  parameters: Type.Object({
-    address: Type.String({ description: "Address of the server; an IP address for udp", minLength: 1 }),
-    port: Type.Integer({
-      description: "Port of the server; usually 601 for tcp, 6514 for tls, 514 for udp",
-      minimum: 1,
-      maximum: 65_535,
-    }),
-    transport: Type.Enum(["tcp", "tls", "udp"], {
-      description: "Protocol; udp does not detect lost messages",
-      default: "tcp",
-    }),
-    facility: Type.Enum(Object.keys(FACILITIES), { description: "Facility of the messages", default: "daemon" }),
-    ca: Type.Optional(
-      Type.String({ description: "Certificate authorities in PEM that are trusted instead of this machine's" }),
-    ),
-    pinSha256: Type.Optional(
-      Type.String({ description: "SHA-256 fingerprint in hexadecimal that pins the server's certificate" }),
-    ),
-  }),
+  parameters,
   permissions: { net: ["{address}:{port}/tcp", "{address}:{port}/udp", "0.0.0.0:0/udp", "[::]:0/udp"] },
   timeouts: { deliver: "10s" },
   async deliver(alert, { params, tcp, udp, sleep }) {

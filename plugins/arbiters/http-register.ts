@@ -2,17 +2,25 @@
 // with If-Match replaces it, and PUT with If-None-Match: * creates it. `systole arbiter` is such a server. Any other
 // must honor If-Match for PUT and write durably.
 
-import { AgentError, defineArbiter, type RegisterContent, Secret, Type } from "systole/sdk";
+import { AgentError, defineArbiter, type RegisterContent, Secret, type Static, Type } from "systole/sdk";
 
 const QUOTED_CHARACTERS = 200;
 
-interface Parameters {
-  readonly token?: string;
-  readonly ca?: string;
-  readonly pinSha256?: string;
-}
+const parameters = Type.Object({
+  url: Type.String({
+    description: "URL of the register, unique per cluster, such as https://third.example.net:7800/registers/shop",
+    pattern: "^https?://",
+  }),
+  token: Type.Optional(Secret("Sent as authorization: Bearer TOKEN")),
+  ca: Type.Optional(
+    Type.String({ description: "Certificate authorities in PEM that are trusted instead of this machine's" }),
+  ),
+  pinSha256: Type.Optional(
+    Type.String({ description: "SHA-256 fingerprint in hexadecimal that pins the server's certificate" }),
+  ),
+});
 
-function common({ token, ca, pinSha256 }: Parameters) {
+function common({ token, ca, pinSha256 }: Static<typeof parameters>) {
   const trust = { ...(ca === undefined ? {} : { ca }), ...(pinSha256 === undefined ? {} : { pinSha256 }) };
   const authorization: Record<string, string> = token === undefined ? {} : { authorization: `Bearer ${token}` };
   return { authorization, tls: Object.keys(trust).length === 0 ? {} : { tls: trust } };
@@ -40,19 +48,7 @@ function contentOf(text: string, etag: string | undefined): RegisterContent {
 export default defineArbiter({
   name: "http-register",
   summary: "A register on a web server, by PUT with If-Match",
-  parameters: Type.Object({
-    url: Type.String({
-      description: "URL of the register, unique per cluster, such as https://third.example.net:7800/registers/shop",
-      pattern: "^https?://",
-    }),
-    token: Type.Optional(Secret("Sent as authorization: Bearer TOKEN")),
-    ca: Type.Optional(
-      Type.String({ description: "Certificate authorities in PEM that are trusted instead of this machine's" }),
-    ),
-    pinSha256: Type.Optional(
-      Type.String({ description: "SHA-256 fingerprint in hexadecimal that pins the server's certificate" }),
-    ),
-  }),
+  parameters,
   permissions: { net: ["{url}"] },
   timeouts: { read: "5s", replace: "5s" },
   async read({ fetch, params }) {

@@ -7,17 +7,13 @@
 import {
   type BaseContext,
   defineTransport,
+  type Endpoint,
   type TransportPeer,
   type TransportSink,
   Type,
   type Udp,
   type UdpSocket,
 } from "systole/sdk";
-
-interface Endpoint {
-  readonly address: string;
-  readonly port: number;
-}
 
 const REBIND_INTERVAL_MS = 1_000;
 /**

@@ -1,18 +1,13 @@
 // Announces an IPv6 address to its neighbours by the kernel's unsolicited neighbour advertisement. arping.ts does the
 // same for IPv4. An address works without that, so a failure is returned as a reason, never thrown.
 
-import type { Run } from "systole/sdk";
 import type { Address } from "./addresses.ts";
 import { add, remove, sysctl, sysctlName, tryRun } from "./interface.ts";
 import { withLock } from "./lock.ts";
+import type { Ctx } from "./manifest.ts";
 
 /** Announcements per start, because any packet may be lost. */
 export const BURST = 3;
-
-export interface Link {
-  readonly run: Run;
-  readonly device: string;
-}
 
 /** `isSource`: outgoing connections may use this address. */
 export interface Version6 {
@@ -33,34 +28,34 @@ function flagsOf({ isSource }: Version6): readonly string[] {
  * not advertised. They are added after `ready`.
  */
 export async function addVersion6(
-  link: Link,
+  ctx: Ctx,
   addresses: readonly Version6[],
   ready: Promise<void>,
 ): Promise<string | undefined> {
-  const { run, device } = link;
+  const { run, params } = ctx;
   if (addresses.length === 0) return undefined;
-  const problem = await advertising(link, async () => {
+  const problem = await advertising(ctx, async () => {
     await ready;
-    for (const one of addresses) await add(run, one.address, device, flagsOf(one));
-    for (let sent = 1; sent < BURST; sent += 1) await addAgain(link, addresses);
+    for (const one of addresses) await add(run, one.address, params.device, flagsOf(one));
+    for (let sent = 1; sent < BURST; sent += 1) await addAgain(ctx, addresses);
   });
   if (problem === undefined) return undefined;
 
   await ready;
-  for (const one of addresses) await add(run, one.address, device, [...flagsOf(one), "nodad"]);
+  for (const one of addresses) await add(run, one.address, params.device, [...flagsOf(one), "nodad"]);
   return problem;
 }
 
 /** Advertises existing IPv6 addresses. Resolves with the reason if that fails. */
-export async function announceVersion6(link: Link, addresses: readonly Version6[]): Promise<string | undefined> {
-  return addresses.length === 0 ? undefined : await advertising(link, () => addAgain(link, addresses));
+export async function announceVersion6(ctx: Ctx, addresses: readonly Version6[]): Promise<string | undefined> {
+  return addresses.length === 0 ? undefined : await advertising(ctx, () => addAgain(ctx, addresses));
 }
 
 /**
  * The kernel advertises only new addresses, so each is removed for a few milliseconds. Connections survive by
  * retransmission.
  */
-async function addAgain({ run, device }: Link, addresses: readonly Version6[]): Promise<void> {
+async function addAgain({ run, params: { device } }: Ctx, addresses: readonly Version6[]): Promise<void> {
   for (const one of addresses) {
     await remove(run, one.address, device);
     await add(run, one.address, device, flagsOf(one));
@@ -73,7 +68,10 @@ async function addAgain({ run, device }: Link, addresses: readonly Version6[]): 
  * failover, and needless after fencing. With the flag `nodad` it would not advertise at all, so detection is disabled
  * on this interface meanwhile (`accept_dad`).
  */
-async function advertising({ run, device }: Link, perform: () => Promise<void>): Promise<string | undefined> {
+async function advertising(
+  { run, params: { device } }: Ctx,
+  perform: () => Promise<void>,
+): Promise<string | undefined> {
   const dad = sysctlName(6, device, "accept_dad");
   const notify = sysctlName(6, device, "ndisc_notify");
   const work = async (): Promise<string | undefined> => {

@@ -3,7 +3,7 @@
 // delaying the start.
 
 import { type Address, ofVersion } from "./addresses.ts";
-import { announceVersion6, type Link, type Version6 } from "./announce.ts";
+import { announceVersion6, type Version6 } from "./announce.ts";
 import { announceVersion4 } from "./arping.ts";
 import type { Interface } from "./interface.ts";
 import type { Ctx } from "./manifest.ts";
@@ -42,10 +42,6 @@ function reannounceReason(now: string, announced: string): string | undefined {
   return back.length === 0 ? undefined : `${back.join(" and ")} rejoined the cluster`;
 }
 
-export function linkOf({ params, run }: Ctx): Link {
-  return { run, device: params.device };
-}
-
 export function version6({ params }: Ctx, all: readonly Address[], some = all): readonly Version6[] {
   const sources = params.source ? sourcesOf(all) : [];
   return ofVersion(some, 6).map((address) => ({ address, isSource: sources.includes(address) }));
@@ -74,7 +70,7 @@ async function announceDue(ctx: Ctx, addresses: readonly Address[], isStale: boo
   if (!isStale && (await schedule.intervalMs()) === 0) return;
   const hasFailed = async (version: 4 | 6) => (await state.get(UNANNOUNCED_KEYS[version])) !== undefined;
   if (isStale || (await hasFailed(6))) {
-    await noteAnnouncement(ctx, 6, await announceVersion6(linkOf(ctx), version6(ctx, addresses)));
+    await noteAnnouncement(ctx, 6, await announceVersion6(ctx, version6(ctx, addresses)));
     if (params.source) await waitUntilUsable(ctx, ofVersion(addresses, 6));
     await keepSource(ctx, addresses, "repair");
   }

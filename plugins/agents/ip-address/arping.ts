@@ -3,11 +3,10 @@
 // arping sends at once, and then waits a second before it exits. SIGINT ends that wait, with exit code 0. If the signal
 // comes before arping is ready to send, it kills the process instead, and the next attempt gets more time.
 
-import { type ByteReader, isAgentError, type Spawn } from "systole/sdk";
+import { type ByteReader, isAgentError } from "systole/sdk";
 import type { Address } from "./addresses.ts";
 import { startProblem } from "./interface.ts";
-
-export const ARPING_PERMISSIONS = ["arping -q -U -c 1 -I * *", "arping -D -c 1 -I * *"] as const;
+import type { Ctx } from "./manifest.ts";
 
 /**
  * The time of each attempt before SIGINT. An idle machine needs about 2 ms. The sum is well below the recommended
@@ -22,19 +21,13 @@ export const MAX_PROCESSES = 8;
  */
 const PROBE_MS = 50;
 
-interface Deps {
-  readonly params: { readonly device: string };
-  readonly sleep: (ms: number) => Promise<void>;
-  readonly spawn: Spawn;
-}
-
 async function readText(reader: ByteReader): Promise<string> {
   const bytes = await reader.read();
   return bytes === undefined ? "" : new TextDecoder().decode(bytes) + (await readText(reader));
 }
 
 /** Resolves with the reason if the request was not sent. */
-async function sendRequest({ params, sleep, spawn }: Deps, { local }: Address): Promise<string | undefined> {
+async function sendRequest({ params, sleep, spawn }: Ctx, { local }: Address): Promise<string | undefined> {
   for (const attemptMs of ATTEMPTS_MS) {
     const arping = await spawn("arping", ["-q", "-U", "-c", "1", "-I", params.device, local]);
     await Promise.all([arping.stdin.end(), sleep(attemptMs)]);
@@ -50,7 +43,7 @@ async function sendRequest({ params, sleep, spawn }: Deps, { local }: Address): 
  * Asks who has the address. Resolves with arping's output if a host has answered. The announcements report an arping
  * that cannot run.
  */
-export async function probe({ params, sleep, spawn }: Deps, { local }: Address): Promise<string | undefined> {
+export async function probe({ params, sleep, spawn }: Ctx, { local }: Address): Promise<string | undefined> {
   const arping = await spawn("arping", ["-D", "-c", "1", "-I", params.device, local]).catch((error: unknown) => {
     if (!isAgentError(error)) throw error;
   });
@@ -66,7 +59,7 @@ export async function probe({ params, sleep, spawn }: Deps, { local }: Address):
  * a request was not sent.
  */
 export async function announceVersion4(
-  deps: Deps,
+  ctx: Ctx,
   addresses: readonly Address[],
   count: number,
   withinMs: number,
@@ -76,8 +69,8 @@ export async function announceVersion4(
   );
   const sent: Promise<string | undefined>[] = [];
   for (const { address, delayMs } of requests) {
-    const turn = Promise.all([sent.at(-MAX_PROCESSES), delayMs > 0 && deps.sleep(delayMs)]);
-    sent.push(turn.then(() => sendRequest(deps, address)).catch((error) => startProblem("arping", error)));
+    const turn = Promise.all([sent.at(-MAX_PROCESSES), delayMs > 0 && ctx.sleep(delayMs)]);
+    sent.push(turn.then(() => sendRequest(ctx, address)).catch((error) => startProblem("arping", error)));
   }
   const problem = (await Promise.all(sent)).find((one) => one !== undefined);
   return (

@@ -4,25 +4,9 @@
 // stopped. The proof is a UDP socket of the cluster on it. The node publishes that in an attribute, because other nodes
 // must not start the address either.
 
-import type { Attributes, Cluster, ReadFiles, Run } from "systole/sdk";
 import { type Address, canonicalAddress } from "./addresses.ts";
 import { tryRun } from "./interface.ts";
-
-/** The node's process reads the files, so `self` is the node. */
-export const LINK_PERMISSIONS = {
-  run: "ss -Hlunp",
-  read: "/proc/self/stat",
-  attribute: "own-address-{resource}",
-} as const;
-
-interface Deps {
-  readonly attributes: Attributes;
-  readonly cluster: Cluster;
-  readonly fs: ReadFiles;
-  readonly run: Run;
-  readonly node: string;
-  readonly resource: string;
-}
+import type { Configured } from "./manifest.ts";
 
 /** Addresses that were added here or checked already. Cached, because `ss` reads the open files of all processes. */
 const floating = new Set<string>();
@@ -33,13 +17,14 @@ export function noteFloating(addresses: readonly Address[]): void {
 
 /** The addresses that Systole or Corosync uses for cluster traffic. Empty if that cannot be determined. */
 export async function clusterLinksAmong(
-  { attributes, fs, resource, run }: Deps,
+  { attributes, fs, resource, run }: Configured,
   present: readonly Address[],
 ): Promise<readonly Address[]> {
   if (present.every(({ local }) => floating.has(local))) return [];
   const [shown, stat] = await Promise.all([
     tryRun(run, "ss", ["-Hlunp"]),
-    fs.readText(LINK_PERMISSIONS.read).catch(() => undefined),
+    // The node's process reads the files, so `self` is the node.
+    fs.readText("/proc/self/stat").catch(() => undefined),
   ]);
   const owners = [`,pid=${stat?.split(" ")[0]},`, '("corosync",'];
   const bound = ("stdout" in shown ? shown.stdout.split("\n") : [])
@@ -59,7 +44,7 @@ export function linkWarning({ local }: Address, node: string): string {
 
 /** Returns a warning if another node has found one of the addresses to be its own. */
 export async function linkOfOtherNode(
-  { attributes, cluster, node, resource }: Deps,
+  { attributes, cluster, node, resource }: Configured,
   addresses: readonly Address[],
 ): Promise<string | undefined> {
   const others = (await cluster.nodes()).filter(({ name }) => name !== node);

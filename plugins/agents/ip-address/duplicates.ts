@@ -3,32 +3,17 @@
 // IPv4 is probed with ARP (RFC 5227). The kernel drops the answer for an IPv6 address that the node has itself, so that
 // is solicited only before it is added.
 
-import type { Run, Spawn, State } from "systole/sdk";
+import type { Run } from "systole/sdk";
 import { type Address, ofVersion } from "./addresses.ts";
 import { MAX_PROCESSES, probe } from "./arping.ts";
 import { tryRun } from "./interface.ts";
-
-export const DUPLICATE_PERMISSIONS = [
-  "ip -br link show",
-  "ip -6 neighbour flush to * dev *",
-  "ip -6 neighbour replace * dev * use",
-  "ip -6 neighbour show to * dev *",
-] as const;
+import type { Ctx } from "./manifest.ts";
 
 /** A healthy address is probed this often. */
 const PROBE_INTERVAL_MS = 300_000;
 /** The warning about IPv6; empty while the answers to the start's solicitations are unread. */
 const STATE_KEY = "duplicate-6";
 const HARDWARE_ADDRESS = /(?<![0-9a-f:])[0-9a-f]{2}(:[0-9a-f]{2}){5}(?![0-9a-f:])/i;
-
-interface Deps {
-  readonly params: { readonly device: string };
-  readonly resource: string;
-  readonly run: Run;
-  readonly sleep: (ms: number) => Promise<void>;
-  readonly spawn: Spawn;
-  readonly state: State;
-}
 
 /** By resource: the result of the last IPv4 probe. */
 const probes = new Map<string, { readonly atMs: number; readonly warning: string | undefined }>();
@@ -51,7 +36,7 @@ async function foreignHost(run: Run, output: string): Promise<string | undefined
 }
 
 /** Makes the kernel ask the network for these IPv6 addresses, which must not have been added yet. */
-export async function solicit({ params, run, state }: Deps, addresses: readonly Address[]): Promise<void> {
+export async function solicit({ params, run, state }: Ctx, addresses: readonly Address[]): Promise<void> {
   if (addresses.length === 0) return;
 
   for (const { local } of addresses.slice(0, MAX_PROCESSES)) {
@@ -63,7 +48,7 @@ export async function solicit({ params, run, state }: Deps, addresses: readonly 
   await state.set(STATE_KEY, "");
 }
 
-async function readSolicited({ params, run, state }: Deps, addresses: readonly Address[]): Promise<void> {
+async function readSolicited({ params, run, state }: Ctx, addresses: readonly Address[]): Promise<void> {
   if ((await state.get(STATE_KEY)) !== "") return;
 
   for (const { local } of addresses.slice(0, MAX_PROCESSES)) {
@@ -77,33 +62,33 @@ async function readSolicited({ params, run, state }: Deps, addresses: readonly A
   await state.remove(STATE_KEY);
 }
 
-async function probeVersion4(deps: Deps, addresses: readonly Address[]): Promise<string | undefined> {
+async function probeVersion4(ctx: Ctx, addresses: readonly Address[]): Promise<string | undefined> {
   for (let first = 0; first < addresses.length; first += MAX_PROCESSES) {
     const batch = addresses.slice(first, first + MAX_PROCESSES);
-    const outputs = await Promise.all(batch.map((address) => probe(deps, address)));
+    const outputs = await Promise.all(batch.map((address) => probe(ctx, address)));
 
     for (const [index, { local }] of batch.entries()) {
-      const host = await foreignHost(deps.run, outputs[index] ?? "");
+      const host = await foreignHost(ctx.run, outputs[index] ?? "");
       if (host !== undefined)
-        return `Another host (${host}) on ${deps.params.device} has ${local} too, so clients reach either. Remove it there, or choose a free address.`;
+        return `Another host (${host}) on ${ctx.params.device} has ${local} too, so clients reach either. Remove it there, or choose a free address.`;
     }
   }
   return undefined;
 }
 
 /** For a recurring monitor. `isRecent`: the addresses have just been announced. */
-export async function lookForDuplicates(deps: Deps, addresses: readonly Address[], isRecent: boolean): Promise<void> {
-  await readSolicited(deps, ofVersion(addresses, 6));
-  if (!isRecent && !isProbeDue(deps.resource)) return;
+export async function lookForDuplicates(ctx: Ctx, addresses: readonly Address[], isRecent: boolean): Promise<void> {
+  await readSolicited(ctx, ofVersion(addresses, 6));
+  if (!isRecent && !isProbeDue(ctx.resource)) return;
 
-  probes.set(deps.resource, { atMs: Date.now(), warning: await probeVersion4(deps, ofVersion(addresses, 4)) });
+  probes.set(ctx.resource, { atMs: Date.now(), warning: await probeVersion4(ctx, ofVersion(addresses, 4)) });
 }
 
-export async function forgetDuplicates({ resource, state }: Pick<Deps, "resource" | "state">): Promise<void> {
+export async function forgetDuplicates({ resource, state }: Pick<Ctx, "resource" | "state">): Promise<void> {
   probes.delete(resource);
   if ((await state.get(STATE_KEY)) !== undefined) await state.remove(STATE_KEY);
 }
 
-export async function duplicateWarning({ resource, state }: Deps): Promise<string | undefined> {
+export async function duplicateWarning({ resource, state }: Ctx): Promise<string | undefined> {
   return probes.get(resource)?.warning ?? ((await state.get(STATE_KEY)) || undefined);
 }

@@ -2,9 +2,6 @@
 
 import { type Context, Duration, type Static, Type } from "systole/sdk";
 import { ADDRESSES_PATTERN } from "./addresses.ts";
-import { ARPING_PERMISSIONS } from "./arping.ts";
-import { LINK_PERMISSIONS } from "./cluster-link.ts";
-import { DUPLICATE_PERMISSIONS } from "./duplicates.ts";
 import { KERNEL_FILES } from "./fingerprint.ts";
 
 export const parameters = Type.Object({
@@ -45,16 +42,20 @@ export const permissions = {
     "ip -4 route replace ...",
     "ip -6 route show dev *",
     "ip -6 route replace ...",
-    ...ARPING_PERMISSIONS,
-    ...DUPLICATE_PERMISSIONS,
+    "arping -q -U -c 1 -I * *",
+    "arping -D -c 1 -I * *",
+    "ip -br link show",
+    "ip -6 neighbour flush to * dev *",
+    "ip -6 neighbour replace * dev * use",
+    "ip -6 neighbour show to * dev *",
     "sysctl -q -w net.ipv4.conf.*.promote_secondaries=1",
     "sysctl -n net.ipv6.conf.*.accept_dad",
     "sysctl -q -w net.ipv6.conf.*.ndisc_notify=1 net.ipv6.conf.*.accept_dad=0",
     "sysctl -q -w net.ipv6.conf.*.accept_dad=*",
-    LINK_PERMISSIONS.run,
+    "ss -Hlunp",
   ],
-  read: [...KERNEL_FILES, LINK_PERMISSIONS.read],
-  attributes: [LINK_PERMISSIONS.attribute],
+  read: [...KERNEL_FILES, "/proc/self/stat"],
+  attributes: ["own-address-{resource}"],
   cluster: true,
   schedule: true,
 } as const;

@@ -10,7 +10,6 @@ import {
   endRepeats,
   isRepeating,
   keepAnnounced,
-  linkOf,
   noteAnnouncement,
   noteStart,
   onlineNodes,
@@ -136,7 +135,7 @@ async function addAddresses(ctx: Ctx, found: Interface, addresses: readonly Addr
   const solicited = solicit(ctx, found.hasNeighbours ? ofVersion(missing, 6) : []).catch(() => undefined);
   const [problem4, problem6] = await Promise.all([
     announceVersion4(ctx, announced, BURST, params.announceFor),
-    addVersion6(linkOf(ctx), version6(ctx, addresses, missing), solicited),
+    addVersion6(ctx, version6(ctx, addresses, missing), solicited),
   ]);
   await noteStart(ctx, found, nodes, announced.length > 0);
 
@@ -157,7 +156,7 @@ async function releaseAddresses(ctx: Ctx, found: Interface, addresses: readonly 
   }
   const floating = addresses.filter((address) => !links.includes(address));
   if (params.source) await releaseSource(ctx, found, floating);
-  await removeAddresses(ctx, params.device, found, floating);
+  await removeAddresses(ctx, found, floating);
 }
 
 export default defineResourceAgent({

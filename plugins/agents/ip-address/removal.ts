@@ -1,14 +1,13 @@
 // Removes a resource's addresses and no others. With the first IPv4 address of a network, the kernel removes all later
 // ones of that network unless `promote_secondaries` is set. They may belong to other resources or to the node.
 
-import type { Log, Run } from "systole/sdk";
 import type { Address } from "./addresses.ts";
 import { add, type Interface, isSame, type Present, readInterface, remove, sysctl, sysctlName } from "./interface.ts";
+import type { Ctx } from "./manifest.ts";
 
 /** Ignores their configured prefix lengths. */
 export async function removeAddresses(
-  { run, log }: { readonly run: Run; readonly log: Log },
-  device: string,
+  { run, log, params: { device } }: Ctx,
   found: Interface,
   addresses: readonly Address[],
 ): Promise<void> {

@@ -5,9 +5,10 @@
 //
 // The kernel drops a route together with its source address, so the routes are restored before the address is removed.
 
-import { isAgentError, type Log, type Run, type State } from "systole/sdk";
+import { isAgentError, type State } from "systole/sdk";
 import type { Address } from "./addresses.ts";
 import { find, type Interface } from "./interface.ts";
+import type { Ctx } from "./manifest.ts";
 import {
   comesFrom,
   isOfKernel,
@@ -26,14 +27,6 @@ const RESERVE_MS = 2_000;
 
 /** By device and IP version: the address that owns the routes. */
 const holders = new Map<string, string>();
-
-interface Routing {
-  readonly run: Run;
-  readonly state: State;
-  readonly log: Log;
-  readonly remainingMs: () => number;
-  readonly params: { readonly device: string };
-}
 
 /** `start` takes all routes. `repair` skips networks that were added since. `check` is read-only. */
 export type Claim = "start" | "repair" | "check";
@@ -60,25 +53,25 @@ function otherOwner(routes: readonly Route[], found: Interface, holder: string |
 
 /** Sets the source of the routes and records their previous state. Resolves with a warning if some were not changed. */
 export async function claimSource(
-  routing: Routing,
+  ctx: Ctx,
   found: Interface,
   addresses: readonly Address[],
   claim: Claim,
 ): Promise<string | undefined> {
   let warning: string | undefined;
   for (const address of sourcesOf(addresses)) {
-    const problem = await claimRoutes(routing, found, address, claim).catch((error: unknown) => {
+    const problem = await claimRoutes(ctx, found, address, claim).catch((error: unknown) => {
       if (!isAgentError(error)) throw error;
       return error.message;
     });
     if (problem !== undefined)
-      warning ??= `Not all connections through ${routing.params.device} come from ${address.local}: ${problem.replace(/\.?$/, ".")}`;
+      warning ??= `Not all connections through ${ctx.params.device} come from ${address.local}: ${problem.replace(/\.?$/, ".")}`;
   }
   return warning;
 }
 
 async function claimRoutes(
-  { log, params: { device }, remainingMs, run, state }: Routing,
+  { log, params: { device }, remainingMs, run, state }: Ctx,
   found: Interface,
   { local, version }: Address,
   claim: Claim,
@@ -115,8 +108,8 @@ async function claimRoutes(
  * Restores the routes, including those that the kernel dropped because the address was removed manually. A failure is
  * only a warning, because a failed stop would fence the node.
  */
-export async function releaseSource(routing: Routing, found: Interface, addresses: readonly Address[]): Promise<void> {
-  const { log, params, run, state } = routing;
+export async function releaseSource(ctx: Ctx, found: Interface, addresses: readonly Address[]): Promise<void> {
+  const { log, params, run, state } = ctx;
   const { device } = params;
   const before = await savedRoutes(state);
   for (const address of sourcesOf(addresses)) {

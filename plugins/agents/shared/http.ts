@@ -1,6 +1,6 @@
 // HTTP health and readiness checks, for agents that monitor a service by URL.
 
-import { AgentError, backoff, type Daemon, type Fetch, isAgentError, type ResourceReport } from "systole/sdk";
+import { AgentError, backoff, type Daemon, type Fetch, isAgentError, type ResourceReport, Type } from "systole/sdk";
 
 export interface ExpectedResponse {
   /** Such as `200` or `200-299,401`. Default: any below 400, and the statuses of a busy server are no failure. */
@@ -44,6 +44,11 @@ const REPORTING_MS = 1_500;
 const REPORTING_SHARE = 0.1;
 /** For a call without a deadline. */
 const MAX_TIMEOUT_MS = 3_600_000;
+
+export function ReadyUrl(subject: "service" | "guest") {
+  const description = `Health check URL. The ${subject} counts as started and healthy while it responds with a status below 400`;
+  return Type.Optional(Type.String({ description, pattern: "^https?://" }));
+}
 
 /** How long a check may take, so that its result is reported before the operation times out. */
 export function checkTimeMs(remainingMs: number): number {
@@ -119,7 +124,7 @@ const SLOW_POLL_MS = 100;
  */
 const EARLY_TIMEOUTS_MS = [1_000, 4_000];
 
-interface ReadinessDeps {
+export interface ReadinessDeps {
   readonly daemon: Daemon;
   readonly fetch: Fetch;
   readonly sleep: (ms: number) => Promise<void>;

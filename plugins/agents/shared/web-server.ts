@@ -2,9 +2,7 @@
 
 import {
   AgentError,
-  type Daemon,
   Duration,
-  type Fetch,
   isAgentError,
   type NotReady,
   type ResourceReport,
@@ -14,7 +12,7 @@ import {
 } from "systole/sdk";
 import { type Bind, bindProblem } from "./binds.ts";
 import { areWorkersFull } from "./connections.ts";
-import { checkTimeMs, type Symptom, untilReady, urlHealth } from "./http.ts";
+import { checkTimeMs, type ReadinessDeps, type Symptom, untilReady, urlHealth } from "./http.ts";
 import {
   formatPortInUse,
   listening,
@@ -64,17 +62,11 @@ export function serverParameters(name: string, file: string, finish: string) {
   };
 }
 
-interface Deps {
-  readonly daemon: Daemon;
-  readonly fetch: Fetch;
-  readonly remainingMs: () => number;
-}
-
 const STATE_KEY = "runs-with";
 /** State key, set when another server shares one of the ports after a reload. */
 const SHARES_KEY = "shares-port";
 
-interface Service extends Deps {
+interface Service extends ReadinessDeps, PollingDeps {
   readonly params: {
     readonly program: string;
     readonly configuration: string;
@@ -130,10 +122,7 @@ interface Reload {
  * Reloads the server, and waits until the new configuration serves all new requests. A changed program or configuration
  * path needs a restart.
  */
-export async function reloadServer(
-  service: Service & PollingDeps,
-  { words: args, binds, signals }: Reload,
-): Promise<void> {
+export async function reloadServer(service: Service, { words: args, binds, signals }: Reload): Promise<void> {
   const { daemon, params, state } = service;
   const before = await socketsOf(service);
   const problem = before && binds && bindProblem(binds, before, params.url);
@@ -156,7 +145,7 @@ export async function reloadServer(
 
 /** Checks the daemon, and the URL if there is one. `isFull`: see `urlHealth`. */
 export async function serverState(
-  { daemon, fetch, remainingMs }: Deps,
+  { daemon, fetch, remainingMs }: ReadinessDeps,
   url: string | undefined,
   isFull?: (symptom: Symptom) => Promise<boolean>,
 ): Promise<ResourceState | ResourceReport> {
@@ -168,7 +157,7 @@ export async function serverState(
 }
 
 /** Also warns while the server shares a port after a reload. */
-export async function monitorServer(service: Service & PollingDeps): Promise<ResourceState | ResourceReport> {
+export async function monitorServer(service: Service): Promise<ResourceState | ResourceReport> {
   const { params, state } = service;
   const isFull = (symptom: Symptom) => areWorkersFull(service, symptom);
   const [seen, shares] = await Promise.all([serverState(service, params.url, isFull), state.get(SHARES_KEY)]);
@@ -191,8 +180,8 @@ async function untilStarted(deps: PollingDeps): Promise<Sockets | undefined> {
 }
 
 /** Waits until the server owns its ports exclusively and the URL responds. */
-export async function untilServing(deps: Deps & PollingDeps, url: string | undefined): Promise<void> {
-  const other = sharedPort(await untilStarted(deps));
+export async function untilServing(service: Service): Promise<void> {
+  const other = sharedPort(await untilStarted(service));
   if (other !== undefined) throw new AgentError("generic", formatPortInUse(other));
-  if (url !== undefined) await untilReady(url, deps);
+  if (service.params.url !== undefined) await untilReady(service.params.url, service);
 }

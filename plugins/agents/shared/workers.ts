@@ -16,13 +16,10 @@ const REPORT_RESERVE_MS = 500;
  */
 const BIND_WAIT_MS = 10_000;
 
-export interface SocketDeps {
+export interface PollingDeps {
   readonly daemon: Daemon;
   readonly fs: ReadFiles;
   readonly run: Run;
-}
-
-export interface PollingDeps extends SocketDeps {
   readonly remainingMs: () => number;
   readonly sleep: (ms: number) => Promise<void>;
 }
@@ -57,7 +54,7 @@ export async function readListeners(run: Run): Promise<readonly Listener[] | und
 }
 
 /** Undefined if the server is not running or its sockets are not visible, as without `ss`. */
-export async function socketsOf({ daemon, fs, run }: SocketDeps): Promise<Sockets | undefined> {
+export async function socketsOf({ daemon, fs, run }: PollingDeps): Promise<Sockets | undefined> {
   const { identity } = await daemon.adopt();
   if (identity === undefined) return undefined;
   const listeners = await readListeners(run);

@@ -1,6 +1,7 @@
 // Parameters and permissions of the agent.
 
 import { type Context, Duration, Secret, type Static, Type, Words } from "systole/sdk";
+import { ReadyUrl } from "../http.ts";
 import { PID_PERMISSIONS } from "../pids.ts";
 
 /** For pid files, and briefly for environment files. Like the containers' processes, it does not survive a reboot. */
@@ -36,13 +37,7 @@ export const parameters = Type.Object({
       pattern: "^[A-Za-z0-9][\\w.-]*$",
     }),
   ),
-  readyUrl: Type.Optional(
-    Type.String({
-      description:
-        "Health check URL. The service counts as started and healthy while it responds with a status below 400",
-      pattern: "^https?://",
-    }),
-  ),
+  readyUrl: ReadyUrl("service"),
   healthCommand: Words("Health check that runs in the container, and must exit with 0", { default: [] }),
   killAfter: Type.Optional(Duration("Grace period before SIGKILL. Without it, 80% of the stop's timeout")),
 });

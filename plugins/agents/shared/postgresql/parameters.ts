@@ -1,28 +1,12 @@
 // Parameters and permissions of the PostgreSQL agent.
 
-import { type Context, Duration, Type } from "systole/sdk";
+import { type Context, Duration, type Static, Type } from "systole/sdk";
 import { ROUTE_COMMANDS } from "../replication/link-loss.ts";
 import { addressParameter, lossParameter } from "../replication/parameters.ts";
-import { REPLICATION_PERMISSIONS, type ReplicationParameters } from "../replication/peers.ts";
+import { REPLICATION_PERMISSIONS } from "../replication/peers.ts";
 
 const SSL_MODES = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"] as const;
 const USER_NAME = { title: "the name of a user", pattern: "^[A-Za-z_][\\w.-]*$" };
-
-export interface Parameters extends ReplicationParameters {
-  readonly dataDirectory: string;
-  readonly walDirectory?: string;
-  readonly binaries: string;
-  readonly configuration?: string;
-  readonly port: number;
-  readonly socket: string;
-  readonly addresses: string[];
-  readonly synchronous?: "on" | "preferred" | "off";
-  readonly user: string;
-  readonly replicationUser?: string;
-  readonly sslmode?: (typeof SSL_MODES)[number];
-  readonly sslrootcert?: string;
-  readonly killAfter: number;
-}
 
 function path(description: string, example: string, preset?: string) {
   return Type.String({
@@ -157,4 +141,5 @@ export const permissions = {
   ...REPLICATION_PERMISSIONS,
 } as const;
 
+export type Parameters = Static<typeof parameters>;
 export type Ctx = Context<Parameters, typeof permissions>;

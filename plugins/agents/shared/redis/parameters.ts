@@ -1,23 +1,9 @@
 // Parameters and permissions of the Redis agent.
 
-import { type Context, Duration, Secret, Type } from "systole/sdk";
+import { type Context, Duration, Secret, type Static, Type } from "systole/sdk";
 import { ROUTE_COMMANDS } from "../replication/link-loss.ts";
 import { addressParameter, lossParameter } from "../replication/parameters.ts";
-import { REPLICATION_PERMISSIONS, type ReplicationParameters } from "../replication/peers.ts";
-
-export interface Parameters extends ReplicationParameters {
-  readonly configuration: string;
-  readonly port: number;
-  readonly addresses: string[];
-  readonly aclUser?: string;
-  readonly password?: string;
-  readonly replicationUser?: string;
-  readonly replicationPassword?: string;
-  readonly tlsCa?: string;
-  readonly user: string;
-  readonly killAfter?: number;
-  readonly program: string;
-}
+import { REPLICATION_PERMISSIONS } from "../replication/peers.ts";
 
 function AclUser(description: string) {
   return Type.Optional(Type.String({ description, title: "the name of an ACL user", pattern: "^\\S+$" }));
@@ -97,4 +83,5 @@ export const permissions = {
   ...REPLICATION_PERMISSIONS,
 } as const;
 
+export type Parameters = Static<typeof parameters>;
 export type Ctx = Context<Parameters, typeof permissions>;

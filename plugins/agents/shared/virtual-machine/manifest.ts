@@ -1,6 +1,7 @@
 // Parameters and permissions of the agent.
 
 import { type Context, Duration, type Static, Type } from "systole/sdk";
+import { ReadyUrl } from "../http.ts";
 import { PID_PERMISSIONS } from "../pids.ts";
 
 export const parameters = Type.Object({
@@ -11,13 +12,7 @@ export const parameters = Type.Object({
     pattern: "^(?!\\d+$)\\w[\\w.-]*$",
   }),
   definition: Type.String({ description: "File with the domain's XML", title: "an absolute path", pattern: "^/" }),
-  readyUrl: Type.Optional(
-    Type.String({
-      description:
-        "Health check URL. The guest counts as started and healthy while it responds with a status below 400",
-      pattern: "^https?://",
-    }),
-  ),
+  readyUrl: ReadyUrl("guest"),
   killAfter: Type.Optional(Duration("Time for the guest to shut down. Without it, 80% of the stop's timeout")),
   migrationUri: Type.String({
     description: "libvirt on the target of a live migration. `{node}` stands for that node's name",
