@@ -78,8 +78,9 @@ export async function buildRpm(
     await $`cp -al ${program.tree} ${tree}`;
     mkdirSync(join(tree, dirname(ZSH_COMPLETION)));
     renameSync(join(tree, COMPLETIONS.zsh), join(tree, ZSH_COMPLETION));
-    // Only Debian has a shared copy of the text.
+    // Only Debian has shared copies of these texts.
     put(tree, "usr/share/licenses/systole/LICENSE", join(import.meta.dirname, "../../LICENSE"));
+    put(tree, "usr/share/licenses/systole/LGPL-2.1", join(import.meta.dirname, "licences/LGPL-2.1.txt"));
     await $`chmod -R u=rwX,go=rX ${tree}`;
 
     const spec = join(work, "systole.spec");
