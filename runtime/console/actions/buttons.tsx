@@ -26,13 +26,17 @@ function button(text: ComponentChildren, opens: Task, classes = "") {
   );
 }
 
+function actionButton(text: ComponentChildren, title: string, action: Action, classes?: string) {
+  return button(text, { title, action }, classes);
+}
+
 export const ResourceActions = forAdministrators(({ resource: status }: { resource: ResourceStatus }) => {
   const { id: resource, disabled, orphan, agent } = status;
   if (orphan) return <CleanupButton resource={resource} />;
   const kind = agent?.startsWith("stonith:") ? "fence-device" : "resource-agent";
   const isActive = allResources([status]).some(({ activities }) => activities.some(({ role }) => role !== "Stopped"));
   const simple = (verb: string, action: "start" | "stop" | "restart" | "cleanup") =>
-    button(verb, { title: `${verb} ${resource}`, action: { action, resource } });
+    actionButton(verb, `${verb} ${resource}`, { action, resource });
   return (
     <>
       {disabled ? simple("Start", "start") : simple("Stop", "stop")}
@@ -44,39 +48,32 @@ export const ResourceActions = forAdministrators(({ resource: status }: { resour
       })}
       <MoreMenu of={resource}>
         {simple("Clean up", "cleanup")}
-        {button("Clear moves", { title: `Clear the moves of ${resource}`, action: { action: "clear", resource } })}
-        {button("Delete", { title: `Delete ${resource}`, action: { action: "delete", kind, resource } }, "danger")}
+        {actionButton("Clear moves", `Clear the moves of ${resource}`, { action: "clear", resource })}
+        {actionButton("Delete", `Delete ${resource}`, { action: "delete", kind, resource }, "danger")}
       </MoreMenu>
     </>
   );
 });
 
 export const CleanupButton = forAdministrators(({ resource }: { resource: string }) =>
-  button("Clean up", { title: `Clean up ${resource}`, action: { action: "cleanup", resource } }, "small"),
+  actionButton("Clean up", `Clean up ${resource}`, { action: "cleanup", resource }, "small"),
 );
 
 export const NodeActions = forAdministrators(
   ({ node: { name: node, state, standby, maintenance } }: { node: NodeStatus }) => (
     <>
       {standby
-        ? button("End standby", { title: `End the standby of ${node}`, action: { action: "online", node } }, "small")
-        : button("Standby", { title: `Put ${node} in standby`, action: { action: "standby", node } }, "small")}
+        ? actionButton("End standby", `End the standby of ${node}`, { action: "online", node }, "small")
+        : actionButton("Standby", `Put ${node} in standby`, { action: "standby", node }, "small")}
       <MoreMenu of={node} isSmall>
         {maintenanceButton(!maintenance, node)}
-        {button(
-          "Fence: power off",
-          { title: `Power ${node} off`, action: { action: "fence", node, power: "off" } },
-          "danger",
-        )}
-        {button(
-          "Fence: reboot",
-          { title: `Reboot ${node}`, action: { action: "fence", node, power: "reboot" } },
-          "danger",
-        )}
+        {actionButton("Fence: power off", `Power ${node} off`, { action: "fence", node, power: "off" }, "danger")}
+        {actionButton("Fence: reboot", `Reboot ${node}`, { action: "fence", node, power: "reboot" }, "danger")}
         {(state === "unclean" || state === "pending") &&
-          button(
+          actionButton(
             "Confirm that it is off",
-            { title: `Confirm that ${node} is powered off`, action: { action: "confirm-fence", node } },
+            `Confirm that ${node} is powered off`,
+            { action: "confirm-fence", node },
             "danger",
           )}
       </MoreMenu>
@@ -94,14 +91,14 @@ export const ClusterActions = forAdministrators(() => (
 function maintenanceButton(enabled: boolean, node?: string) {
   const text = enabled ? "Start maintenance" : "End maintenance";
   const action: Action = { action: "maintenance", enabled, ...(node && { node }) };
-  return button(text, { title: `${text} of ${node ?? "the cluster"}`, action });
+  return actionButton(text, `${text} of ${node ?? "the cluster"}`, action);
 }
 
 /** Ends a move, standby or maintenance. A stop of the whole cluster is ended on the command line. */
 export const LeftBehindAction = forAdministrators(({ item }: { item: LeftBehind }) => {
   const action = actionOf(item.command);
   const text = item.kind === "move" ? "Clear move" : `End ${item.kind}`;
-  return action && button(text, { title: `${text}: ${item.text}`, action }, "small");
+  return action && actionButton(text, `${text}: ${item.text}`, action, "small");
 });
 
 /** The status names the remedy only as a command. */
@@ -150,11 +147,7 @@ export const ConstraintActions = forAdministrators(({ id }: { id: string }) => (
       { title: `Edit the constraint ${id}`, form: (props) => <EditConstraintForm {...props} id={id} /> },
       "small",
     )}
-    {button(
-      "Delete",
-      { title: `Delete the constraint ${id}`, action: { action: "remove-constraint", id } },
-      "small danger",
-    )}
+    {actionButton("Delete", `Delete the constraint ${id}`, { action: "remove-constraint", id }, "small danger")}
   </span>
 ));
 
@@ -164,5 +157,5 @@ export const UndoButton = forAdministrators(({ number }: { number: number }) => 
       <Icon name="undo" /> Undo
     </>
   );
-  return button(text, { title: `Undo change ${number}`, action: { action: "undo", number } }, "small");
+  return actionButton(text, `Undo change ${number}`, { action: "undo", number }, "small");
 });

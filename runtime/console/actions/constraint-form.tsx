@@ -4,8 +4,9 @@ import { useState } from "preact/hooks";
 import type { Constraint } from "../../client/forms/constraint.ts";
 import { useQuery } from "../data/queries.ts";
 import { snapshot } from "../data/state.ts";
+import { type Choice, namedChoices } from "../ui/controls.tsx";
 import { Callout, Loaded } from "../ui/status.tsx";
-import { Checkbox, type Choice, SelectField, TextField } from "./fields.tsx";
+import { Checkbox, SelectField, TextField } from "./fields.tsx";
 import { CloseButton, Pane, PreviewButtons, ReloadNotice } from "./pane.tsx";
 import { allResources } from "./resources.ts";
 import type { FormProps } from "./task.ts";
@@ -85,7 +86,7 @@ interface FieldsProps {
 
 /** `own` may be a tag, which `names` lacks. */
 function choicesOf(names: readonly string[], own: string, none: string): Choice[] {
-  return [["", none], ...[...new Set([...names, own || []].flat())].map((name): Choice => [name, name])];
+  return [["", none], ...namedChoices([...names, own || []].flat())];
 }
 
 function ConstraintFields(props: FieldsProps) {
@@ -113,13 +114,8 @@ function ConstraintFields(props: FieldsProps) {
   };
 
   const onNode = kind === "Location";
-  const targets = onNode
-    ? choicesOf(
-        nodes.map(({ name }) => name),
-        target,
-        "Choose a node",
-      )
-    : choicesOf(ids, target, "Choose a resource");
+  const names = nodes.map(({ name }) => name);
+  const targets = onNode ? choicesOf(names, target, "Choose a node") : choicesOf(ids, target, "Choose a resource");
   const fixed = { required: !isFixed, disabled: isFixed };
 
   return (

@@ -33,13 +33,7 @@ export function DemoButtons({ node }: { node: NodeStatus }) {
 /** For a page that has no node's card to put them on, because no node runs. */
 export function AllDemoButtons() {
   const nodes = isAdministrator.value ? demoNodes.value : [];
-  return (
-    <>
-      {nodes.map((node) => (
-        <Buttons key={node.name} node={node} caption={node.name} />
-      ))}
-    </>
-  );
+  return nodes.map((node) => <Buttons key={node.name} node={node} caption={node.name} />);
 }
 
 function Buttons({ node: { name, process, isCut }, caption }: { node: DemoNodeState; caption: string }) {

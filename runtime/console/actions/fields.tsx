@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useId, useState } from "preact/hooks";
 import type { Field } from "../../client/forms/fields.ts";
-import { SearchBox } from "../ui/controls.tsx";
+import { type Choice, namedChoices, Options, SearchBox } from "../ui/controls.tsx";
 
 interface Labelled {
   label: string;
@@ -66,8 +66,6 @@ export function TextField({ label, hint, onInput, suggestions, type = "text", ..
   );
 }
 
-export type Choice = readonly [value: string, text: string];
-
 export function SelectField({ label, hint, onInput, choices, ...select }: Labelled & { choices: readonly Choice[] }) {
   const id = useId();
   return (
@@ -78,11 +76,7 @@ export function SelectField({ label, hint, onInput, choices, ...select }: Labell
         aria-describedby={`${id}-hint`}
         onChange={(event) => onInput(event.currentTarget.value)}
       >
-        {choices.map(([value, text]) => (
-          <option key={value} value={value}>
-            {text}
-          </option>
-        ))}
+        <Options choices={choices} />
       </select>
     </Frame>
   );
@@ -200,7 +194,7 @@ function SchemaField(props: { field: Field; edited: string | undefined; onEdit(v
 
   if (choices !== undefined) {
     const unset: Choice = ["", field.default === undefined ? "Not set" : `Default (${field.default})`];
-    const all = [...new Set([...choices, field.value || []].flat())].map((one): Choice => [one, one]);
+    const all = namedChoices([...choices, field.value || []].flat());
     return <SelectField {...input} choices={[unset, ...all]} onInput={onInput} />;
   }
 

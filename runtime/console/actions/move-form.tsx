@@ -3,7 +3,8 @@
 import { useState } from "preact/hooks";
 import type { NodeStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { snapshot } from "../data/state.ts";
-import { Checkbox, type Choice, SelectField } from "./fields.tsx";
+import type { Choice } from "../ui/controls.tsx";
+import { Checkbox, SelectField } from "./fields.tsx";
 import { Pane, PreviewButtons } from "./pane.tsx";
 import { allResources } from "./resources.ts";
 import type { FormProps } from "./task.ts";

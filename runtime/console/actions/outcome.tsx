@@ -1,11 +1,16 @@
-// Shows the progress and the observed result of an action.
+// Applies an action, and shows its progress and the observed result.
 
 import type { ComponentChildren } from "preact";
-import type { Action, Outcome } from "../../web/actions/contract.ts";
+import { useState } from "preact/hooks";
+import type { Action, ApplyRequest, Outcome } from "../../web/actions/contract.ts";
+import { sleep, useAsyncEffect } from "../data/async.ts";
+import { failureOf, request as send } from "../data/http.ts";
 import { href, route } from "../data/route.ts";
-import { Callout } from "../ui/status.tsx";
+import { Callout, Paragraphs } from "../ui/status.tsx";
 import { CloseButton, Pane } from "./pane.tsx";
 import { closeDialog } from "./task.ts";
+
+const POLL_MS = 250;
 
 const STATES = {
   running: { tone: "busy", title: "In progress", advice: "The cluster continues if you close this dialog." },
@@ -20,15 +25,11 @@ const STATES = {
   },
 } as const;
 
-export function OutcomePane({
-  outcome,
-  action,
-  again,
-}: {
-  outcome: Outcome;
-  action: Action;
-  again: ComponentChildren;
-}) {
+export function OutcomePane(props: { request: ApplyRequest; action: Action; again: ComponentChildren }) {
+  const { request, action, again } = props;
+  const [outcome, setOutcome] = useState<Outcome>({ state: "running", text: "Applying.", details: [] });
+  useAsyncEffect((closed) => follow(request, setOutcome, closed), [request.id]);
+
   const { state, text, details } = outcome;
   const { tone, title, advice } = STATES[state];
   const exists = action.action === "create" && (state === "done" || state === "failed");
@@ -50,12 +51,25 @@ export function OutcomePane({
     <Pane label="Result" buttons={buttons}>
       <div role="status" class="action-outcome" data-state={state}>
         <Callout tone={tone} title={title}>
-          {[text, ...details].map((line, at) => (
-            <p key={at}>{line}</p>
-          ))}
+          <Paragraphs texts={[text, ...details]} />
         </Callout>
       </div>
       {advice && <p class="muted">{advice}</p>}
     </Pane>
   );
+}
+
+async function follow(request: ApplyRequest, report: (outcome: Outcome) => void, closed: AbortSignal): Promise<void> {
+  let isAccepted = false;
+  try {
+    let outcome = await send<Outcome>("action/apply", request);
+    isAccepted = true;
+    for (report(outcome); outcome.state === "running" && !closed.aborted; report(outcome)) {
+      await sleep(POLL_MS);
+      outcome = await send<Outcome>("action/outcome", { id: request.id });
+    }
+  } catch (error) {
+    const { code, message, details } = failureOf(error);
+    report({ state: isAccepted || code === "unreachable" ? "unknown" : "refused", code, text: message, details });
+  }
 }

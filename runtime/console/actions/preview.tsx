@@ -6,7 +6,7 @@ import { Command, usePaged } from "../ui/controls.tsx";
 import { Diff } from "../ui/diff.tsx";
 import { counted, duration } from "../ui/format.tsx";
 import { Table } from "../ui/layout.tsx";
-import { Badge, Callout } from "../ui/status.tsx";
+import { Badge, Callout, Callouts } from "../ui/status.tsx";
 
 const INTERRUPTIONS: Readonly<Record<string, string>> = { Stop: "Stops", Demote: "Demoted", Stall: "Stalls" };
 
@@ -25,12 +25,8 @@ export function PreviewBody({ preview, isPlanned }: { preview: ActionPreview; is
           {veto}
         </Callout>
       )}
-      {risks.map(({ text }) => (
-        <Callout key={text} tone="bad" title={text} />
-      ))}
-      {warnings.map((text) => (
-        <Callout key={text} tone="warn" title={text} />
-      ))}
+      <Callouts tone="bad" titles={risks.map(({ text }) => text)} />
+      <Callouts tone="warn" titles={warnings} />
       {(unchanged === undefined || notes.length > 0) && (
         <Section title="What follows" aside={unchanged === undefined && <Impact steps={steps} />}>
           {unchanged === undefined && isPlanned && !isUnknown && <Steps steps={steps} />}

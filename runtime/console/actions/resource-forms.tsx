@@ -5,18 +5,10 @@ import type { AgentKind } from "../../client/forms/agents.ts";
 import type { ResourceForm } from "../../client/forms/resource.ts";
 import { useQuery } from "../data/queries.ts";
 import { snapshot } from "../data/state.ts";
-import { Callout, Loaded } from "../ui/status.tsx";
+import type { Choice } from "../ui/controls.tsx";
+import { Callouts, Loaded } from "../ui/status.tsx";
 import { AgentPicker } from "./agent-picker.tsx";
-import {
-  Checkbox,
-  type Choice,
-  changedValues,
-  type Edits,
-  FieldGroup,
-  Fields,
-  SelectField,
-  TextField,
-} from "./fields.tsx";
+import { Checkbox, changedValues, type Edits, FieldGroup, Fields, SelectField, TextField } from "./fields.tsx";
 import { Pane, PreviewButtons, ReloadNotice } from "./pane.tsx";
 import { allResources } from "./resources.ts";
 import type { FormProps } from "./task.ts";
@@ -182,9 +174,7 @@ export function EditForm({ kind, resource, onPreview, reloads }: FormProps & { k
             <p class="muted">
               {agent && `Agent: ${agent}. `}Only what you change is sent. Rules and all else stay as they are.
             </p>
-            {notes.map((text) => (
-              <Callout key={text} tone="info" title={text} />
-            ))}
+            <Callouts tone="info" titles={notes} />
             {settings?.fields}
             {fields.length > 0 && (
               <details class="action-group" open={fields.some(({ value }) => value)}>

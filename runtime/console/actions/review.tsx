@@ -1,9 +1,10 @@
-// Loads the preview of an action, applies it, and follows its outcome.
+// Loads the preview of an action, and has the operator confirm it.
 
 import type { ComponentChildren } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import type { ApplyRequest, Outcome, PreviewRequest, PreviewResponse } from "../../web/actions/contract.ts";
+import { useState } from "preact/hooks";
+import type { ApplyRequest, PreviewRequest, PreviewResponse } from "../../web/actions/contract.ts";
 import type { ApiFailure } from "../../web/contract.ts";
+import { useAsyncEffect } from "../data/async.ts";
 import { failureOf, request as send } from "../data/http.ts";
 import { freshness } from "../data/state.ts";
 import { Failure, Loading } from "../ui/status.tsx";
@@ -11,8 +12,6 @@ import { TextField } from "./fields.tsx";
 import { OutcomePane } from "./outcome.tsx";
 import { CloseButton, Pane } from "./pane.tsx";
 import { PreviewBody } from "./preview.tsx";
-
-const POLL_MS = 250;
 
 interface ReviewProps {
   request: PreviewRequest;
@@ -27,18 +26,14 @@ export function Review({ request, onChange, onBack }: ReviewProps) {
   const [reason, setReason] = useState("");
   const [application, setApplication] = useState<ApplyRequest>();
 
-  useEffect(() => {
-    let isCurrent = true;
-    void send<PreviewResponse>("action/preview", request)
-      .then(
-        (preview) => ({ preview }),
-        (error: unknown) => ({ failure: failureOf(error) }),
-      )
-      .then((result) => isCurrent && setLoaded({ of: request, ...result }));
-    return () => {
-      isCurrent = false;
-    };
-  }, [request]);
+  const load = async (ended: AbortSignal) => {
+    const result = await send<PreviewResponse>("action/preview", request).then(
+      (preview) => ({ preview }),
+      (error: unknown) => ({ failure: failureOf(error) }),
+    );
+    if (!ended.aborted) setLoaded({ of: request, ...result });
+  };
+  useAsyncEffect(load, [request]);
 
   const { preview, failure } = loaded?.of === request ? loaded : {};
   const { action } = request;
@@ -79,7 +74,7 @@ export function Review({ request, onChange, onBack }: ReviewProps) {
     );
   }
 
-  if (application?.id === preview.id) return <Applying request={application} action={action} again={again} />;
+  if (application?.id === preview.id) return <OutcomePane request={application} action={action} again={again} />;
   return (
     <Confirmation
       key={preview.id}
@@ -157,36 +152,4 @@ function Confirmation({ preview, action, back, reason, onReason, onApply }: Conf
 function applyLabel(action: PreviewRequest["action"]): string {
   if (action.action === "confirm-fence") return `${action.node} is off`;
   return action.action === "fence" ? `Fence ${action.node}` : "Apply";
-}
-
-function Applying({
-  request,
-  ...props
-}: {
-  request: ApplyRequest;
-  action: PreviewRequest["action"];
-  again: ComponentChildren;
-}) {
-  const [outcome, setOutcome] = useState<Outcome>({ state: "running", text: "Applying.", details: [] });
-  useEffect(() => {
-    const closed = new AbortController();
-    void follow(request, setOutcome, closed.signal);
-    return () => closed.abort();
-  }, [request.id]);
-  return <OutcomePane outcome={outcome} {...props} />;
-}
-
-async function follow(request: ApplyRequest, report: (outcome: Outcome) => void, closed: AbortSignal): Promise<void> {
-  let isAccepted = false;
-  try {
-    let outcome = await send<Outcome>("action/apply", request);
-    isAccepted = true;
-    for (report(outcome); outcome.state === "running" && !closed.aborted; report(outcome)) {
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-      outcome = await send<Outcome>("action/outcome", { id: request.id });
-    }
-  } catch (error) {
-    const { code, message, details } = failureOf(error);
-    report({ state: isAccepted || code === "unreachable" ? "unknown" : "refused", code, text: message, details });
-  }
 }

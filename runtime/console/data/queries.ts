@@ -3,6 +3,7 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { ApiFailure } from "../../web/contract.ts";
 import type { QueryName, QueryParams, QueryResult } from "../../web/queries/table.ts";
+import { sleep } from "./async.ts";
 import { failureOf, request } from "./http.ts";
 import { freshness } from "./state.ts";
 
@@ -91,7 +92,7 @@ class Loader<Result> {
       this.#notify();
       // An expensive query leaves the node idle for as long as it took.
       const pauseMs = Math.max(MIN_INTERVAL_MS, performance.now() - startedMs);
-      await new Promise((resolve) => setTimeout(resolve, pauseMs));
+      await sleep(pauseMs);
     }
     this.#running = false;
   }

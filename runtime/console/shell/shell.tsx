@@ -5,6 +5,7 @@ import { ActionDialog } from "../actions/dialog.tsx";
 import { href, route } from "../data/route.ts";
 import { freshness, snapshot } from "../data/state.ts";
 import { chooseTimeZone, offsetText, timeZone } from "../data/time-zone.ts";
+import { namedChoices, Options } from "../ui/controls.tsx";
 import { Time } from "../ui/format.tsx";
 import { Icon } from "../ui/icon.tsx";
 import { Badge, Callout, Loading } from "../ui/status.tsx";
@@ -123,11 +124,7 @@ function TimeZonePicker() {
         onChange={(event) => chooseTimeZone(event.currentTarget.value)}
       >
         <option value="">This browser's zone</option>
-        {[...new Set(["UTC", ...names])].map((name) => (
-          <option key={name} value={name}>
-            {name}
-          </option>
-        ))}
+        <Options choices={namedChoices(["UTC", ...names])} />
       </select>
     </label>
   );

@@ -3,6 +3,7 @@
 import { effect } from "@preact/signals";
 import { render } from "preact";
 import type { ApiFailure, SessionInfo } from "../../web/contract.ts";
+import { sleep } from "../data/async.ts";
 import { failureOf, loggedOut, logIn, onLoginElsewhere, request } from "../data/http.ts";
 import { followFeed } from "../data/live.ts";
 import { liveEvents, session, snapshot } from "../data/state.ts";
@@ -50,7 +51,7 @@ async function openSession(onFailure: (failure: ApiFailure) => void): Promise<Se
       if (failure.code === "too-many-logins") loggedOut.value = failure;
       if (loggedOut.value !== undefined) return undefined;
       onFailure(failure);
-      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+      await sleep(RETRY_MS);
     }
   }
 }

@@ -29,6 +29,19 @@ export function SearchBox(props: { label: string; value: string; onInput: (value
   );
 }
 
+export type Choice = readonly [value: string, text: string];
+
+/** One choice for each distinct name. */
+export const namedChoices = (names: readonly string[]): Choice[] => [...new Set(names)].map((name) => [name, name]);
+
+export function Options({ choices }: { choices: readonly Choice[] }) {
+  return choices.map(([value, text]) => (
+    <option key={value} value={value}>
+      {text}
+    </option>
+  ));
+}
+
 /** A command line, with a button that copies it. */
 export function Command({ text }: { text: string }) {
   const [copied, setCopied] = useState<string>();

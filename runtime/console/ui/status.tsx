@@ -28,11 +28,19 @@ export function Callout(props: { tone: Tone; title: ComponentChildren; children?
   );
 }
 
+export function Callouts({ tone, titles }: { tone: Tone; titles: readonly string[] }) {
+  return titles.map((title) => <Callout key={title} tone={tone} title={title} />);
+}
+
+export function Paragraphs({ texts }: { texts: readonly string[] }) {
+  return texts.map((text, index) => <p key={index}>{text}</p>);
+}
+
 export function Failure({ failure }: { failure: ApiFailure }) {
   return (
     <div role="alert">
       <Callout tone={failure.code === "not-in-report" ? "neutral" : "bad"} title={failure.message}>
-        {failure.details.length > 0 && failure.details.map((detail) => <p key={detail}>{detail}</p>)}
+        {failure.details.length > 0 && <Paragraphs texts={failure.details} />}
       </Callout>
     </div>
   );

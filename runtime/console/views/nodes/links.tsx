@@ -8,7 +8,7 @@ import { Command, NodeLink, usePaged } from "../../ui/controls.tsx";
 import { duration } from "../../ui/format.tsx";
 import { Icon } from "../../ui/icon.tsx";
 import { Card, Scroller, Table } from "../../ui/layout.tsx";
-import { Badge, Empty, Loaded } from "../../ui/status.tsx";
+import { Badge, Empty, Loaded, Paragraphs } from "../../ui/status.tsx";
 
 /** No push announces that a link between two other nodes is lost. One poll costs a small message to each member. */
 const POLL_MS = 3_000;
@@ -150,13 +150,7 @@ function unknownText(name: string, state: keyof typeof UNKNOWN): string {
 
 function Marks({ listener, peer, isCompact }: { listener: Listener; peer: string; isCompact: boolean }) {
   const links = listener.hears.find(({ name }) => name === peer)?.links ?? [];
-  return (
-    <>
-      {links.map((link, number) => (
-        <LinkMark key={number} link={link} number={number} isCompact={isCompact} />
-      ))}
-    </>
-  );
+  return links.map((link, number) => <LinkMark key={number} link={link} number={number} isCompact={isCompact} />);
 }
 
 function LinkMark({ link, number, isCompact }: { link: Link; number: number; isCompact: boolean }) {
@@ -204,9 +198,7 @@ function Faults({ nodes, only }: { nodes: readonly Listener[]; only: string | un
   return (
     <>
       <div class="nodes-note">
-        {shown.map((text) => (
-          <p key={text}>{text}</p>
-        ))}
+        <Paragraphs texts={shown} />
         <p class="muted">Check the cable, interface and firewall of that network.</p>
       </div>
       {more}

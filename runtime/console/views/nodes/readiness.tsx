@@ -9,7 +9,7 @@ import { NodeLink, ResourceLink } from "../../ui/controls.tsx";
 import { counted, duration, Time } from "../../ui/format.tsx";
 import { Icon } from "../../ui/icon.tsx";
 import { Card, Table } from "../../ui/layout.tsx";
-import { Badge, Callout, Failure, Loading } from "../../ui/status.tsx";
+import { Badge, Callout, Failure, Loading, Paragraphs } from "../../ui/status.tsx";
 import { membershipVersion } from "./topology.ts";
 
 const TONES = { ready: "good", "at risk": "warn", "not ready": "bad", unknown: "neutral" } as const;
@@ -94,9 +94,7 @@ function ReadinessRow({ readiness: { node, verdict, devices, notes } }: { readin
             </div>
           )),
         )}
-        {notes.map((note) => (
-          <p key={note}>{note}</p>
-        ))}
+        <Paragraphs texts={notes} />
       </td>
     </tr>
   );

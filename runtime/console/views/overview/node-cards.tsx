@@ -1,7 +1,7 @@
 // One card for each node, with its resources, and the resources that run nowhere.
 
 import type { ClusterStatus, NodeStatus } from "../../../model/status/schema.ts";
-import type { ResourceWord, States } from "../../../model/status/states.ts";
+import type { States } from "../../../model/status/states.ts";
 import type { Snapshot } from "../../../web/contract.ts";
 import { NodeActions } from "../../actions/buttons.tsx";
 import { DemoButtons } from "../../actions/demo-buttons.tsx";
@@ -97,16 +97,15 @@ function InstanceRow({ states, instance: { resource, index } }: { states: States
 
 /** The number of instances in each state, as a bar and as text. */
 function Summary({ node, states, instances }: { node: string; states: States; instances: readonly Instance[] }) {
-  const counts = new Map<ResourceWord, number>();
-  for (const { word } of instances) counts.set(word, (counts.get(word) ?? 0) + 1);
+  const byWord = [...Map.groupBy(instances, ({ word }) => word)];
   return (
     <a class="overview-summary" href={href("nodes", node)}>
       <span class="overview-bar">
-        {[...counts].map(([word, count]) => (
+        {byWord.map(([word, { length: count }]) => (
           <span key={word} class={`tone-${states.legend.resources[word].tone}`} style={{ flexGrow: count }} />
         ))}
       </span>
-      {[...counts].map(([word, count]) => `${count} ${word}`).join(", ")}
+      {byWord.map(([word, { length: count }]) => `${count} ${word}`).join(", ")}
     </a>
   );
 }

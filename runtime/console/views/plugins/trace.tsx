@@ -1,8 +1,9 @@
 // The live trace of a plugin's calls on the followed node. The node records only while a page polls.
 
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import type { ApiFailure } from "../../../web/contract.ts";
 import type { TracedCall, TracePoll } from "../../../web/trace-routes.ts";
+import { sleep, useAsyncEffect } from "../../data/async.ts";
 import { failureOf, request } from "../../data/http.ts";
 import { freshness, isAdministrator } from "../../data/state.ts";
 import { duration, Time } from "../../ui/format.tsx";
@@ -25,30 +26,23 @@ function useTrace(kind: string, name: string, isOn: boolean) {
   const [calls, setCalls] = useState<readonly Received[]>([]);
   const [state, setState] = useState<{ readonly node?: string; readonly failure?: ApiFailure }>({});
 
-  useEffect(() => {
-    let isOver = !isOn;
-    const follow = async (): Promise<void> => {
-      for (let cursor: TracePoll["cursor"] | undefined; !isOver; ) {
-        const result = await request<TracePoll>("plugin-calls", { kind, name, cursor }).catch(failureOf);
-        if (isOver) return;
-        if ("calls" in result) {
-          cursor = result.cursor;
-          const { node } = cursor;
-          const epochMs = Date.now();
-          const fresh = result.calls.map((call, at) => ({ key: `${epochMs} ${at}`, node, epochMs, call })).reverse();
-          setCalls((earlier) => [...fresh, ...earlier].slice(0, KEPT_CALLS));
-        }
-        setState("calls" in result ? { node: result.cursor.node } : { failure: result });
-        await new Promise((resolve) => setTimeout(resolve, "calls" in result ? POLL_PAUSE_MS : RETRY_MS));
-      }
-    };
-
+  const follow = async (ended: AbortSignal): Promise<void> => {
     setState({});
-    void follow();
-    return () => {
-      isOver = true;
-    };
-  }, [kind, name, isOn]);
+    for (let cursor: TracePoll["cursor"] | undefined; isOn && !ended.aborted; ) {
+      const result = await request<TracePoll>("plugin-calls", { kind, name, cursor }).catch(failureOf);
+      if (ended.aborted) return;
+      if ("calls" in result) {
+        cursor = result.cursor;
+        const { node } = cursor;
+        const epochMs = Date.now();
+        const fresh = result.calls.map((call, at) => ({ key: `${epochMs} ${at}`, node, epochMs, call })).reverse();
+        setCalls((earlier) => [...fresh, ...earlier].slice(0, KEPT_CALLS));
+      }
+      setState("calls" in result ? { node: result.cursor.node } : { failure: result });
+      await sleep("calls" in result ? POLL_PAUSE_MS : RETRY_MS);
+    }
+  };
+  useAsyncEffect(follow, [kind, name, isOn]);
 
   return { calls, ...state };
 }

@@ -1,12 +1,13 @@
 // The output of a service on all nodes, for administrators. The nodes are asked only while it is shown.
 
-import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { ApiFailure } from "../../../web/contract.ts";
 import type { ServiceLogs } from "../../../web/log-routes.ts";
+import { sleep, useAsyncEffect } from "../../data/async.ts";
 import { failureOf, request } from "../../data/http.ts";
 import { isAdministrator } from "../../data/state.ts";
 import { Card } from "../../ui/layout.tsx";
-import { Callout, Loading } from "../../ui/status.tsx";
+import { Callout, Callouts, Loading } from "../../ui/status.tsx";
 import "./logs.css";
 
 const POLL_PAUSE_MS = 2_000;
@@ -34,19 +35,13 @@ export function Logs({ id }: { id: string }) {
 
 function useLogs(resource: string): ServiceLogs | ApiFailure | undefined {
   const [result, setResult] = useState<ServiceLogs | ApiFailure>();
-  useEffect(() => {
-    let isOver = false;
-    const follow = async (): Promise<void> => {
-      while (!isOver) {
-        if (!document.hidden) setResult(await request<ServiceLogs>("resource-logs", { resource }).catch(failureOf));
-        await new Promise((resolve) => setTimeout(resolve, POLL_PAUSE_MS));
-      }
-    };
-    void follow();
-    return () => {
-      isOver = true;
-    };
-  }, [resource]);
+  const follow = async (ended: AbortSignal): Promise<void> => {
+    while (!ended.aborted) {
+      if (!document.hidden) setResult(await request<ServiceLogs>("resource-logs", { resource }).catch(failureOf));
+      await sleep(POLL_PAUSE_MS);
+    }
+  };
+  useAsyncEffect(follow, [resource]);
   return result;
 }
 
@@ -56,27 +51,20 @@ function Output({ id }: { id: string }) {
   if (!("lines" in result))
     return <Callout tone={result.code === "no-output" ? "info" : "bad"} title={result.message} />;
 
-  const bySource = new Map<string, string[]>();
-  for (const { node, resource, text } of result.lines) {
-    const source = `${resource} on ${node}`;
-    const lines = bySource.get(source) ?? [];
-    lines.push(text);
-    bySource.set(source, lines);
-  }
+  const bySource = Map.groupBy(result.lines, ({ node, resource }) => `${resource} on ${node}`);
   return (
     <div class="stack">
-      {result.notices.map(({ text }) => (
-        <Callout key={text} tone="warn" title={text} />
-      ))}
+      <Callouts tone="warn" titles={result.notices.map(({ text }) => text)} />
       {bySource.size === 0 && <p class="muted">The log is empty.</p>}
       {[...bySource.keys()].sort().map((source) => (
-        <Lines key={source} source={source} text={bySource.get(source)?.join("\n") ?? ""} />
+        <Lines key={source} source={source} lines={bySource.get(source) ?? []} />
       ))}
     </div>
   );
 }
 
-function Lines({ source, text }: { source: string; text: string }) {
+function Lines({ source, lines }: { source: string; lines: ServiceLogs["lines"] }) {
+  const text = lines.map((line) => line.text).join("\n");
   const box = useRef<HTMLPreElement>(null);
   const isAtEnd = useRef(true);
   useLayoutEffect(() => {

@@ -4,7 +4,7 @@ import type { QueryResult } from "../../../web/queries/table.ts";
 import type { AvailabilityDays } from "../../../web/queries/timeline.ts";
 import { useQuery } from "../../data/queries.ts";
 import { href } from "../../data/route.ts";
-import { ResourceLink, usePaged } from "../../ui/controls.tsx";
+import { Options, ResourceLink, usePaged } from "../../ui/controls.tsx";
 import { setFilters } from "../../ui/filters.tsx";
 import { counted, Time } from "../../ui/format.tsx";
 import { Card, Table } from "../../ui/layout.tsx";
@@ -31,11 +31,7 @@ export function Availability({ search }: { search: URLSearchParams }) {
         value={days}
         onChange={({ currentTarget }) => setFilters({ days: currentTarget.value })}
       >
-        {AVAILABILITY_DAYS.map((one) => (
-          <option key={one} value={one}>
-            {counted(one, "day")}
-          </option>
-        ))}
+        <Options choices={AVAILABILITY_DAYS.map((count) => [`${count}`, counted(count, "day")])} />
       </select>
     </>
   );

@@ -7,7 +7,7 @@ import type { QueryParams, QueryResult } from "../../../web/queries/table.ts";
 import { allResources } from "../../actions/resources.ts";
 import { useQuery } from "../../data/queries.ts";
 import { timeZone } from "../../data/time-zone.ts";
-import { SearchBox, usePaged } from "../../ui/controls.tsx";
+import { type Choice, namedChoices, Options, SearchBox, usePaged } from "../../ui/controls.tsx";
 import { setFilters } from "../../ui/filters.tsx";
 import { clock, counted, Time } from "../../ui/format.tsx";
 import { Icon } from "../../ui/icon.tsx";
@@ -71,18 +71,14 @@ export function Events({ search, status }: { search: URLSearchParams; status: Cl
 }
 
 function Filters({ filter, status }: { filter: Filter; status: ClusterStatus }) {
-  const select = (name: keyof Filter, label: string, all: string, options: readonly (readonly [string, string])[]) => {
+  const select = (name: keyof Filter, label: string, all: string, options: readonly Choice[]) => {
     const value = filter[name] ?? "";
     // A link may name a resource that no longer exists.
     const isListed = value === "" || options.some(([one]) => one === value);
     return (
       <select aria-label={label} value={value} onChange={(event) => setFilters({ [name]: event.currentTarget.value })}>
         <option value="">{all}</option>
-        {[...options, ...(isListed ? [] : [[value, value]])].map(([one, text]) => (
-          <option key={one} value={one}>
-            {text}
-          </option>
-        ))}
+        <Options choices={isListed ? options : [...options, [value, value]]} />
       </select>
     );
   };
@@ -90,17 +86,12 @@ function Filters({ filter, status }: { filter: Filter; status: ClusterStatus }) 
   return (
     <div class="event-filters">
       <SearchBox label="Search events" value={filter.text ?? ""} onInput={(text) => setFilters({ text })} />
-      {select(
-        "node",
-        "Node",
-        "All nodes",
-        status.nodes.map(({ name }) => [name, name]),
-      )}
+      {select("node", "Node", "All nodes", namedChoices(status.nodes.map(({ name }) => name)))}
       {select(
         "resource",
         "Resource",
         "All resources",
-        allResources(status.resources).map(({ id }) => [id, id]),
+        namedChoices(allResources(status.resources).map(({ id }) => id)),
       )}
       {select("severity", "Severity", "All severities", [
         ["warning", "Warnings and errors"],
@@ -115,11 +106,7 @@ function EventPage({ page, onOlder }: { page: QueryResult<"events">; onOlder: (u
   const [shown, more] = usePaged(events, 100);
 
   const dayFormat = new Intl.DateTimeFormat("en", { dateStyle: "full", timeZone: timeZone.value });
-  const days = new Map<string, HistoryEvent[]>();
-  for (const event of shown) {
-    const day = dayFormat.format(event.epochMs);
-    days.set(day, [...(days.get(day) ?? []), event]);
-  }
+  const days = Map.groupBy(shown, ({ epochMs }) => dayFormat.format(epochMs));
 
   return (
     <>

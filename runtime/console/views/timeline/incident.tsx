@@ -7,7 +7,7 @@ import { href } from "../../data/route.ts";
 import { Command, NodeLink, ResourceLink, usePaged } from "../../ui/controls.tsx";
 import { duration, Time, thousands } from "../../ui/format.tsx";
 import { Card, Page, Table } from "../../ui/layout.tsx";
-import { Callout, Failure, Loaded } from "../../ui/status.tsx";
+import { Callout, Failure, Loaded, Paragraphs } from "../../ui/status.tsx";
 import { OutcomeBadge, StyledBadge } from "./outcome.tsx";
 import { useHistoryVersion } from "./refresh.ts";
 import { Waterfall } from "./waterfall.tsx";
@@ -58,9 +58,7 @@ export function IncidentView({ id: wanted }: { id: string }) {
       {incident.resources.length > 0 && <Resources incident={incident} />}
       {notes.length > 0 && (
         <Callout tone="neutral" title="About these figures">
-          {notes.map((note) => (
-            <p key={note}>{note}</p>
-          ))}
+          <Paragraphs texts={notes} />
         </Callout>
       )}
     </Page>
@@ -71,10 +69,10 @@ function Figures({ incident: { downtime, downtimeText, resources, steps, outcome
   const recovered = resources.filter((one) => one.outcome === "recovered").length;
   const longestStep = steps.find(({ isLongest }) => isLongest);
   const isUnknown = downtime.kind === "unknown";
-  const downtimeHint = {
-    none: "No resource lost its last instance",
-    unknown: outcome === "recovering" ? "The cluster is still reacting" : "Not recorded in the history",
-  }[downtime.kind === "none" ? "none" : "unknown"];
+  const unknownHint = outcome === "recovering" ? "The cluster is still reacting" : "Not recorded in the history";
+  const downtimeHint = downtime.kind === "none" ? "No resource lost its last instance" : unknownHint;
+  const recovery =
+    recovered === resources.length && outcome === "recovered" ? "All recovered" : `${recovered} recovered`;
 
   const figure = (name: string, value: ComponentChildren, hint: string) => (
     <div class="card">
@@ -90,11 +88,7 @@ function Figures({ incident: { downtime, downtimeText, resources, steps, outcome
       {figure(
         "Resources",
         isUnknown && resources.length === 0 ? "unknown" : thousands(resources.length),
-        resources.length === 0
-          ? ""
-          : recovered === resources.length && outcome === "recovered"
-            ? "All recovered"
-            : `${recovered} recovered`,
+        resources.length === 0 ? "" : recovery,
       )}
       {longestStep && figure("Longest step", longestStep.took, longestStep.title)}
     </dl>

@@ -11,20 +11,16 @@ const MAX_SHOWN = 3;
 
 export function OpenIncidents() {
   const incidents = useQuery("openIncidents", {}, useHistoryVersion()).data?.incidents ?? [];
-  return (
-    <>
-      {incidents.slice(0, MAX_SHOWN).map(({ id, title, startEpochMs }) => (
-        <Callout key={id} tone="bad" title={`Open incident: ${title}`}>
-          <p>
-            Began <Time epochMs={startEpochMs} />
-          </p>
-          <p>
-            <a class="button" href={href("incidents", id)}>
-              Show the incident
-            </a>
-          </p>
-        </Callout>
-      ))}
-    </>
-  );
+  return incidents.slice(0, MAX_SHOWN).map(({ id, title, startEpochMs }) => (
+    <Callout key={id} tone="bad" title={`Open incident: ${title}`}>
+      <p>
+        Began <Time epochMs={startEpochMs} />
+      </p>
+      <p>
+        <a class="button" href={href("incidents", id)}>
+          Show the incident
+        </a>
+      </p>
+    </Callout>
+  ));
 }

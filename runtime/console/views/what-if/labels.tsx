@@ -52,12 +52,8 @@ function checksOf({ quorum, fencing, effects, summary, isSurvived, verdict }: No
   const outages = effects.filter(({ kind }) => KINDS[kind].tone === "bad").length;
   const recovered = effects.filter(({ kind }) => kind !== "reduced").length - outages;
   const isKept = quorum.code === "kept";
-  const services =
-    recovered === 0
-      ? isSurvived
-        ? "none interrupted"
-        : "none could be recovered"
-      : counted(recovered, "recovers", "recover");
+  const none = isSurvived ? "none interrupted" : "none could be recovered";
+  const services = recovered === 0 ? none : counted(recovered, "recovers", "recover");
 
   return [
     {

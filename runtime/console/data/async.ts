@@ -1,0 +1,14 @@
+// Asynchronous work of the page.
+
+import { type Inputs, useEffect } from "preact/hooks";
+
+export const sleep = (durationMs: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, durationMs));
+
+/** Starts `work` whenever the inputs change. Its signal fires at their next change, or when the component goes. */
+export function useAsyncEffect(work: (ended: AbortSignal) => Promise<void>, inputs: Inputs): void {
+  useEffect(() => {
+    const controller = new AbortController();
+    void work(controller.signal);
+    return () => controller.abort();
+  }, inputs);
+}
