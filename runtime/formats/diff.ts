@@ -2,24 +2,16 @@
 // Source of the format: the output of crm_diff.
 
 import { type Element, element } from "../kernel/cib/element.ts";
-import { elementAt, formatPath } from "../kernel/cib/version.ts";
-import type { CibChange, CibVersion, Patchset } from "../kernel/messages.ts";
+import { elementAt, formatPath, withVersion } from "../kernel/cib/version.ts";
+import type { CibChange, Patchset } from "../kernel/messages.ts";
 
 /** `after` is the resulting document, from which <change-result> is filled. */
 export function patchsetToXml(patchset: Patchset, after: Element): Element {
   const version = element("version", {}, [
-    element("source", versionAttributes(patchset.source)),
-    element("target", versionAttributes(patchset.target)),
+    withVersion(element("source"), patchset.source),
+    withVersion(element("target"), patchset.target),
   ]);
   return element("diff", { format: "2" }, [version, ...patchset.changes.map((change) => changeToXml(change, after))]);
-}
-
-function versionAttributes(version: CibVersion): Record<string, string> {
-  return {
-    admin_epoch: `${version.adminEpoch}`,
-    epoch: `${version.epoch}`,
-    num_updates: `${version.numUpdates}`,
-  };
 }
 
 function changeToXml(change: CibChange, after: Element): Element {
@@ -28,9 +20,8 @@ function changeToXml(change: CibChange, after: Element): Element {
     case "create":
       return element("change", { operation: "create", path, position: `${change.position}` }, [change.element]);
     case "move":
-      return element("change", { operation: "move", path, position: `${change.position}` });
     case "delete":
-      return element("change", { operation: "delete", path, position: `${change.position}` });
+      return element("change", { operation: change.operation, path, position: `${change.position}` });
     case "modify": {
       const unset = change.unset.map((name) => element("change-attr", { name, operation: "unset" }));
       const set = Object.entries(change.set).map(([name, value]) =>

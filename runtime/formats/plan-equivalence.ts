@@ -23,6 +23,8 @@ export interface PlanStep {
 
 interface Plan {
   readonly operations: readonly string[];
+  /** Each operation without its attributes. */
+  readonly names: ReadonlyMap<string, string>;
   readonly waits: ReadonlyMap<string, ReadonlySet<string>>;
   /** Undefined if the plan cannot finish. */
   readonly longestChain: number | undefined;
@@ -90,7 +92,13 @@ export function inRunningOrder(steps: ReadonlyMap<string, PlanStep>): Map<string
 function readPlan(graph: Element): Plan {
   const steps = planSteps(graph);
   const operations = new Map<string, string>();
-  for (const [id, { action }] of steps) if (action.name !== "pseudo_event") operations.set(id, describe(action));
+  const names = new Map<string, string>();
+  for (const [id, { action }] of steps) {
+    if (action.name === "pseudo_event") continue;
+    const { name, text } = describe(action);
+    operations.set(id, text);
+    names.set(text, name);
+  }
 
   const waits = new Map<string, Set<string>>();
   for (const [id, operation] of operations) {
@@ -108,10 +116,10 @@ function readPlan(graph: Element): Plan {
   for (const [id, { inputs }] of inRunningOrder(steps))
     depths.set(id, Number(operations.has(id)) + Math.max(0, ...inputs.map((input) => depths.get(input) ?? 0)));
   const longestChain = depths.size < steps.size ? undefined : Math.max(0, ...depths.values());
-  return { operations: [...operations.values()], waits, longestChain };
+  return { operations: [...operations.values()], names, waits, longestChain };
 }
 
-function describe(action: Element): string {
+function describe(action: Element): { name: string; text: string } {
   const given = childNamed(action, "attributes")?.attributes ?? {};
   const values: string[] = [];
   for (const [name, value] of Object.entries(given)) {
@@ -124,7 +132,8 @@ function describe(action: Element): string {
   if (id !== "") values.push(`agent=${standard}:${provider}:${type}`);
   const resource = given["CRM_meta_globally_unique"] === "true" ? id : id.replace(/:\d+$/, "");
   const { operation, on_node: node } = action.attributes;
-  return `${operation} ${resource || "-"} on ${node} (${values.sort().join(" ")})`;
+  const name = `${operation} ${resource || "-"} on ${node}`;
+  return { name, text: `${name} (${values.sort().join(" ")})` };
 }
 
 function sortedNames(list: string): string {
@@ -144,10 +153,9 @@ function without(operations: readonly string[], others: readonly string[]): stri
 
 /** Only operations that both plans have are considered. */
 function waitsOnlyIn(plan: Plan, other: Plan): string[] {
-  const brief = (operation: string) => operation.slice(0, operation.indexOf(" ("));
   return [...plan.waits].flatMap(([then, awaited]) =>
     [...awaited]
       .filter((first) => other.waits.has(first) && other.waits.get(then)?.has(first) === false)
-      .map((first) => `${brief(first)} before ${brief(then)}`),
+      .map((first) => `${plan.names.get(first)} before ${plan.names.get(then)}`),
   );
 }

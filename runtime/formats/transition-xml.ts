@@ -63,23 +63,11 @@ function details(action: GraphAction): Element[] {
     list.push(element("primitive", { id, "long-id": longId, class: resourceClass, provider, type }));
   }
   list.push(parameters(action));
-  if (downed !== undefined) {
-    list.push(
-      element(
-        "downed",
-        {},
-        downed.map((id) => element("node", { id })),
-      ),
-    );
-  }
-  if (maintenance !== undefined) {
-    list.push(
-      element(
-        "maintenance",
-        {},
-        maintenance.map((node) => element("node", { id: node.id, ...node.attributes })),
-      ),
-    );
-  }
+
+  const nodeLists = {
+    downed: downed?.map((id) => element("node", { id })),
+    maintenance: maintenance?.map(({ id, attributes }) => element("node", { id, ...attributes })),
+  };
+  for (const [name, nodes] of Object.entries(nodeLists)) if (nodes !== undefined) list.push(element(name, {}, nodes));
   return list;
 }

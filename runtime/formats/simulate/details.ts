@@ -41,12 +41,11 @@ export interface DetailOptions {
 }
 
 export function detailsOf(cluster: Cluster, options: DetailOptions): Details {
-  const failCounts = options.failCounts ? shownFailCounts(cluster) : undefined;
-  return {
-    ...(options.attributes ? { nodeAttributes: shownAttributes(cluster) } : {}),
-    ...given({ failCounts }),
-    ...(options.failCounts ? { failures: failedOperations(cluster) } : {}),
-  };
+  return given({
+    nodeAttributes: options.attributes ? shownAttributes(cluster) : undefined,
+    failCounts: options.failCounts ? shownFailCounts(cluster) : undefined,
+    failures: options.failCounts ? failedOperations(cluster) : undefined,
+  });
 }
 
 function shownAttributes(cluster: Cluster): OfNode<ShownAttribute>[] {

@@ -48,60 +48,38 @@ export interface Injected {
   readonly remarks: readonly string[];
 }
 
-interface EventKind {
-  readonly subjects: (injections: Injections) => readonly string[];
-  readonly line: (subject: string) => string;
-  readonly apply: (cib: Element, subject: string) => Element;
+interface InjectedEvent {
+  readonly line: string;
+  readonly apply: (cib: Element) => Element;
 }
 
 /** In the order in which they are applied, whatever that of the options. */
-const EVENT_KINDS: readonly EventKind[] = [
-  {
-    subjects: ({ quorum }) => (quorum === undefined ? [] : [quorum]),
-    line: (value) => `Setting quorum: ${value}`,
-    apply: (cib, value) => withAttributes(cib, { "have-quorum": value }),
-  },
-  {
-    subjects: ({ watchdog }) => (watchdog === undefined ? [] : [watchdog]),
-    line: (value) => `Setting watchdog: ${value}`,
-    apply: (cib, value) => withProperty(cib, "have-watchdog", value),
-  },
-  {
-    subjects: ({ nodesUp }) => nodesUp,
-    line: (node) => `Bringing node ${node} online`,
-    apply: (cib, node) => withMembership(withNode(cib, node), node, NODE_UP),
-  },
-  {
-    subjects: ({ nodesDown }) => nodesDown,
-    line: (node) => `Taking node ${node} offline`,
-    apply: (cib, node) => withNodeDown(withNode(cib, node), node),
-  },
-  {
-    subjects: ({ nodesFailed }) => nodesFailed,
-    line: (node) => `Failing node ${node}`,
-    apply: (cib, node) => withMembership(withNode(cib, node), node, { ...NODE_UP, in_ccm: "false" }),
-  },
-  {
-    subjects: ({ ticketsGranted }) => ticketsGranted,
-    line: (ticket) => `Granting ticket ${ticket}`,
-    apply: (cib, ticket) => withTicket(cib, ticket, { granted: "true" }),
-  },
-  {
-    subjects: ({ ticketsRevoked }) => ticketsRevoked,
-    line: (ticket) => `Revoking ticket ${ticket}`,
-    apply: (cib, ticket) => withTicket(cib, ticket, { granted: "false" }),
-  },
-  {
-    subjects: ({ ticketsStandby }) => ticketsStandby,
-    line: (ticket) => `Making ticket ${ticket} standby`,
-    apply: (cib, ticket) => withTicket(cib, ticket, { standby: "true" }),
-  },
-  {
-    subjects: ({ ticketsActivated }) => ticketsActivated,
-    line: (ticket) => `Activating ticket ${ticket}`,
-    apply: (cib, ticket) => withTicket(cib, ticket, { standby: "false" }),
-  },
-];
+function eventsOf(injections: Injections): InjectedEvent[] {
+  const { quorum, watchdog } = injections;
+  const events: InjectedEvent[] = [];
+  const add = (line: string, apply: InjectedEvent["apply"]) => events.push({ line, apply });
+
+  if (quorum !== undefined) add(`Setting quorum: ${quorum}`, (cib) => withAttributes(cib, { "have-quorum": quorum }));
+  if (watchdog !== undefined)
+    add(`Setting watchdog: ${watchdog}`, (cib) => withProperty(cib, "have-watchdog", watchdog));
+
+  for (const node of injections.nodesUp)
+    add(`Bringing node ${node} online`, (cib) => withMembership(withNode(cib, node), node, NODE_UP));
+  for (const node of injections.nodesDown)
+    add(`Taking node ${node} offline`, (cib) => withNodeDown(withNode(cib, node), node));
+  for (const node of injections.nodesFailed)
+    add(`Failing node ${node}`, (cib) => withMembership(withNode(cib, node), node, { ...NODE_UP, in_ccm: "false" }));
+
+  for (const ticket of injections.ticketsGranted)
+    add(`Granting ticket ${ticket}`, (cib) => withTicket(cib, ticket, { granted: "true" }));
+  for (const ticket of injections.ticketsRevoked)
+    add(`Revoking ticket ${ticket}`, (cib) => withTicket(cib, ticket, { granted: "false" }));
+  for (const ticket of injections.ticketsStandby)
+    add(`Making ticket ${ticket} standby`, (cib) => withTicket(cib, ticket, { standby: "true" }));
+  for (const ticket of injections.ticketsActivated)
+    add(`Activating ticket ${ticket}`, (cib) => withTicket(cib, ticket, { standby: "false" }));
+  return events;
+}
 
 /** Undefined if malformed. */
 export function parseOperationSpec(text: string): OperationSpec | undefined {
@@ -113,7 +91,7 @@ export function parseOperationSpec(text: string): OperationSpec | undefined {
 /** As in crm_simulate, quorum alone does not count. */
 export function hasInjections(injections: Injections): boolean {
   const { quorum: _, ...others } = injections;
-  return others.operations.length > 0 || EVENT_KINDS.some(({ subjects }) => subjects(others).length > 0);
+  return others.operations.length > 0 || eventsOf(others).length > 0;
 }
 
 /** The nodes that events name and the CIB lacks. Together with --node-up, they are added. */
@@ -123,9 +101,9 @@ export function unknownNodes(cib: Element, { nodesUp, nodesDown, nodesFailed, op
 }
 
 export function inject(cluster: Observation, cib: Element, injections: Injections, options: DraftOptions): Injected {
-  const events = EVENT_KINDS.flatMap((kind) => kind.subjects(injections).map((subject) => ({ ...kind, subject })));
-  const lines = events.map(({ line, subject }) => line(subject));
-  const changed = events.reduce((edited, { apply, subject }) => apply(edited, subject), cib);
+  const events = eventsOf(injections);
+  const lines = events.map(({ line }) => line);
+  const changed = events.reduce((edited, { apply }) => apply(edited), cib);
 
   const remarks: string[] = [];
   const { operations } = injections;

@@ -20,6 +20,7 @@ import { nodeSection } from "../status/nodes.ts";
 import { outlineLines } from "../status/outline.ts";
 import { resourceSection } from "../status/resource-text.ts";
 import { countInstances } from "../status/resources.ts";
+import { managementWarning } from "../status/summary.ts";
 import { viewOf } from "../status/view.ts";
 import { transitionElement } from "../transition-xml.ts";
 import { formatXml } from "../xml.ts";
@@ -59,6 +60,8 @@ export interface SimulateOptions {
 export interface OutputLine {
   readonly stream: "out" | "err";
   readonly text: string;
+  /** The score or capacity that the line shows. */
+  readonly assignment?: Schedule["assignment"][number];
 }
 
 export interface Simulation {
@@ -78,16 +81,6 @@ export interface Simulation {
 }
 
 const NO_DETAILS: DetailOptions = { attributes: false, failCounts: false };
-const NO_INJECTIONS: Injections = {
-  nodesUp: [],
-  nodesDown: [],
-  nodesFailed: [],
-  operations: [],
-  ticketsGranted: [],
-  ticketsRevoked: [],
-  ticketsStandby: [],
-  ticketsActivated: [],
-};
 
 function dateLine(cib: Element, date: string | undefined): string[] {
   if (date !== undefined) return [`Setting effective cluster time: ${date}`];
@@ -97,20 +90,12 @@ function dateLine(cib: Element, date: string | undefined): string[] {
 
 /** The notices before the status: maintenance mode, and disabled or blocked resources. */
 function preamble(cluster: Cluster): string[] {
-  const lines: string[] = [];
-  if (cluster.definitions.properties.maintenance) {
-    lines.push("", "              *** Resource management is DISABLED ***");
-    lines.push("  The cluster will not attempt to start, stop or recover services");
-  }
   const { total, disabled, blocked } = countInstances(cluster);
-  if (disabled > 0 || blocked > 0) {
-    if (lines.length > 0) lines.push("");
-    lines.push(
-      `${disabled} of ${total} resource instances DISABLED and ${blocked} BLOCKED from further action due to failure`,
-    );
-  }
-  if (lines.length > 0) lines.push("");
-  return lines;
+  const counts = `${disabled} of ${total} resource instances DISABLED and ${blocked} BLOCKED from further action due to failure`;
+  return [
+    ...(cluster.definitions.properties.maintenance ? [...managementWarning(cluster), ""] : []),
+    ...(disabled > 0 || blocked > 0 ? [counts, ""] : []),
+  ];
 }
 
 /** The minimum column width, and the padding that a longer name adds. */
@@ -143,14 +128,12 @@ class Simulator {
   readonly lines: OutputLine[] = [];
   readonly options: SimulateOptions;
   readonly details: DetailOptions;
-  readonly injections: Injections;
   /** Whether the next section needs an empty line before it. */
   #printed = false;
 
   constructor(options: SimulateOptions) {
     this.options = options;
     this.details = options.details ?? NO_DETAILS;
-    this.injections = options.injections ?? NO_INJECTIONS;
   }
 
   #print(...texts: readonly string[]): void {
@@ -209,8 +192,9 @@ class Simulator {
   }
 
   inject(cib: Element, cluster: Cluster): { cib: Element; cluster: Cluster; modifications: readonly string[] } {
-    if (!hasInjections(this.injections)) return { cib, cluster, modifications: [] };
-    const injected = inject(cluster, cib, this.injections, this.#draftOptions(cluster, cib));
+    const { injections } = this.options;
+    if (injections === undefined || !hasInjections(injections)) return { cib, cluster, modifications: [] };
+    const injected = inject(cluster, cib, injections, this.#draftOptions(cluster, cib));
     this.#gap();
     this.#printUnlessQuiet("Performing Requested Modifications:", ...injected.lines.map((line) => `  * ${line}`));
     this.#printError(...injected.remarks);
@@ -225,7 +209,8 @@ class Simulator {
       // With `quiet`, scores are printed without heading and bullets.
       const bare = quiet && showScores;
       if (!bare) this.#print(`${assignmentHeader(showScores, showUtilization)}:`);
-      for (const line of schedule.assignment) this.#print(`${bare ? "" : "  * "}${assignmentText(line)}`);
+      for (const assignment of schedule.assignment)
+        this.lines.push({ stream: "out", text: `${bare ? "" : "  * "}${assignmentText(assignment)}`, assignment });
     }
     if (!quiet) {
       this.#gap();

@@ -19,18 +19,16 @@ const SCHEMAS: readonly string[] = [
   "4.0",
 ];
 
+const ROLES = { Promoted: "3.7", Unpromoted: "3.7" };
+
 /** Element -> attribute -> the first schema that accepts it, or that by value. */
-const KNOWN_SINCE: Readonly<Record<string, Readonly<Record<string, string | Readonly<Record<string, string>>>>>> =
-  (() => {
-    const role = { Promoted: "3.7", Unpromoted: "3.7" };
-    return {
-      rsc_colocation: { influence: "3.6", "rsc-role": role, "with-rsc-role": role },
-      rsc_location: { role },
-      rsc_ticket: { "rsc-role": role },
-      resource_set: { role },
-      expression: { type: { integer: "3.5" } },
-    };
-  })();
+const KNOWN_SINCE: Readonly<Record<string, Readonly<Record<string, string | Readonly<Record<string, string>>>>>> = {
+  rsc_colocation: { influence: "3.6", "rsc-role": ROLES, "with-rsc-role": ROLES },
+  rsc_location: { role: ROLES },
+  rsc_ticket: { "rsc-role": ROLES },
+  resource_set: { role: ROLES },
+  expression: { type: { integer: "3.5" } },
+};
 
 /** A rejected attribute, with the path from the constraint to its element. */
 interface Violation {
@@ -51,20 +49,11 @@ function newerAttribute(element: Element, schema: number): string | undefined {
   });
 }
 
-function violationIn(element: Element, schema: number): Violation | undefined {
-  const attribute = newerAttribute(element, schema);
-  if (attribute !== undefined) return { path: [element], attribute };
-  for (const child of element.children) {
-    const found = violationIn(child, schema);
-    if (found !== undefined) return { ...found, path: [element, ...found.path] };
-  }
-  return undefined;
-}
-
-function firstViolation(section: Element, schema: number): Violation | undefined {
-  for (const child of section.children) {
-    const found = violationIn(child, schema);
-    if (found !== undefined) return found;
+function firstViolation(parent: Element, schema: number): Violation | undefined {
+  for (const child of parent.children) {
+    const attribute = newerAttribute(child, schema);
+    const found = attribute === undefined ? firstViolation(child, schema) : { path: [], attribute };
+    if (found !== undefined) return { ...found, path: [child, ...found.path] };
   }
   return undefined;
 }

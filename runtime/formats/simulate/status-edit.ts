@@ -1,10 +1,9 @@
 // Edits of a CIB's status section: node states, transient attributes and tickets.
 
-import { childNamed, type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { childNamed, type Element, element, sameKey, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { versionOf, withVersion } from "../../kernel/cib/version.ts";
 import { filterChildren, findConfiguredNode } from "../../model/cib/sections.ts";
 import { findNodeState, transientSets } from "../../model/cib/status-section.ts";
-import { sameText } from "../../model/values/text.ts";
 
 export { findNodeState };
 
@@ -34,7 +33,7 @@ export function editBelow(parent: Element, path: readonly Element[], edit: Edit)
 
 /** Merges `update` into the child with its name and id, or appends it. */
 export function withMerged(parent: Element, update: Element): Element {
-  const isSame = (child: Element) => child.name === update.name && child.attributes["id"] === update.attributes["id"];
+  const isSame = (child: Element) => sameKey(child, update);
   return editChild(parent, isSame, update, (child) => withAttributes(child, update.attributes));
 }
 
@@ -49,14 +48,11 @@ export function asSuccessor(before: Element, edited: Element): Element {
 
 const STATUS = element("status");
 
-function isStateOf(node: string): (child: Element) => boolean {
-  return ({ name, attributes }) => name === "node_state" && sameText(attributes["uname"], node);
-}
-
 /** Changes nothing if the node has no state. */
 export function editNodeState(cib: Element, node: string, edit: Edit): Element {
   const state = findNodeState(cib, node);
-  return state === undefined ? cib : editBelow(cib, [STATUS], (all) => editChild(all, isStateOf(node), state, edit));
+  if (state === undefined) return cib;
+  return editBelow(cib, [STATUS], (status) => editChild(status, (child) => child === state, state, edit));
 }
 
 /** Adds a node_state if the node has none. `id` is for a node that is not configured, such as a remote one. */

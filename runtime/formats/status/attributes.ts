@@ -53,12 +53,11 @@ function attributeText({ name, value, expected }: ShownAttribute): string {
   return reached < expected ? `${text}\t: Connectivity is degraded (Expected=${expected})` : text;
 }
 
+const shownAttributes = (view: View, node: Node) => attributesOf(view.cluster, node, view.visibleAttributes(node));
+
 export function attributeSection(view: View): List[] {
   const nodes = shownNodes(view).flatMap((node) =>
-    listOf(
-      `Node: ${nodeLabel(view, node)}`,
-      attributesOf(view.cluster, node, view.visibleAttributes(node)).map(attributeText),
-    ),
+    listOf(`Node: ${nodeLabel(view, node)}`, shownAttributes(view, node).map(attributeText)),
   );
   return listOf("Node Attributes", nodes);
 }
@@ -67,11 +66,7 @@ export function attributeElements(view: View): Element[] {
   const attributeElement = ({ name, value, expected }: ShownAttribute): Element =>
     element("attribute", { name, value, expected: expected?.toString() });
   const nodes = shownNodes(view).flatMap((node) =>
-    parentOf(
-      "node",
-      { name: node.name },
-      attributesOf(view.cluster, node, view.visibleAttributes(node)).map(attributeElement),
-    ),
+    parentOf("node", { name: node.name }, shownAttributes(view, node).map(attributeElement)),
   );
   return parentOf("node_attributes", {}, nodes);
 }

@@ -1,5 +1,6 @@
 // Formats a clone as text: copies in an ordinary state are reduced to lists of nodes.
 
+import { groupBy } from "../../kernel/objects.ts";
 import { compareNames, isUnpromotedRole } from "../../model/values/text.ts";
 import type { Node } from "../../services/scheduler/mod.ts";
 import { unlistedGuests } from "../../services/scheduler/read.ts";
@@ -77,16 +78,11 @@ function stoppedLines(view: View, clone: Resource, ordinary: readonly Resource[]
   const occupied = new Set(nodesOf(clone));
   const free = candidateNodes(view, clone).filter((node) => !occupied.has(node) && showsNode(view, node));
   const isDisabled = targetRoleOf(clone)?.toLowerCase() === "stopped";
-  const labels = free.map((node) => {
+  const byLabel = groupBy(free, (node) => {
     const probe = probeText(view, clone.instances, node);
     return `Stopped${remarks(probe ?? (isDisabled && "disabled"))}`;
   });
-  return [...new Set(labels)].sort().flatMap((label) =>
-    nodesLine(
-      label,
-      free.filter((_, at) => labels[at] === label),
-    ),
-  );
+  return [...byLabel.keys()].sort().flatMap((label) => nodesLine(label, byLabel.get(label) ?? []));
 }
 
 /**

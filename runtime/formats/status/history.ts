@@ -76,7 +76,6 @@ function isTelling(entry: Entry): boolean {
 }
 
 function shownHistories(view: View, node: Node, { operations }: HistoryOptions) {
-  if (!showsNode(view, node)) return [];
   return historiesOn(view.cluster, node).flatMap((history) => {
     if (!showsHistory(view, history.owner)) return [];
     if (!operations) return history.failCount > 0 ? [{ ...history, entries: [] }] : [];

@@ -84,21 +84,15 @@ function serviceResource(cluster: Observation, service: Service): Resource {
   const [first] = instances;
   if (definition.kind === "primitive" && first !== undefined) return instanceResource(first);
 
-  const children = childrenOf(service, rows);
-  return { id, definition, service, instances, children };
-}
-
-function childrenOf(service: Service, rows: readonly Row[]): Resource[] {
-  const { definition } = service;
   if (definition.kind === "clone" && definition.content.kind === "group") {
-    return rows.map((row) => groupCopy(service, definition.content, row));
+    const copies = rows.map((row) => groupCopy(service, definition.content, row));
+    return { id, definition, service, instances, children: copies };
   }
+
   // A bundle's content follows all its implicit resources.
   const rank = ({ primitive }: Instance): number => Number(primitive.implicit === undefined);
-  return rows
-    .flatMap((row) => row.instances)
-    .sort((a, b) => rank(a) - rank(b))
-    .map(instanceResource);
+  const children = instances.toSorted((a, b) => rank(a) - rank(b)).map(instanceResource);
+  return { id, definition, service, instances, children };
 }
 
 function groupCopy(service: Service, definition: Definition, { index, instances }: Row): Resource {

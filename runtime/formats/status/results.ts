@@ -111,13 +111,18 @@ export function clockText(epochSeconds: number): string {
   return `${DAYS[moment.getDay()]} ${MONTHS[moment.getMonth()]} ${day} ${timeOfDay(moment)} ${moment.getFullYear()}`;
 }
 
+/** Local time: "2026-11-23 08:05:00". */
+export function localText(moment: Date): string {
+  const date = [moment.getFullYear(), moment.getMonth() + 1, moment.getDate()].map(twoDigits).join("-");
+  return `${date} ${timeOfDay(moment)}`;
+}
+
 /** Local time with its offset: "2026-11-23 08:05:00 +01:00", or "2026-11-23 07:05:00Z". */
 export function zonedText(epochSeconds: number): string {
   const moment = new Date(epochSeconds * 1000);
-  const date = [moment.getFullYear(), moment.getMonth() + 1, moment.getDate()].map(twoDigits).join("-");
   const ahead = -moment.getTimezoneOffset();
   const offset = [Math.floor(Math.abs(ahead) / 60), Math.abs(ahead) % 60].map(twoDigits).join(":");
-  return `${date} ${timeOfDay(moment)}${ahead === 0 ? "Z" : ` ${ahead < 0 ? "-" : "+"}${offset}`}`;
+  return `${localText(moment)}${ahead === 0 ? "Z" : ` ${ahead < 0 ? "-" : "+"}${offset}`}`;
 }
 
 /** Unlike `formatInterval`, 2.1.5 uses a unit only for more than one of it: "60s", "1m30s", "1000ms". */

@@ -54,12 +54,15 @@ function effectivePolicy({ quorate, definitions: { cib, properties } }: Observat
   return properties.noQuorumPolicy === "fence" && !hasHadQuorum ? "stop" : properties.noQuorumPolicy;
 }
 
+export const updateLine = (epochSeconds: number): string => `Last updated: ${clockText(epochSeconds)}`;
+
 const coordinatorOf = ({ nodes }: Observation): Node | undefined => nodes.find((node) => node.isCoordinator);
 
 /** That there is no coordinator is shown unasked. */
-function shownParts(cluster: Observation, wanted: ReadonlySet<string>): SummaryPart[] {
+function shownParts<Item>(cluster: Observation, wanted: ReadonlySet<string>, items: Record<SummaryPart, Item[]>) {
   const all = ["stack", "dc", "times", "counts", "options"] as const;
-  return all.filter((part) => wanted.has(part) || (part === "dc" && coordinatorOf(cluster) === undefined));
+  const shown = all.filter((part) => wanted.has(part) || (part === "dc" && coordinatorOf(cluster) === undefined));
+  return shown.flatMap((part) => items[part]);
 }
 
 export function summarySection(view: View, wanted: ReadonlySet<string>, provenance: Provenance): List[] {
@@ -78,7 +81,7 @@ export function summarySection(view: View, wanted: ReadonlySet<string>, provenan
         ? "Current DC: NONE"
         : `Current DC: ${nodeLabel(view, coordinator)} (version ${provenance.version ?? "unknown"}) - ${partition}`,
     ],
-    times: [`Last updated: ${clockText(nowEpochSeconds)}`, ["Last change: ", time ?? "", ...author.flat()].join(" ")],
+    times: [updateLine(nowEpochSeconds), ["Last change: ", time ?? "", ...author.flat()].join(" ")],
     counts: [
       `${counted(cluster.nodes.length, "node")} configured`,
       `${counted(total, "resource instance")} configured${remarks(
@@ -93,10 +96,7 @@ export function summarySection(view: View, wanted: ReadonlySet<string>, provenan
     ],
   };
 
-  return listOf(
-    "Cluster Summary",
-    shownParts(cluster, wanted).flatMap((part) => lines[part]),
-  );
+  return listOf("Cluster Summary", shownParts(cluster, wanted, lines));
 }
 
 /** The warning below the summary. */
@@ -145,11 +145,7 @@ export function summaryElements({ cluster }: View, wanted: ReadonlySet<string>, 
     ],
   };
 
-  return parentOf(
-    "summary",
-    {},
-    shownParts(cluster, wanted).flatMap((part) => elements[part]),
-  );
+  return parentOf("summary", {}, shownParts(cluster, wanted, elements));
 }
 
 /** The line for Nagios. */
