@@ -2,7 +2,7 @@
 
 import { existsSync, statSync } from "node:fs";
 import { queryCib, type Session } from "../client/session.ts";
-import { formatXml, parseXml, XmlError } from "../formats/xml.ts";
+import { parseXml, XmlError } from "../formats/xml.ts";
 import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, type Element, sameElement, withAttributes } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
@@ -11,8 +11,8 @@ import { orThrow, refused } from "../os/errors.ts";
 import { withStoredDeviceTypes } from "./agents/device-names.ts";
 import { withClusterProperties } from "./cib/presentation.ts";
 import type { CibStore, ProcessContext, ToolContext } from "./context.ts";
-import { dangerPrinter } from "./dangers.ts";
 import { ToolError } from "./exit-codes.ts";
+import { indentedXml, warningPrinter } from "./output.ts";
 
 /** Changes go through the client library, with its checks and vetoes. */
 export function liveStore(
@@ -32,7 +32,7 @@ export function liveStore(
         return { ...plan, edits: withStoredDeviceTypes(plan.edits) };
       };
       const { Change } = await import("../client/change/change.ts");
-      const options = { reason: tool, forceSwitchover, onDanger: dangerPrinter(tool, output) };
+      const options = { reason: tool, forceSwitchover, onDanger: warningPrinter(tool, output) };
       return (await new Change(await session(), { edit, force }).apply(options)).after;
     },
   };
@@ -51,14 +51,19 @@ export function fileStore(path: string, files: ProcessContext): CibStore {
   };
   const change: CibStore["change"] = async (edit) => {
     const before = await read();
-    const edited = applyEdits(before, orThrow(edit(before)).edits);
-    if (!edited.ok) throw refused(edited.code, edited.reason);
-    if (sameElement(before, edited.cib)) return before;
+    const after = withEdits(before, orThrow(edit(before)).edits);
+    if (sameElement(before, after)) return before;
     // Queries do not need the validator.
-    (await import("./cib/request.ts")).requireNoNewErrors(before, edited.cib);
-    return writeCibFile(files, path, before, edited.cib);
+    (await import("./cib/request.ts")).requireNoNewErrors(before, after);
+    return writeCibFile(files, path, before, after);
   };
   return { isLive: false, read, change };
+}
+
+export function withEdits(cib: Element, edits: EditPlan["edits"]): Element {
+  const result = applyEdits(cib, edits);
+  if (!result.ok) throw refused(result.code, result.reason);
+  return result.cib;
 }
 
 /**
@@ -75,7 +80,7 @@ export function writeCibFile(files: ProcessContext, path: string, before: Elemen
     ? { num_updates: `${Math.max(next.numUpdates, old.numUpdates + 1)}` }
     : { epoch: `${Math.max(next.epoch, old.epoch + 1)}`, num_updates: "0" };
   const written = withAttributes(after, raised);
-  files.writeFile(path, formatXml(written, { indent: "  " }));
+  files.writeFile(path, indentedXml(written));
   return written;
 }
 

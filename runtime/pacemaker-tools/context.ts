@@ -76,6 +76,8 @@ export interface ProcessContext {
   writeFile(path: string, text: string): void;
   /** The file behind `ToolContext.cib`, unless that is live. */
   readonly cibFile: string | undefined;
+  /** The control socket of the node. */
+  readonly socket: string;
   /** For the operations of the client library. @throws SystoleError `not-running` */
   session(): Promise<Session>;
 }

@@ -1,45 +1,47 @@
 // Pacemaker's exit codes, and the error by which a tool fails with one.
 
+import { resultName } from "../formats/status/results.ts";
 import { SystoleError } from "../os/errors.ts";
 
-/** Each code with the message that XML output gives for it. Source: `crm_error --exit --list` of Pacemaker 2.1.5. */
+/** Source: `crm_error --exit --list` of Pacemaker 2.1.5. */
 const CODES = {
-  ok: [0, "OK"],
-  error: [1, "Error occurred"],
-  invalidParameter: [2, "Invalid parameter"],
-  unimplemented: [3, "Unimplemented"],
-  insufficientPrivileges: [4, "Insufficient privileges"],
-  notInstalled: [5, "Not installed"],
-  notConfigured: [6, "Not configured"],
-  notRunning: [7, "Not running"],
-  usage: [64, "Incorrect usage"],
-  invalidData: [65, "Invalid data given"],
-  noInput: [66, "Input file not available"],
-  noHost: [68, "Host does not exist"],
-  unavailable: [69, "Necessary service unavailable"],
-  software: [70, "Internal software bug"],
-  cannotCreate: [73, "Cannot create output file"],
-  protocol: [76, "Protocol violated"],
-  invalidConfiguration: [78, "Invalid configuration"],
-  disconnected: [102, "Not connected"],
-  old: [103, "Update was older than existing configuration"],
-  digest: [104, "Digest mismatch"],
-  noSuchObject: [105, "No such object"],
-  noQuorum: [106, "Quorum required"],
-  unsafe: [107, "Operation not safe"],
-  exists: [108, "Requested item already exists"],
-  multiple: [109, "Multiple items match request"],
-  expired: [110, "Requested item has expired"],
-  notYetInEffect: [111, "Requested item is not yet in effect"],
-  indeterminate: [112, "Could not determine status"],
-  unsatisfied: [113, "Not applicable under current conditions"],
-  timeout: [124, "Timeout occurred"],
+  ok: 0,
+  error: 1,
+  invalidParameter: 2,
+  unimplemented: 3,
+  insufficientPrivileges: 4,
+  notInstalled: 5,
+  notConfigured: 6,
+  notRunning: 7,
+  usage: 64,
+  invalidData: 65,
+  noInput: 66,
+  noHost: 68,
+  unavailable: 69,
+  software: 70,
+  cannotCreate: 73,
+  protocol: 76,
+  invalidConfiguration: 78,
+  disconnected: 102,
+  old: 103,
+  digest: 104,
+  noSuchObject: 105,
+  noQuorum: 106,
+  unsafe: 107,
+  exists: 108,
+  multiple: 109,
+  expired: 110,
+  notYetInEffect: 111,
+  indeterminate: 112,
+  unsatisfied: 113,
+  timeout: 124,
 } as const;
 
 export type Exit = keyof typeof CODES;
 
-export const exitCode = (exit: Exit): number => CODES[exit][0];
-export const exitMessage = (exit: Exit): string => CODES[exit][1];
+export const exitCode = (exit: Exit): number => CODES[exit];
+/** The message in XML output. For these codes, 2.1.5 and 3.0 agree. */
+export const exitMessage = (exit: Exit): string => resultName(CODES[exit], "3.0");
 
 /** An expected failure. The message is printed after the tool's name. */
 export class ToolError extends Error {

@@ -11,8 +11,8 @@ import { agentAuthor } from "../kernel/cib/authors.ts";
 import { given } from "../kernel/objects.ts";
 import { FEATURES } from "../kernel/release.ts";
 import { writeFileAtomic } from "../os/atomic-file.ts";
-import { readFileBounded } from "../os/bounded-read.ts";
-import { errorText, SystoleError } from "../os/errors.ts";
+import { readFileBounded, readStreamBounded } from "../os/bounded-read.ts";
+import { errorText, hasCode } from "../os/errors.ts";
 import { DEFAULT_SOCKET } from "../os/paths.ts";
 import { cibFileOf, requireLocalAccess } from "./cib/environment.ts";
 import { fileStore, liveStore } from "./cib-store.ts";
@@ -24,7 +24,7 @@ const MAX_INPUT_BYTES = 64 * 1024 * 1024;
 
 export interface ToolIo {
   readonly env: ProcessContext["env"];
-  readonly stdin: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+  readonly stdin: AsyncIterable<Uint8Array>;
   readonly print: (text: string) => void;
   readonly printError: (text: string) => void;
 }
@@ -32,13 +32,14 @@ export interface ToolIo {
 /** Connects to the node only when the tool needs it. */
 export function processContext(tool: string, io: ToolIo): ToolContext & { close(): Promise<void> } {
   const { env, print, printError } = io;
+  const socket = env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET;
   let opened: Promise<Session> | undefined;
   const session = (): Promise<Session> => {
-    opened ??= openSession(env);
+    opened ??= openSession(socket, env);
     return opened;
   };
   const cibFile = cibFileOf(env);
-  const files: ProcessContext = { env, cibFile, session, readFile: (path) => readFile(path, io), writeFile };
+  const files: ProcessContext = { env, cibFile, socket, session, readFile: (path) => readFile(path, io), writeFile };
   return {
     resource: env["OCF_RESOURCE_INSTANCE"] || undefined,
     cib: cibFile === undefined ? liveStore(session, tool, io) : fileStore(cibFile, files),
@@ -50,11 +51,11 @@ export function processContext(tool: string, io: ToolIo): ToolContext & { close(
   };
 }
 
-async function openSession(env: ToolIo["env"]): Promise<Session> {
+async function openSession(socket: string, env: ToolIo["env"]): Promise<Session> {
   requireLocalAccess(env);
   // Loaded on demand: work on files does not need the schemas of the control API.
   const { connectApi } = await import("../client/connection.ts");
-  const connection = await connectApi(env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET);
+  const connection = await connectApi(socket);
   const { OCF_RESOURCE_INSTANCE: resource, SUDO_USER: sudoUser } = env;
   if (resource) return createSession(connection, agentAuthor(resource, connection.hello.node));
   return createSession(connection, sudoUser ? `${sudoUser}@${hostname()}` : thisUser());
@@ -64,7 +65,7 @@ async function localNode(session: Session): Promise<LocalNode> {
   const report = queryReport(session);
   // A user without a role may still ask for the members.
   const membership = await report.then(membershipOf, (error: unknown) => {
-    if (!(error instanceof SystoleError) || error.code !== "not-allowed") throw error;
+    if (!hasCode(error, "not-allowed")) throw error;
     return session.call("membership", {}, { timeoutMs: QUERY_TIMEOUT_MS });
   });
 
@@ -82,22 +83,13 @@ async function localNode(session: Session): Promise<LocalNode> {
 async function readFile(path: string, { stdin }: ToolIo): Promise<string> {
   const source = path === "-" ? "The standard input" : path;
   try {
-    return readText(path === "-" ? await readAll(stdin) : readFileBounded(path, MAX_INPUT_BYTES), MAX_INPUT_BYTES);
+    const bytes =
+      path === "-" ? await readStreamBounded(stdin, MAX_INPUT_BYTES) : readFileBounded(path, MAX_INPUT_BYTES);
+    return readText(bytes, MAX_INPUT_BYTES);
   } catch (error) {
     if (error instanceof TextError) throw new ToolError("invalidData", `${source} ${error.message}`);
     throw new ToolError("noInput", `${source} cannot be read: ${errorText(error)}`);
   }
-}
-
-async function readAll(stream: ToolIo["stdin"]): Promise<Uint8Array> {
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of stream) {
-    bytes += chunk.length;
-    if (bytes > MAX_INPUT_BYTES) throw new Error(`It has more than ${MAX_INPUT_BYTES} bytes.`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
 }
 
 /** A CIB holds passwords, so a new file is private. */

@@ -27,6 +27,10 @@ const COMMON = {
 } as const;
 
 export type CommonOption = keyof typeof COMMON;
+export type ParsedOptions<Specs> = Options<(keyof Specs & string) | CommonOption>;
+
+/** A number is an exit code that is not Pacemaker's, such as an agent's. Without a code, only an error is a failure. */
+export type Completion = Promise<Exit | number> | Promise<void>;
 
 export interface ToolDefinition<Name extends string> {
   readonly summary: string;
@@ -43,8 +47,7 @@ export interface ToolDefinition<Name extends string> {
   readonly supportsXml?: (options: Options<Name | CommonOption>) => boolean;
   /** Default: `process`. */
   readonly placement?: (options: Options<Name | CommonOption>) => Placement;
-  /** A number is an exit code that is not Pacemaker's, such as an agent's. */
-  run(options: Options<Name | CommonOption>, context: ToolContext): Promise<Exit | number>;
+  run(options: Options<Name | CommonOption>, context: ToolContext): Completion;
 }
 
 /** A parsed call of a tool. */
@@ -66,7 +69,7 @@ export function defineTool<Name extends string>(definition: ToolDefinition<Name>
         return printing(`Usage: ${name} [OPTION...]\n\n${definition.summary}\n\n${formatOptions(specs)}`);
       if (options.has("version")) return printing(`Pacemaker ${PACEMAKER_VERSION}\nEmulated by Systole\n`);
       const format = checkUsage(definition, options);
-      const run = (context: ToolContext) => definition.run(options, context);
+      const run: Run = async (context) => (await definition.run(options, context)) ?? "ok";
       const formatted = (context: ToolContext): Promise<number> => {
         if (format === "xml") return runAsXml(name, args, run, context);
         return runAsText(name, run, format === "none" ? { ...context, print: () => {} } : context);

@@ -1,8 +1,11 @@
-// The table of tools. runtime/packaging/build/main.mjs creates an executable for each file in programs/.
+// The table of tools. runtime/packaging/build/main.mjs creates an executable for each.
 
+import type { Daemon } from "./agents/daemons.ts";
 import { type Tool, unknownTool } from "./tool.ts";
 
-const TOOLS: Readonly<Record<string, () => Promise<{ readonly tool: Tool }>>> = {
+const loadDaemon = async (name: Daemon) => ({ tool: (await import("./agents/daemons.ts")).daemonTool(name) });
+
+export const TOOLS: Readonly<Record<string, () => Promise<{ readonly tool: Tool }>>> = {
   attrd_updater: () => import("./programs/attrd_updater.ts"),
   cibadmin: () => import("./programs/cibadmin.ts"),
   cibsecret: () => import("./programs/cibsecret.ts"),
@@ -25,10 +28,10 @@ const TOOLS: Readonly<Record<string, () => Promise<{ readonly tool: Tool }>>> = 
   crmadmin: () => import("./programs/crmadmin.ts"),
   dlm_stonith: () => import("./programs/dlm_stonith.ts"),
   iso8601: () => import("./programs/iso8601.ts"),
-  "pacemaker-based": () => import("./programs/pacemaker-based.ts"),
-  "pacemaker-controld": () => import("./programs/pacemaker-controld.ts"),
-  "pacemaker-fenced": () => import("./programs/pacemaker-fenced.ts"),
-  "pacemaker-schedulerd": () => import("./programs/pacemaker-schedulerd.ts"),
+  "pacemaker-based": () => loadDaemon("based"),
+  "pacemaker-controld": () => loadDaemon("controld"),
+  "pacemaker-fenced": () => loadDaemon("fenced"),
+  "pacemaker-schedulerd": () => loadDaemon("schedulerd"),
   pacemakerd: () => import("./programs/pacemakerd.ts"),
   stonith_admin: () => import("./programs/stonith_admin.ts"),
   "systole-pcs": () => import("./programs/systole-pcs.ts"),

@@ -9,7 +9,7 @@ import { ToolError } from "../exit-codes.ts";
 import { defineTool, PACEMAKER_VERSION, type Tool } from "../tool.ts";
 import { metadataXml, type ParameterInfo } from "./metadata-xml.ts";
 
-type Daemon = "based" | "controld" | "fenced" | "schedulerd";
+export type Daemon = "based" | "controld" | "fenced" | "schedulerd";
 
 /** Front ends merge the lists, but people look for a property where Pacemaker has it. The scheduler has the rest. */
 const OF_BASED = /^(enable-acl|cluster-ipc-limit)$/;
@@ -31,7 +31,6 @@ export function daemonTool(daemon: Daemon): Tool {
           'Systole manages this cluster, and has no such daemon. Start its node with "systemctl start systole".';
         throw new ToolError("usage", text);
       }
-      return "ok";
     },
   });
 }

@@ -38,14 +38,8 @@ function descriptions(text: string, margin: string): string {
 }
 
 function parameterXml({ name, description, type, required, default: preset }: ParameterInfo): string {
-  const content =
-    typeof type === "string"
-      ? element("content", { type, default: preset })
-      : element(
-          "content",
-          { type: "select", default: preset },
-          type.map((value) => element("option", { value })),
-        );
+  const options = typeof type === "string" ? [] : type.map((value) => element("option", { value }));
+  const content = element("content", { type: typeof type === "string" ? type : "select", default: preset }, options);
   return `    <parameter name="${escapeXml(name)}"${required ? ' required="1"' : ""}>
 ${descriptions(description, "      ")}
       ${formatXml(content)}

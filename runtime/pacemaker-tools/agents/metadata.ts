@@ -128,13 +128,8 @@ function deviceActions({ timeouts }: Plugin): AgentInfo["actions"] {
 
 /** The timeouts and intervals that Pacemaker advises, so that pcs configures the same operations. */
 const SERVICES = {
-  systemd: { timeout: "100", interval: "60", actions: ["start", "stop", "status"], summary: /^Description=(.*)$/m },
-  lsb: {
-    timeout: "15",
-    interval: "15",
-    actions: ["start", "stop", "status"],
-    summary: /^# *Short-Description:(.*)$/m,
-  },
+  systemd: { timeout: "100", interval: "60", summary: /^Description=(.*)$/m },
+  lsb: { timeout: "15", interval: "15", summary: /^# *Short-Description:(.*)$/m },
 } as const;
 
 function serviceMetadata(standard: string, type: string): string | undefined {
@@ -146,13 +141,13 @@ function serviceMetadata(standard: string, type: string): string | undefined {
   // systemd generates a unit for each init script.
   const path = (kind === "systemd" ? unitFile(type) : undefined) ?? (kind === "lsb" || hasSystemd ? script : "");
   if (!existsSync(path)) return undefined;
-  const { timeout, interval, actions, summary } = SERVICES[kind];
+  const { timeout, interval, summary } = SERVICES[kind];
   return metadataXml({
     name: type,
     summary: summary.exec(readIfAllowed(path))?.[1]?.trim() || type,
     parameters: [],
     actions: [
-      ...actions.map((name) => ({ name, timeout })),
+      ...["start", "stop", "status"].map((name) => ({ name, timeout })),
       { name: "monitor", timeout, interval },
       { name: "meta-data", timeout: "5" },
     ],

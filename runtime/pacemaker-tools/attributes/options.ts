@@ -64,9 +64,9 @@ export function requireScope(text: string): Scope {
   );
 }
 
-export function placementOf(options: Given<SharedOption>, scope: Scope | undefined): Placement {
+export function placementOf(options: Given<SharedOption>, type = options.get("lifetime") ?? "forever"): Placement {
   const isQuery = (options.last("query", "update", "delete") ?? "query") === "query";
-  return isQuery || scope === "status" ? "node" : "node-for-agents";
+  return isQuery || parseScope(type) === "status" ? "node" : "node-for-agents";
 }
 
 /** The node attribute of a promotion score. The instances of a clone share it. @throws ToolError */

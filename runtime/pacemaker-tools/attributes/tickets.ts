@@ -1,13 +1,13 @@
 // Finds the state of tickets, and formats the queries of crm_ticket.
 
 import { clockText } from "../../formats/status/results.ts";
-import { formatXml } from "../../formats/xml.ts";
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { elementAt } from "../../kernel/cib/version.ts";
 import { configSection } from "../../model/cib/sections.ts";
 import { TICKETS } from "../../model/cib/status-section.ts";
 import { type Ticket, ticketPath, ticketsOf } from "../../model/edits/ticket.ts";
 import { ToolError } from "../exit-codes.ts";
+import { indentedXml } from "../output.ts";
 
 export const ticketState = (cib: Element, name: string): Element | undefined => elementAt(cib, ticketPath(name));
 
@@ -40,7 +40,7 @@ function formatValue(key: string, value: string): string {
 export function formatStates(cib: Element, name: string | undefined): string {
   const found = name === undefined ? elementAt(cib, TICKETS) : ticketState(cib, name);
   if (found === undefined) throw new ToolError("noSuchObject", "The status has no such ticket.");
-  return `State XML:\n\n${formatXml(found, { indent: "  " })}`;
+  return `State XML:\n\n${indentedXml(found)}`;
 }
 
 export function formatConstraints(cib: Element, name: string | undefined): string {
@@ -50,5 +50,5 @@ export function formatConstraints(cib: Element, name: string | undefined): strin
   const [first] = found;
   if (first === undefined) throw new ToolError("noSuchObject", "No constraint depends on such a ticket.");
   const root = found.length === 1 ? first : element("xpath-query", {}, found);
-  return `Constraints XML:\n\n${formatXml(root, { indent: "  " })}`;
+  return `Constraints XML:\n\n${indentedXml(root)}`;
 }

@@ -4,11 +4,11 @@
 import { readDocument, readDocumentOfVersion, readHistory, readUndisturbedBase } from "../../client/cib/history.ts";
 import { queryCib, type Session } from "../../client/session.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
-import { childNamed, type Element, element, sameElement } from "../../kernel/cib/element.ts";
+import { type Element, element, sameElement } from "../../kernel/cib/element.ts";
 import { configurationOf, rebase, withConfiguration } from "../../kernel/cib/rebase.ts";
 import { compareVersions, formatLastWritten, formatVersion, versionOf } from "../../kernel/cib/version.ts";
 import type { CibChange, CibVersion } from "../../kernel/messages.ts";
-import { configSection, filterChildren, mapChildren } from "../../model/cib/sections.ts";
+import { constraintsOf, filterChildren, mapChildren } from "../../model/cib/sections.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { keepAgentValues } from "../../model/records/agent-values.ts";
 import { callFailed } from "./failures.ts";
@@ -116,14 +116,12 @@ export function refuseUnseenDeletions(
 }
 
 function objectIds(cib: Element): string[] {
-  const constraints = configSection(cib, "constraints")?.children ?? [];
-  return [...resourcePlaces(cib).keys(), ...constraints.flatMap(({ attributes }) => attributes["id"] ?? [])];
+  return [...resourcePlaces(cib).keys(), ...constraintsOf(cib).flatMap(({ attributes }) => attributes["id"] ?? [])];
 }
 
 /** The operators' changes since `base`, in words; undefined if there are none. */
 function changesSince(base: Element, stored: Element): string | undefined {
-  const comparable = (cib: Element): Element =>
-    withoutEmptySets(childNamed(withoutRecords(cib), "configuration") ?? element("configuration"));
+  const comparable = (cib: Element): Element => withoutEmptySets(configurationOf(withoutRecords(cib)));
   const then = comparable(keepAgentValues(base, stored, base).cib);
   const now = comparable(stored);
   const isReordering = ({ operation, path }: CibChange): boolean =>

@@ -17,7 +17,7 @@ import { keepAgentValues } from "../../model/records/agent-values.ts";
 import { changesOnlyDrbdFences, keepDrbdFences } from "../../model/records/drbd-fences.ts";
 import { type KeptState, recordName, safetyChanges } from "../../model/records/safety-state.ts";
 import type { LocalNode, ToolContext } from "../context.ts";
-import { dangerPrinter } from "../dangers.ts";
+import { warningPrinter } from "../output.ts";
 import { checkOutdated, epochsOf, findBase, isUndisturbed, mergedResult, refuseUnseenDeletions } from "./base.ts";
 import { callFailed } from "./failures.ts";
 import {
@@ -64,17 +64,16 @@ export async function changeCluster(context: ToolContext, tool: string, request:
     forceRemoval: request.force,
   });
 
-  const warn = (text: string): void => context.printError(`${tool}: warning: ${text}\n`);
-  const onProgress = ({ text }: { readonly text: string }): void => warn(text);
+  const warn = warningPrinter(tool, context);
+  const onProgress = ({ text }: { readonly text: string }): void => warn([text]);
   const { before, after } = await change.draft();
   // A transient attribute can put a node in standby.
   if (last?.attributes.length)
     await checkVetoes(session, before, withAttributeChanges(after, last.attributes), { onProgress });
 
-  const onDanger = dangerPrinter(tool, context);
-  const { notes, warnings, deferred } = await change.apply({ reason: tool, onProgress, onDanger });
+  const { notes, warnings, deferred } = await change.apply({ reason: tool, onProgress, onDanger: warn });
   for (const { node: target, name, value } of last?.attributes ?? []) await node.setAttribute(target, name, value, 0);
-  for (const text of [...notes, ...warnings, ...deferred]) warn(text);
+  warn([...notes, ...warnings, ...deferred]);
 }
 
 /** `undisturbed`: the base, if only agents and the cluster have written since. */

@@ -1,7 +1,9 @@
 // What create, modify, replace, delete, erase and upgrade do to a CIB. Source: the behaviour of cibadmin 2.1.5.
 
+import { editBelow } from "../../formats/simulate/status-edit.ts";
 import { commentText, withoutComments } from "../../kernel/cib/comment.ts";
-import { childNamed, type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { type Element, element, sameKey, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { configurationOf } from "../../kernel/cib/rebase.ts";
 import { emptyCib, SCHEMA } from "../../kernel/cib/version.ts";
 import { isComment } from "../../model/cib/elements.ts";
 import { mapChildren } from "../../model/cib/sections.ts";
@@ -36,11 +38,9 @@ function appended(parent: Element, child: Element): Element {
 }
 
 /** Creates a missing section. */
-function updateSection(parent: Element, [name, ...rest]: Target["scope"], update: (one: Element) => Element): Element {
-  if (name === undefined) return update(parent);
-  const index = parent.children.findIndex((child) => child.name === name);
-  if (index < 0) return appended(parent, updateSection(element(name), rest, update));
-  return updateAt(parent, [index], (child) => updateSection(child, rest, update));
+function updateSection(cib: Element, scope: Target["scope"], update: (section: Element) => Element): Element {
+  const path = scope.map((name) => element(name));
+  return editBelow(cib, path, update);
 }
 
 /** Of a whole CIB, only the part in the scope counts. */
@@ -71,11 +71,7 @@ export function create(cib: Element, input: Element, target: Target): Element {
 
 export function modify(cib: Element, input: Element, { scope, select }: Target, allowCreate: boolean): Element {
   const update = (root: Element): Element => {
-    const found = findFirst(
-      root,
-      [],
-      (one) => one.name === input.name && one.attributes["id"] === input.attributes["id"],
-    );
+    const found = findFirst(root, [], (part) => sameKey(part, input));
     if (found !== undefined) return updateAt(root, found, (one) => merge(one, input));
     if (!allowCreate) throw notFound(input);
     return appended(root, input);
@@ -135,7 +131,7 @@ export function deleteAt(cib: Element, positions: readonly Position[]): Element 
 
 /** Empties the configuration. */
 export function erase(cib: Element): Element {
-  const empty = childNamed(emptyCib(), "configuration") ?? element("configuration");
+  const empty = configurationOf(emptyCib());
   return mapChildren(cib, (child) => (child.name === empty.name ? empty : child));
 }
 

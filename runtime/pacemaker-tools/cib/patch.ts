@@ -60,12 +60,8 @@ function withoutCommentMove(change: CibChange, before: Element, after: Element):
   ];
 }
 
-const NOT_DIGESTED = Object.fromEntries(
-  ["crm-debug-origin", "cib-last-written", "update-origin", "update-client", "update-user"].map((name) => [
-    name,
-    undefined,
-  ]),
-);
+const STAMPS = ["crm-debug-origin", "cib-last-written", "update-origin", "update-client", "update-user"];
+const NOT_DIGESTED = Object.fromEntries(STAMPS.map((name) => [name, undefined]));
 
 /** The `digest` of a patch set that leads to this document. */
 export function patchDigest(document: Element): string {

@@ -1,6 +1,5 @@
 // Finds what --scope and --xpath name, and formats the result of a query.
 
-import { formatXml } from "../../formats/xml.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { formatPath, stepOf } from "../../kernel/cib/version.ts";
 import { isComment } from "../../model/cib/elements.ts";
@@ -8,9 +7,8 @@ import { SECTIONS } from "../../model/validate/grammar.ts";
 import { parseSimplePath } from "../../model/xpath/parse.ts";
 import { selectBySteps } from "../../model/xpath/select.ts";
 import { ToolError } from "../exit-codes.ts";
+import { indentedXml } from "../output.ts";
 import { elementOf, lineage, type Position } from "./tree.ts";
-
-export const INDENTED = { indent: "  " };
 
 /** The names of the elements from the root down to a scope. @throws ToolError for an unknown scope */
 export function scopePath(scope: string | undefined): readonly string[] {
@@ -54,5 +52,5 @@ export function formatMatches(cib: Element, matches: readonly Position[], format
     .map((line) => line.at(-1) ?? cib)
     .map((one) => (format.withoutChildren ? { ...one, children: [] } : one));
   const [only] = elements;
-  return formatXml(only !== undefined && elements.length === 1 ? only : element("xpath-query", {}, elements), INDENTED);
+  return indentedXml(only !== undefined && elements.length === 1 ? only : element("xpath-query", {}, elements));
 }

@@ -7,7 +7,7 @@ import { childNamed, type Element, element, sameElement } from "../../kernel/cib
 import { statusOf, stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { filterChildren } from "../../model/cib/sections.ts";
-import { nodeState, nodeStatePath, nodeStates } from "../../model/cib/status-section.ts";
+import { nodeState, nodeStatePath, nodeStates, TICKETS } from "../../model/cib/status-section.ts";
 import { isSameState, recordsIn, shownState, statesIn } from "../../model/records/ticket-record.ts";
 import { attributeEdit, transientPairs } from "../../services/attributes/edits.ts";
 import { callFailed } from "./failures.ts";
@@ -88,7 +88,6 @@ function ticketEdits(before: Element, after: Element): CibEdit[] {
   const ticketsOf = (cib: Element): Element => childNamed(statusOf(cib), "tickets") ?? element("tickets");
   const present = ticketsOf(before);
   const wanted = ticketsOf(after);
-  const parent = [{ name: "status" }, { name: "tickets" }];
   const counterpart = (tickets: Element, one: Element) => childNamed(tickets, one.name, one.attributes["id"]);
 
   // A copy of the CIB has the records of its time. A ticket that still matches them was not edited, and must not be
@@ -103,9 +102,9 @@ function ticketEdits(before: Element, after: Element): CibEdit[] {
   return [
     ...present.children
       .filter((one) => counterpart(wanted, one) === undefined && isEdited(one))
-      .map((one): CibEdit => ({ edit: "delete", path: [...parent, stepOf(one)] })),
+      .map((one): CibEdit => ({ edit: "delete", path: [...TICKETS, stepOf(one)] })),
     ...wanted.children
       .filter((one) => !sameElement(one, counterpart(present, one) ?? present) && isEdited(one))
-      .map((one): CibEdit => ({ edit: "put", parent, element: one })),
+      .map((one): CibEdit => ({ edit: "put", parent: TICKETS, element: one })),
   ];
 }

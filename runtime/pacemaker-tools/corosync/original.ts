@@ -6,7 +6,7 @@ import { closeSync, existsSync, openSync, readSync } from "node:fs";
 import { SystoleError } from "../../os/errors.ts";
 import type { ToolContext } from "../context.ts";
 import { exitCode } from "../exit-codes.ts";
-import type { Tool } from "../tool.ts";
+import { defineTool, type Tool, type ToolDefinition } from "../tool.ts";
 
 /** The first is where our package diverts it to. */
 const DIRECTORIES = ["/usr/lib/systole-pacemaker-tools/original", "/usr/sbin", "/usr/local/sbin"];
@@ -44,7 +44,8 @@ function runProgram(path: string, args: readonly string[], context: ToolContext)
 }
 
 /** Corosync's programs exit with 1 for every error; 2 means "not quorate". */
-export function unlessCorosyncRuns(tool: Tool): Tool {
+export function defineCorosyncTool<Name extends string>(definition: ToolDefinition<Name>): Tool {
+  const tool = defineTool(definition);
   return (name, args) => ({
     placement: "process",
     run: async (context) => {

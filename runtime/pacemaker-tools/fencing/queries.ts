@@ -2,8 +2,8 @@
 
 import { readFencingBoard } from "../../client/fencing.ts";
 import { clockText, zonedText } from "../../formats/status/results.ts";
-import { escapeXml, formatXml } from "../../formats/xml.ts";
-import { type Element, element } from "../../kernel/cib/element.ts";
+import { escapeXml } from "../../formats/xml.ts";
+import { element } from "../../kernel/cib/element.ts";
 import { counted } from "../../model/values/wording.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { rateReading } from "../../protocol/peer/power-status.ts";
@@ -11,13 +11,12 @@ import { fenceTargets } from "../../services/fence-coverage.ts";
 import { readDevices, serves } from "../../services/fencer/devices.ts";
 import type { ToolContext } from "../context.ts";
 import { ToolError } from "../exit-codes.ts";
+import { indentedXml } from "../output.ts";
 import { completedEpochMs, describeEvent, eventElement, fenceEvents, hasTarget } from "./events.ts";
 
 export interface Output extends ToolContext {
   readonly isXml: boolean;
 }
-
-export const printElement = (output: Output, root: Element): void => output.print(formatXml(root, { indent: "  " }));
 
 const countLine = (count: number, noun: string): string => `${counted(count, noun)} found\n`;
 
@@ -41,7 +40,7 @@ export async function printHistory(output: Output, node: string, form: "all" | "
   const shown = form === "all" ? all : all.filter(({ state }) => state === "done").slice(0, 1);
   if (output.isXml) {
     const attributes = { name: "fencing history", count: `${shown.length}` };
-    printElement(output, element("list", attributes, shown.map(eventElement)));
+    output.print(indentedXml(element("list", attributes, shown.map(eventElement))));
   } else if (form === "time") {
     for (const record of shown) output.print(`${Math.floor(completedEpochMs(record) / 1000)}\n`);
   } else {
@@ -60,7 +59,7 @@ export async function printLastFenced(output: Output, target: string, isId: bool
     return;
   }
   const epochMs = completedEpochMs(last);
-  if (output.isXml) printElement(output, element("last-fenced", { target, when: zonedText(epochMs / 1000) }));
+  if (output.isXml) output.print(indentedXml(element("last-fenced", { target, when: zonedText(epochMs / 1000) })));
   else output.print(`Node ${target} last fenced at: ${clockText(epochMs / 1000)}\n`);
 }
 

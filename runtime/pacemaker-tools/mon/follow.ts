@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connectApi } from "../../client/connection.ts";
 import { queryReport } from "../../client/session.ts";
 import { watch } from "../../client/watch.ts";
-import { DEFAULT_SOCKET } from "../../os/paths.ts";
+import { updateLine } from "../../formats/status/summary.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { ToolContext } from "../context.ts";
 import { toToolError } from "../exit-codes.ts";
@@ -27,16 +27,16 @@ export interface FollowOptions {
 
 /** Ends only by a signal, or with an error that a retry cannot fix. */
 export async function follow(context: ToolContext, options: FollowOptions): Promise<never> {
-  const socket = context.process().env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET;
   const show = screen(context, options.redraws);
   let notice = WAITING;
   for (;;) {
     try {
-      const connection = await connectApi(socket);
+      const connection = await connectApi(context.process().socket);
       try {
         const timing = { timeoutMs: Number.POSITIVE_INFINITY, throttleMs: THROTTLE_MS, recheckMs: options.intervalMs };
         for await (const _ of watch(connection, timing)) {
-          show(options.format(await queryReport(connection)));
+          const report = await queryReport(connection);
+          show(options.format(report), updateLine(report.epochMs / 1000));
           notice = `${LOST}${WAITING}`;
         }
       } finally {
@@ -51,16 +51,17 @@ export async function follow(context: ToolContext, options: FollowOptions): Prom
   }
 }
 
-function screen(context: ToolContext, redraws: boolean): (text: string) => void {
+/** `timestamp`: the part of the text whose change alone is no reason to print it again. */
+function screen(context: ToolContext, redraws: boolean): (text: string, timestamp?: string) => void {
   let last: string | undefined;
-  return (text) => {
+  return (text, timestamp = "") => {
     if (redraws) {
       // Cut at the bottom, or the summary would scroll out of sight.
       const lines = text.split("\n").slice(0, process.stdout.rows || undefined);
       context.print(CLEAR_SCREEN + lines.join("\n"));
       return;
     }
-    const content = text.replace(/^ {2}\* Last updated: .*/m, "");
+    const content = text.replace(timestamp, "");
     if (content !== last) context.print(last === undefined ? text : `\n${text}`);
     last = content;
   };

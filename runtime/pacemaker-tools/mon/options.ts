@@ -1,8 +1,7 @@
 // The options of crm_mon, and the sections that they select.
 
 import { ToolError } from "../exit-codes.ts";
-import type { Options } from "../options.ts";
-import type { CommonOption } from "../tool.ts";
+import type { ParsedOptions } from "../tool.ts";
 
 const SECTION_LIST = "SECTION,...";
 
@@ -50,7 +49,7 @@ export const UNSUPPORTED = {
   "--xml-file -x": "Set CIB_file instead.",
 };
 
-export type MonOptions = Options<keyof typeof OPTIONS | CommonOption>;
+export type MonOptions = ParsedOptions<typeof OPTIONS>;
 
 const SUMMARY = ["stack", "dc", "times", "counts", "maint-mode"] as const;
 export const FENCING = ["fencing-failed", "fencing-pending", "fencing-succeeded"] as const;

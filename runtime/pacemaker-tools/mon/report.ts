@@ -121,13 +121,9 @@ function fenceSections(
   const { sections } = selection;
   const shown = shownEvents(view, events, selection);
   const format = view.detail ? describeEvent : summarizeEvent;
+  const textOf = (event: FenceRecord): string => format(event, isComplete(selection) ? events : undefined);
   const section = (header: string, ...states: FenceRecord["state"][]): List[] =>
-    listOf(
-      header,
-      shown
-        .filter(({ state }) => states.includes(state))
-        .map((event) => format(event, isComplete(selection) ? events : undefined)),
-    );
+    listOf(header, shown.filter(({ state }) => states.includes(state)).map(textOf));
   const pending = sections.has("fencing-pending") ? section("Pending Fencing Actions", "pending") : [];
   return {
     failed: sections.has("fencing-failed") ? section("Failed Fencing Actions", "failed") : [],

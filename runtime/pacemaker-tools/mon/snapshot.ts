@@ -8,17 +8,14 @@ import { lastWritten, momentAt } from "../../model/cib/moment.ts";
 import { redactedAttribute } from "../../model/status/attributes.ts";
 import { type NodeFacts, RELEASE, readNodes } from "../../model/status/nodes.ts";
 import type { NodeState } from "../../model/status/schema.ts";
-import { epochMs } from "../../os/clock.ts";
-import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { FenceRecord } from "../../services/fencer/types.ts";
 import type { Cluster, Node, Values } from "../../services/scheduler/mod.ts";
-import { readCluster } from "../../services/scheduler/read.ts";
 import { withClusterProperties, withFrontEndDeviceTypes } from "../cib/presentation.ts";
 import type { ToolContext } from "../context.ts";
-import { ToolError } from "../exit-codes.ts";
 import { fenceEvents } from "../fencing/events.ts";
+import { clusterOf } from "../resource/state.ts";
 
 export interface Snapshot {
   readonly cluster: Cluster;
@@ -30,15 +27,8 @@ export interface Snapshot {
 
 export async function readSnapshot(context: ToolContext): Promise<Snapshot> {
   if (context.cib.isLive) return liveSnapshot(await (await context.localNode()).report(), context);
-  const cib = await context.cib.read();
-  if (cib.name !== "cib") throw new ToolError("invalidConfiguration", `The document is a <${cib.name}>, not a <cib>.`);
-  const cluster = clusterAt(cib, epochMs());
+  const cluster = clusterOf(await context.cib.read());
   return { cluster, provenance: recordedProvenance(cluster), visibleAttributes: withoutRecords, fenceEvents: [] };
-}
-
-function clusterAt(cib: Element, nowEpochMs: number): Cluster {
-  const { nowEpochSeconds } = momentAt(nowEpochMs);
-  return readCluster(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone });
 }
 
 function withoutRecords({ attributes }: Node): Values {
@@ -50,7 +40,7 @@ export function liveSnapshot(report: StatusReport, { resource }: ToolContext): S
   const nodes = readNodes(report.cib, report.nodes, { quorumState: report.standing, configuration });
   const cib = withClusterProperties(withMembership(report, nodes), report.cluster);
   // As in cibadmin, agents see the stored names of fence devices.
-  const cluster = clusterAt(resource === undefined ? withFrontEndDeviceTypes(cib) : cib, report.epochMs);
+  const cluster = clusterOf(resource === undefined ? withFrontEndDeviceTypes(cib) : cib, report.epochMs);
   const visibleAttributes = (node: Node): Values =>
     new Map([
       ...[...withoutRecords(node)].map(([name, value]) => [name, redactedAttribute(name, value)] as const),

@@ -4,34 +4,31 @@
 import { join } from "node:path";
 import { readDocument, readHistory } from "../../client/cib/history.ts";
 import { queryCib, type Session } from "../../client/session.ts";
-import { zonedText } from "../../formats/status/results.ts";
-import { formatXml } from "../../formats/xml.ts";
+import { localText } from "../../formats/status/results.ts";
 import { type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { configurationOf } from "../../kernel/cib/rebase.ts";
 import { configuredNodes, filterChildren } from "../../model/cib/sections.ts";
 import { carryOut } from "../cib/commands.ts";
 import { replace } from "../cib/operations.ts";
 import { updateSection, withClusterProperties, withFrontEndDeviceTypes, withoutRecords } from "../cib/presentation.ts";
-import { INDENTED } from "../cib/selection.ts";
 import type { ToolContext } from "../context.ts";
 import { ToolError } from "../exit-codes.ts";
-
-const TIME_ZONE = /(Z| [+-]\d\d:\d\d)$/;
+import { indentedXml } from "../output.ts";
 
 export async function listCheckpoints(context: ToolContext): Promise<void> {
   const changes = await readHistory(await context.process().session());
   if (changes.length === 0) context.printError("No checkpoints available\n");
 
   for (const { number, epochMs } of changes)
-    context.print(`checkpoint ${number}: date ${zonedText(epochMs / 1000).replace(TIME_ZONE, "")}\n`);
+    context.print(`checkpoint ${number}: date ${localText(new Date(epochMs))}\n`);
 }
 
-/** pcs shows the files itself. */
+/** Writes each checkpoint to cib-N.raw, for pcs to display. */
 export async function saveCheckpoints(context: ToolContext, directory: string, names: readonly string[]) {
   const { session, writeFile } = context.process();
   for (const name of names) {
     const checkpoint = await readCheckpoint(await session(), name);
-    writeFile(join(directory, `cib-${name}.raw`), formatXml(checkpoint, INDENTED));
+    writeFile(join(directory, `cib-${name}.raw`), indentedXml(checkpoint));
   }
 }
 

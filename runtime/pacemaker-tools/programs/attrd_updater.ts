@@ -42,7 +42,7 @@ export const tool = defineTool({
     if (!context.cib.isLive) throw new ToolError("usage", "It cannot work on a file. Use crm_attribute --type status.");
     const command = options.last("query", "update", "delete", "refresh", "update-delay") ?? "query";
     const local = await context.localNode();
-    if (command === "refresh") return "ok";
+    if (command === "refresh") return;
     const name = options.get("name");
     if (!name) throw new ToolError("usage", "Name the attribute with --name.");
     const given = options.get("node") || "localhost";
@@ -57,7 +57,6 @@ export const tool = defineTool({
       const value = command === "delete" ? null : (options.get("update") ?? "");
       await writeTransient(context, { node, name, value, dampeningMs: parseDelay(options.get("delay"), context) });
     }
-    return "ok";
   },
 });
 

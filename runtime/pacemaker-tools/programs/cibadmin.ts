@@ -1,17 +1,16 @@
 // cibadmin: queries and changes the CIB as XML.
 
-import { formatXml } from "../../formats/xml.ts";
 import { withAttributes } from "../../kernel/cib/element.ts";
 import { emptyCib, SCHEMA, withToolFeatureSet } from "../../kernel/cib/version.ts";
 import { parseSimplePath } from "../../model/xpath/parse.ts";
 import { callFailed } from "../cib/failures.ts";
 import { INPUT_OPTIONS, inputSource, readXml } from "../cib/input.ts";
 import { withFrontEndDeviceTypes, withoutRecords } from "../cib/presentation.ts";
-import { findSection, formatMatches, INDENTED, scopePath, xpathSelector } from "../cib/selection.ts";
+import { findSection, formatMatches, scopePath, xpathSelector } from "../cib/selection.ts";
 import type { ToolContext } from "../context.ts";
-import { type Exit, ToolError } from "../exit-codes.ts";
-import type { Options } from "../options.ts";
-import { type CommonOption, defineTool, PACEMAKER_VERSION, type Placement } from "../tool.ts";
+import { ToolError } from "../exit-codes.ts";
+import { indentedXml } from "../output.ts";
+import { defineTool, PACEMAKER_VERSION, type ParsedOptions, type Placement } from "../tool.ts";
 
 const OPTIONS = {
   query: { aliases: "Q", help: "Print the CIB, or a part of it" },
@@ -38,7 +37,7 @@ const OPTIONS = {
   local: { aliases: "l", help: "Query this node's copy, as every query does. A change always applies to all nodes" },
 } as const;
 
-type Given = Options<keyof typeof OPTIONS | CommonOption>;
+type Given = ParsedOptions<typeof OPTIONS>;
 
 const CHANGES = ["create", "modify", "replace", "delete", "delete-all", "patch", "erase", "upgrade", "bump"] as const;
 const DANGEROUS: readonly string[] = ["delete-all", "erase", "upgrade"];
@@ -70,7 +69,7 @@ function placement(options: Given): Placement {
   return parseSimplePath(xpath) === undefined ? "process" : "node-if-small";
 }
 
-async function run(options: Given, context: ToolContext): Promise<Exit> {
+async function run(options: Given, context: ToolContext): Promise<void> {
   const command = commandOf(options);
   const [argument] = options.positional;
   if (command === undefined) throw new ToolError("usage", "Give a command, such as --query. --help lists them.");
@@ -81,10 +80,9 @@ async function run(options: Given, context: ToolContext): Promise<Exit> {
     // Scripts edit the first line with sed, so admin_epoch comes last, as in Pacemaker.
     const empty = withAttributes(withToolFeatureSet(emptyCib()), { admin_epoch: undefined });
     const attributes = { "validate-with": argument ?? SCHEMA, epoch: "1", admin_epoch: "0" };
-    context.print(formatXml(withAttributes(empty, attributes), INDENTED));
+    context.print(indentedXml(withAttributes(empty, attributes)));
   } else if (command === "query") context.print(await query(options, context));
   else await withTimeout(options.get("timeout"), () => change(command, options, context));
-  return "ok";
 }
 
 async function query(options: Given, context: ToolContext): Promise<string> {

@@ -1,7 +1,5 @@
 // cibsecret: keeps the value of a resource's parameter as a secret of the cluster. `crm resource secret` calls it.
 
-import type { SecretParameter } from "../../client/pacemaker-secrets.ts";
-import type { ToolContext } from "../context.ts";
 import { ToolError } from "../exit-codes.ts";
 import { defineTool, type Tool } from "../tool.ts";
 
@@ -24,7 +22,15 @@ const withOptions = defineTool({
     const [resource = "", parameter = "", value = ""] = rest;
     if (command === undefined || rest.length !== (command === "set" ? 3 : 2)) throw new ToolError("usage", USAGE);
 
-    await run(command, { resource, parameter }, value, context, !options.has("C"));
+    const usesCib = !options.has("C");
+    if (!usesCib && (command === "stash" || command === "unstash"))
+      throw new ToolError("usage", `${command} changes the CIB, so it cannot be used with -C.`);
+
+    // The node parses each call, and does not need the client library for that.
+    const commands = await import("../secret/commands.ts");
+    const call = await commands.openCall(context, { resource, parameter }, usesCib);
+    if (command === "set") await commands.set(call, value);
+    else await commands[command === "delete" ? "remove" : command](call);
     return "ok";
   },
 });
@@ -34,20 +40,3 @@ export const tool: Tool = (name, args) => {
   const at = args.findIndex((arg) => !arg.startsWith("-"));
   return withOptions(name, at < 0 ? args : args.toSpliced(at, 0, "--"));
 };
-
-async function run(
-  command: (typeof COMMANDS)[number],
-  secret: SecretParameter,
-  value: string,
-  context: ToolContext,
-  usesCib: boolean,
-): Promise<void> {
-  if (!usesCib && (command === "stash" || command === "unstash"))
-    throw new ToolError("usage", `${command} changes the CIB, so it cannot be used with -C.`);
-
-  // The node parses each call, and does not need the client library for that.
-  const commands = await import("../secret/commands.ts");
-  const call = await commands.openCall(context, secret, usesCib);
-  if (command === "set") await commands.set(call, value);
-  else await commands[command === "delete" ? "remove" : command](call);
-}

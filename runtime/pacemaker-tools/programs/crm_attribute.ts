@@ -10,8 +10,7 @@ import {
   sharedParts,
 } from "../attributes/options.ts";
 import { ToolError } from "../exit-codes.ts";
-import type { Options } from "../options.ts";
-import { type CommonOption, defineTool } from "../tool.ts";
+import { defineTool, type ParsedOptions } from "../tool.ts";
 
 const OPTIONS = {
   name: { aliases: "n attr-name", value: "NAME", help: "The attribute; a query without it lists all" },
@@ -26,7 +25,7 @@ const OPTIONS = {
 } as const;
 
 /** Of --type and --lifetime, the last one counts. */
-function typeOf(options: Options<keyof typeof OPTIONS | CommonOption>): string {
+function typeOf(options: ParsedOptions<typeof OPTIONS>): string {
   const last = options.last("type", "lifetime");
   const implied = options.has("promotion") ? "status" : options.has("node", "utilization") ? "nodes" : "crm_config";
   const type = (last && options.get(last)) ?? implied;
@@ -40,7 +39,7 @@ export const tool = defineTool({
   unsupported: { "--inhibit-policy-engine -!": "The scheduler sees every change." },
   positional: true,
   supportsXml: () => true,
-  placement: (options) => (options.has("pattern") ? "process" : placementOf(options, parseScope(typeOf(options)))),
+  placement: (options) => (options.has("pattern") ? "process" : placementOf(options, typeOf(options))),
   run: async (options, context) => {
     const scope = requireScope(typeOf(options));
     const utilization = options.has("utilization");
@@ -56,6 +55,5 @@ export const tool = defineTool({
     const fallback = options.get("default");
     const command = { ...sharedParts(options, context), scope, utilization, name, pattern, set, fallback };
     await runAttributeCommand(context, command);
-    return "ok";
   },
 });

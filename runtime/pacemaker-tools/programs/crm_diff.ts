@@ -1,12 +1,11 @@
 // crm_diff: compares two XML documents, or applies a patch set to one.
 
-import { formatXml } from "../../formats/xml.ts";
 import { type Element, withAttributes } from "../../kernel/cib/element.ts";
 import { versionOf } from "../../kernel/cib/version.ts";
 import { readXml, type XmlSource } from "../cib/input.ts";
 import { applyPatch, createPatch, patchDigest, requireVersion, sourceVersion } from "../cib/patch.ts";
-import { INDENTED } from "../cib/selection.ts";
 import { ToolError } from "../exit-codes.ts";
+import { indentedXml } from "../output.ts";
 import { defineTool } from "../tool.ts";
 
 export const tool = defineTool({
@@ -32,7 +31,7 @@ export const tool = defineTool({
     const original = await read(options.get("original"), options.get("original-string"), "--original");
     const other = await read(options.get("patch") ?? options.get("new"), options.get("new-string"), "--new or --patch");
     if (options.has("patch")) {
-      context.print(formatXml(patched(original, other, options.has("cib")), INDENTED));
+      context.print(indentedXml(patched(original, other, options.has("cib"))));
       return "ok";
     }
     if (original.name !== other.name)
@@ -40,7 +39,7 @@ export const tool = defineTool({
     const patch = createPatch(original, other, !options.has("no-version"));
     if (patch === undefined) return "ok";
     const digest = options.has("cib") ? patchDigest(other) : undefined;
-    context.print(formatXml(withAttributes(patch, { digest }), INDENTED));
+    context.print(indentedXml(withAttributes(patch, { digest })));
     return "error";
   },
 });

@@ -1,14 +1,7 @@
 // crm_master: the older command for promotion scores.
 
 import { runAttributeCommand } from "../attributes/command.ts";
-import {
-  parseScope,
-  placementOf,
-  promotionName,
-  requireScope,
-  SHARED_OPTIONS,
-  sharedParts,
-} from "../attributes/options.ts";
+import { placementOf, promotionName, requireScope, SHARED_OPTIONS, sharedParts } from "../attributes/options.ts";
 import { defineTool } from "../tool.ts";
 
 export const tool = defineTool({
@@ -21,13 +14,12 @@ export const tool = defineTool({
     default: { aliases: "d", value: "VALUE", help: "The result of a query that finds nothing" },
   },
   positional: true,
-  placement: (options) => placementOf(options, parseScope(options.get("lifetime") ?? "forever")),
+  placement: (options) => placementOf(options),
   run: async (options, context) => {
     // Earlier releases have stored an agent's score as transient, and that one would override a permanent score.
     const scope = requireScope(options.get("lifetime") ?? (context.resource === undefined ? "forever" : "reboot"));
     const name = promotionName(options.get("promotion") || options.get("resource"), context);
     const fallback = options.get("default");
     await runAttributeCommand(context, { ...sharedParts(options, context), scope, name, fallback });
-    return "ok";
   },
 });

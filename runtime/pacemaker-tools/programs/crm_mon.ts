@@ -1,7 +1,6 @@
 // crm_mon: shows the status of the cluster.
 
 import { simpleStatus } from "../../formats/status/summary.ts";
-import { formatXml } from "../../formats/xml.ts";
 import { element } from "../../kernel/cib/element.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
 import type { ToolContext } from "../context.ts";
@@ -9,12 +8,11 @@ import { ToolError, toToolError } from "../exit-codes.ts";
 import { isOnce, isXml, type MonOptions, OPTIONS, type Selection, selectionOf, UNSUPPORTED } from "../mon/options.ts";
 import { reportElements, reportText } from "../mon/report.ts";
 import { liveSnapshot, readSnapshot, type Snapshot } from "../mon/snapshot.ts";
+import { indentedXml } from "../output.ts";
 import { defineTool, PACEMAKER_VERSION } from "../tool.ts";
 
 const DEFAULT_INTERVAL = "5s";
 const NAGIOS_CRITICAL = 2;
-/** Agents search line by line. */
-const LINES = { indent: "  " };
 
 export const tool = defineTool({
   summary: "Shows the status of the cluster, or of the CIB in the file that CIB_file names.",
@@ -55,7 +53,7 @@ function format(snapshot: Snapshot, options: MonOptions, selection: Selection): 
   if (!isXml(options)) return reportText(snapshot, options, selection);
   const sections = reportElements(snapshot, options, selection);
   const roots = options.has("as-xml") ? [element("crm_mon", { version: PACEMAKER_VERSION }, sections)] : sections;
-  return roots.map((root) => formatXml(root, LINES)).join("");
+  return roots.map(indentedXml).join("");
 }
 
 async function printSimple(context: ToolContext): Promise<number> {

@@ -2,8 +2,10 @@
 
 import { removeMember } from "../../client/members.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { NODES } from "../../model/cib/sections.ts";
 import { nodeStatePath } from "../../model/cib/status-section.ts";
 import { findNode, plan } from "../../model/edits/plan.ts";
+import { sameText } from "../../model/values/text.ts";
 import type { LocalNode, ToolContext } from "../context.ts";
 import { ToolError } from "../exit-codes.ts";
 import { defineTool } from "../tool.ts";
@@ -33,7 +35,6 @@ export const tool = defineTool({
     if (command !== "remove") context.print(`${answer(command, value, await context.localNode())}\n`);
     else if (options.has("force")) await remove(context, value);
     else throw new ToolError("usage", `This removes ${value} and its vote from the cluster. Confirm it with --force.`);
-    return "ok";
   },
 });
 
@@ -61,15 +62,14 @@ function answer(query: Query, wantedId: string, { name: self, nodes, quorate }: 
 async function remove(context: ToolContext, wanted: string): Promise<void> {
   if (!context.cib.isLive) throw new ToolError("usage", "--remove works on the running cluster, not on a file.");
   const { nodes } = await context.localNode();
-  const member =
-    nodes.find(({ name }) => name.toLowerCase() === wanted.toLowerCase()) ?? nodes.find(({ id }) => `${id}` === wanted);
+  const member = nodes.find(({ name }) => sameText(name, wanted)) ?? nodes.find(({ id }) => `${id}` === wanted);
   if (member?.member) throw new ToolError("unsafe", `${member.name} is online. Run "systole stop" there first.`);
   if (member !== undefined) return void (await removeMember(await context.process().session(), member.name));
   const node = findNode(await context.cib.read(), wanted);
   // pcs calls this for each remote node that it deletes, whether the CIB lists it or not.
   if ("refused" in node) return context.printError(`crm_node: Nothing to remove. ${node.refused}\n`);
   const edits: CibEdit[] = [
-    { edit: "delete", path: [{ name: "configuration" }, { name: "nodes" }, { name: "node", id: node.id }] },
+    { edit: "delete", path: [...NODES, { name: "node", id: node.id }] },
     { edit: "delete", path: nodeStatePath(node.id) },
   ];
   await context.cib.change(() => plan(edits, `remove the node ${node.name}`));

@@ -87,6 +87,6 @@ export const tool = defineTool({
     const command = commandOf(options);
     checkUsage(options, command);
     const handler = await HANDLERS[command][1]();
-    return handler(new ResourceCall(options, context));
+    return (await handler(new ResourceCall(options, context))) ?? "ok";
   },
 });

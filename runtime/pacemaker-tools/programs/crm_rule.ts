@@ -2,10 +2,11 @@
 
 import { formatXml } from "../../formats/xml.ts";
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
-import { type Moment, momentAt } from "../../model/cib/moment.ts";
+import { subtree } from "../../model/cib/elements.ts";
+import type { Moment } from "../../model/cib/moment.ts";
 import { parseInstant } from "../../model/values/iso8601.ts";
 import { dateHolds, missedRange } from "../../model/values/rule-dates.ts";
-import { localZone } from "../../os/time-zone.ts";
+import { localZone, momentNow } from "../../os/time-zone.ts";
 import { parseDocument } from "../cib-store.ts";
 import type { ToolContext } from "../context.ts";
 import { type Exit, exitCode, ToolError } from "../exit-codes.ts";
@@ -37,10 +38,8 @@ export const tool = defineTool({
     const rules = descendants(await readCib(options.get("xml-text"), context), "rule");
     let exit: Exit = "ok";
     for (const id of options.all("rule")) {
-      const verdict = checkRule(
-        rules.find(({ attributes }) => attributes["id"] === id),
-        moment,
-      );
+      const rule = rules.find(({ attributes }) => attributes["id"] === id);
+      const verdict = checkRule(rule, moment);
       exit = verdict.exit;
       if (verdict.isUndetermined) context.printError(`The rule ${id} cannot be evaluated: ${verdict.text}\n`);
       if (options.get("output-as") === "xml")
@@ -52,7 +51,7 @@ export const tool = defineTool({
 });
 
 function parseMoment(date: string | undefined): Moment {
-  if (date === undefined) return momentAt(Date.now(), localZone);
+  if (date === undefined) return momentNow();
   const nowEpochSeconds = parseInstant(date, localZone);
   if (nowEpochSeconds === undefined) throw new ToolError("invalidData", `"${date}" is not a date in ISO 8601.`);
   return { nowEpochSeconds, zoneMinutes: localZone };
@@ -69,7 +68,7 @@ async function readCib(xml: string | undefined, context: ToolContext): Promise<E
 }
 
 function descendants({ children }: Element, name: string): Element[] {
-  return children.flatMap((child) => [...(child.name === name ? [child] : []), ...descendants(child, name)]);
+  return children.flatMap(subtree).filter((part) => part.name === name);
 }
 
 function checkRule(rule: Element | undefined, moment: Moment): Verdict {
@@ -85,11 +84,8 @@ function checkRule(rule: Element | undefined, moment: Moment): Verdict {
     if (spec?.attributes["years"] === undefined || spec.attributes["moon"] !== undefined)
       return unsupported("Its date_spec has no years, or has a moon phase");
     const missed = missedRange(spec, moment);
-    return missed === undefined
-      ? { exit: "ok", text: "satisfies conditions" }
-      : missed === "before"
-        ? NOT_YET
-        : EXPIRED;
+    if (missed === undefined) return { exit: "ok", text: "satisfies conditions" };
+    return missed === "before" ? NOT_YET : EXPIRED;
   }
 
   let changesLater = false;

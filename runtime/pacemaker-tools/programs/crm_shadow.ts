@@ -2,9 +2,11 @@
 
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
+import { Readable } from "node:stream";
 import { formatXml } from "../../formats/xml.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
-import { childNamed, type Element, element, withAttributes } from "../../kernel/cib/element.ts";
+import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
+import { configurationOf } from "../../kernel/cib/rebase.ts";
 import { emptyCib, formatPath, SCHEMA, withToolFeatureSet } from "../../kernel/cib/version.ts";
 import type { CibChange } from "../../kernel/messages.ts";
 import { errorText } from "../../os/errors.ts";
@@ -12,13 +14,12 @@ import { carryOut } from "../cib/commands.ts";
 import { shadowPath } from "../cib/environment.ts";
 import { inputInScope, replace } from "../cib/operations.ts";
 import { withFrontEndDeviceTypes, withoutRecords } from "../cib/presentation.ts";
-import { INDENTED } from "../cib/selection.ts";
 import { fileStore } from "../cib-store.ts";
 import type { ProcessContext, ToolContext } from "../context.ts";
 import { type Exit, ToolError } from "../exit-codes.ts";
-import type { Options } from "../options.ts";
+import { indentedXml } from "../output.ts";
 import { processContext } from "../process-context.ts";
-import { type CommonOption, defineTool } from "../tool.ts";
+import { defineTool, type ParsedOptions } from "../tool.ts";
 
 const OPTIONS = {
   which: { aliases: "w", help: "Print the name of the active shadow CIB" },
@@ -36,7 +37,7 @@ const OPTIONS = {
   "validate-with": { aliases: "v", value: "SCHEMA", help: "The schema for --create-empty" },
 } as const;
 
-type Given = Options<keyof typeof OPTIONS | CommonOption>;
+type Given = ParsedOptions<typeof OPTIONS>;
 
 const QUERIES = ["which", "file", "display", "diff"] as const;
 const COMMANDS = ["create", "create-empty", "reset", "switch", "commit", "delete"] as const;
@@ -49,19 +50,10 @@ export const tool = defineTool({
     "--all -a": "The cluster maintains the status section, so only the configuration is committed.",
   },
   run: async (options, context) => {
-    const { env } = context.process();
-    const { print, printError } = context;
-    const cluster = processContext("crm_shadow", {
-      env: { ...env, CIB_shadow: undefined },
-      stdin: [],
-      print,
-      printError,
-    });
-    try {
-      return await run(options, context.process(), cluster);
-    } finally {
-      await cluster.close();
-    }
+    const files = context.process();
+    const env = { ...files.env, CIB_shadow: undefined };
+    const cluster = processContext("crm_shadow", { ...context, env, stdin: Readable.from([]) });
+    return run(options, files, cluster).finally(cluster.close);
   },
 });
 
@@ -81,7 +73,7 @@ async function run(options: Given, files: ProcessContext, cluster: ToolContext):
   const readCluster = async () => withFrontEndDeviceTypes(withoutRecords(await cluster.cib.read()));
 
   if (command === "which" || command === "file") cluster.print(`${command === "which" ? name : path}\n`);
-  else if (command === "display") cluster.print(formatXml(await readShadow(), INDENTED));
+  else if (command === "display") cluster.print(indentedXml(await readShadow()));
   else if (command === "diff") return printDifference(cluster, await readCluster(), await readShadow());
   else if (command === "commit") await commit(cluster, await readShadow());
   else if (command === "delete") onDisk(path, () => rmSync(path, { force: true }));
@@ -93,7 +85,7 @@ async function run(options: Given, files: ProcessContext, cluster: ToolContext):
       });
       const cib = command === "create-empty" ? empty : await readCluster();
       onDisk(path, () => mkdirSync(dirname(path), { recursive: true, mode: 0o750 }));
-      files.writeFile(path, formatXml(cib, INDENTED));
+      files.writeFile(path, indentedXml(cib));
     }
     if (command !== "reset") await activate(name, options.has("batch"), files, cluster);
   }
@@ -153,8 +145,7 @@ function commit(cluster: ToolContext, shadow: Element): Promise<void> {
 }
 
 function printDifference({ print }: ToolContext, running: Element, shadow: Element): Exit {
-  const configurationOnly = (cib: Element) =>
-    element("cib", {}, [childNamed(cib, "configuration") ?? element("configuration")]);
+  const configurationOnly = (cib: Element) => element("cib", {}, [configurationOf(cib)]);
   const changes = diffElements(configurationOnly(running), configurationOnly(shadow));
   for (const change of changes) print(`${formatChange(change)}\n`);
   return changes.length === 0 ? "ok" : "error";

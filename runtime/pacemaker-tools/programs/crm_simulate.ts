@@ -8,12 +8,14 @@ import {
   type SimulationOptions,
   simulateDocument,
 } from "../../client/simulate/simulation.ts";
+import { assignmentText } from "../../formats/simulate/assignment-text.ts";
+import type { OutputLine } from "../../formats/simulate/report.ts";
+import { formatScore } from "../../model/values/score.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { parseDocument } from "../cib-store.ts";
 import type { ToolContext } from "../context.ts";
 import { ToolError } from "../exit-codes.ts";
-import type { Options } from "../options.ts";
-import { type CommonOption, defineTool } from "../tool.ts";
+import { defineTool, type ParsedOptions } from "../tool.ts";
 
 const OPTIONS = {
   "live-check": { aliases: "L", help: "Read the running cluster, or what CIB_shadow or CIB_file names (the default)" },
@@ -47,7 +49,7 @@ const OPTIONS = {
   "all-actions": { aliases: "a", help: "Include optional actions in the file for Graphviz" },
 } as const;
 
-type Given = Options<keyof typeof OPTIONS | CommonOption>;
+type Given = ParsedOptions<typeof OPTIONS>;
 
 export const tool = defineTool({
   summary: "Shows what the cluster would do, for the running cluster or a file. It never changes the cluster.",
@@ -55,9 +57,9 @@ export const tool = defineTool({
   unsupported: { "--profile -P --repeat -N": 'Use "systole simulate --profile".' },
   run: async (options, context) => {
     const { result, problems, warnings, files } = simulate(await readDocument(options, context), options);
-    for (const { stream, text } of result.lines) {
-      if (stream === "out") context.print(`${inEmulatedForm(text)}\n`);
-      else context.printError(`${text}\n`);
+    for (const line of result.lines) {
+      if (line.stream === "out") context.print(`${inEmulatedForm(line)}\n`);
+      else context.printError(`${line.text}\n`);
     }
     const shown = problems.filter(({ severity }) => severity === "error" || options.has("verbose"));
     for (const line of [...problemLines(shown), ...warnings]) context.printError(`${line}\n`);
@@ -66,16 +68,11 @@ export const tool = defineTool({
   },
 });
 
-const ASSIGNMENT_LINE = /^(?: {2}\* )?((?:pcmk__\w+:|Original:|Remaining:|\S+ promotion score) .*)$/;
-
-/** Scripts cut scores out by column, so these lines lose the bullets and the names of later releases. */
-function inEmulatedForm(line: string): string {
-  const bare = ASSIGNMENT_LINE.exec(line)?.[1];
-  if (bare === undefined) return line;
-  return bare
-    .replace(/^pcmk__(clone|bundle)_assign/, "pcmk__$1_allocate")
-    .replace(/^pcmk__assign_resource/, "pcmk__finalize_assignment")
-    .replace("promotion score (inactive)", "promotion score on none");
+/** Scripts cut promotion scores and capacities out by column, so these have the form of 2.1, without bullets. */
+function inEmulatedForm({ text, assignment }: OutputLine): string {
+  if (assignment?.step === "promotion")
+    return `${assignment.resource} promotion score on ${assignment.node}: ${formatScore(assignment.score)}`;
+  return assignment?.step === "original" || assignment?.step === "remaining" ? assignmentText(assignment) : text;
 }
 
 async function readDocument(options: Given, context: ToolContext): Promise<SimulatedDocument> {

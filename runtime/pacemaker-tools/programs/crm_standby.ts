@@ -1,13 +1,13 @@
 // crm_standby: the node attribute `standby`.
 
 import { type AttributeCommand, queryAttributes, runAttributeCommand } from "../attributes/command.ts";
-import { parseScope, placementOf, requireScope, SHARED_OPTIONS, sharedParts } from "../attributes/options.ts";
+import { placementOf, requireScope, SHARED_OPTIONS, sharedParts } from "../attributes/options.ts";
 import { defineTool } from "../tool.ts";
 
 export const tool = defineTool({
   summary: "Shows, sets (on, off) and deletes the standby mode of a node.",
   options: SHARED_OPTIONS,
-  placement: (options) => placementOf(options, parseScope(options.get("lifetime") ?? "forever")),
+  placement: placementOf,
   run: async (options, context) => {
     const lifetime = options.get("lifetime");
     const scope = requireScope(lifetime ?? "forever");
@@ -18,6 +18,5 @@ export const tool = defineTool({
     const fallsBack = isQuery && (await queryAttributes(context, command)).length === 0;
     await runAttributeCommand(context, fallsBack ? transient : command);
     if (lifetime === undefined && command.value === null) await runAttributeCommand(context, transient);
-    return "ok";
   },
 });

@@ -7,8 +7,7 @@ import { isTrue } from "../../model/values/text.ts";
 import { formatConstraints, formatStates, formatTickets, requireTicket, ticketState } from "../attributes/tickets.ts";
 import type { ToolContext } from "../context.ts";
 import { type Exit, ToolError } from "../exit-codes.ts";
-import type { Options } from "../options.ts";
-import { type CommonOption, defineTool } from "../tool.ts";
+import { defineTool, type ParsedOptions } from "../tool.ts";
 
 const OPTIONS = {
   ticket: { aliases: "t", value: "TICKET", help: "The ticket; a query without it covers all" },
@@ -31,7 +30,7 @@ const OPTIONS = {
   quiet: { aliases: "Q", help: "No effect, as in Pacemaker" },
 } as const;
 
-type Given = Options<keyof typeof OPTIONS | CommonOption>;
+type Given = ParsedOptions<typeof OPTIONS>;
 /** Null deletes an attribute. */
 type Changes = Readonly<Record<string, string | null>>;
 

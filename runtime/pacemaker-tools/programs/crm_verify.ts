@@ -2,13 +2,12 @@
 // succeeds. So the advice that only Systole gives is printed from -VVV on, and never fails the check.
 
 import { scheduleNow } from "../../client/change/plan.ts";
-import { formatXml } from "../../formats/xml.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { problemText, validateCib } from "../../model/validate.ts";
 import { withStoredDeviceType } from "../agents/device-names.ts";
 import { INPUT_OPTIONS, inputSource, readXml } from "../cib/input.ts";
-import { INDENTED } from "../cib/selection.ts";
 import { ToolError } from "../exit-codes.ts";
+import { indentedXml } from "../output.ts";
 import { defineTool } from "../tool.ts";
 
 /** The number of -V from which each kind is printed. */
@@ -38,7 +37,7 @@ export const tool = defineTool({
     const cib = source === "live" ? await context.cib.read() : await readXml(context.process(), source, "error");
     if (cib.name !== "cib") throw new ToolError("protocol", `The input is a <${cib.name}>. Give a whole <cib>.`);
     const copy = options.get("save-xml");
-    if (copy !== undefined) context.process().writeFile(copy, formatXml(cib, INDENTED));
+    if (copy !== undefined) context.process().writeFile(copy, indentedXml(cib));
     const verbosity = options.all("verbose").length;
     const findings = findingsOf(withStoredDeviceType(cib));
     for (const { level, text } of findings)

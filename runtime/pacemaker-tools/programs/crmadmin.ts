@@ -1,6 +1,5 @@
 // crmadmin: the coordinator, the state of a node's controller, and the list of nodes.
 
-import { formatXml } from "../../formats/xml.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { configuredNodes } from "../../model/cib/sections.ts";
@@ -10,6 +9,7 @@ import { withDeadline } from "../../os/deadline.ts";
 import { controllerState } from "../attributes/controller-state.ts";
 import type { ToolContext } from "../context.ts";
 import { ToolError } from "../exit-codes.ts";
+import { indentedXml } from "../output.ts";
 import { defineTool } from "../tool.ts";
 
 /** Pacemaker's default. */
@@ -50,9 +50,8 @@ export const tool = defineTool({
       pacemakerd: () => daemon(context),
     };
     const { text, quiet, xml } = await answers[command]();
-    if (options.get("output-as") === "xml") context.print(formatXml(xml, { indent: "  " }));
+    if (options.get("output-as") === "xml") context.print(indentedXml(xml));
     else for (const line of options.has("quiet") ? quiet : text) context.print(`${line}\n`);
-    return "ok";
   },
 });
 

@@ -8,7 +8,6 @@ import { createSession, queryReport, type Session } from "../../client/session.t
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { nowMs } from "../../os/clock.ts";
 import { errorText } from "../../os/errors.ts";
-import { DEFAULT_SOCKET } from "../../os/paths.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { openCorosync } from "../../plugin-host/describing.ts";
 import type { ToolContext } from "../context.ts";
@@ -38,7 +37,6 @@ export const tool = defineTool({
       return Number(text);
     };
     await awaitFence(read("node", options.get("n")), read("fail_time", options.get("t")) * 1000, context);
-    return "ok";
   },
 });
 
@@ -66,7 +64,7 @@ async function awaitFence(id: number, failedEpochMs: number, context: ToolContex
 /** Connects each time, because the node may restart meanwhile. False if the node or the request has failed. */
 async function withSession(context: ToolContext, work: (session: Session) => Promise<boolean>): Promise<boolean> {
   try {
-    const connection = await connectApi(context.process().env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET);
+    const connection = await connectApi(context.process().socket);
     return await work(createSession(connection, `${thisUser()} (DLM)`)).finally(() => connection.close());
   } catch (error) {
     const { exit, message } = toToolError(error);

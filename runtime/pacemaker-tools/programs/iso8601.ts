@@ -22,6 +22,5 @@ export const tool = defineTool({
     const epochSeconds = parseInstant(date, localZone);
     if (epochSeconds === undefined) throw new ToolError("invalidParameter", `"${date}" is not a date in ISO 8601.`);
     context.print(`Date: ${options.has("epoch") ? epochSeconds : formatInstant(epochSeconds)}\n`);
-    return "ok";
   },
 });

@@ -5,7 +5,6 @@ import { confirmFenced } from "../../client/fencing.ts";
 import { plan } from "../../model/edits/plan.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
 import type { FenceAction } from "../../services/fencer/types.ts";
-import { dangerPrinter } from "../dangers.ts";
 import { type Exit, ToolError, toToolError } from "../exit-codes.ts";
 import { cleanupEdits, completedEpochMs, hasTarget } from "../fencing/events.ts";
 import { deregisterLevel, registerLevel } from "../fencing/levels.ts";
@@ -19,8 +18,8 @@ import {
   printTargets,
 } from "../fencing/queries.ts";
 import { fulfils, requestFence } from "../fencing/request.ts";
-import type { Options } from "../options.ts";
-import { type CommonOption, defineTool } from "../tool.ts";
+import { cdata, warningPrinter } from "../output.ts";
+import { defineTool, type ParsedOptions } from "../tool.ts";
 
 /** Covers several fencing levels, or a watchdog. The devices' own timeouts usually end a fence long before. */
 const DEFAULT_TIMEOUT_MS = 600_000;
@@ -63,7 +62,7 @@ const OPTIONS = {
 } as const;
 
 type Command = keyof typeof COMMANDS;
-type Given = Options<keyof typeof OPTIONS | CommonOption>;
+type Given = ParsedOptions<typeof OPTIONS>;
 
 const isCommand = (name: string): name is Command => Object.hasOwn(COMMANDS, name);
 
@@ -91,7 +90,7 @@ async function runFence(action: FenceAction, node: string, options: Given, outpu
   try {
     if (toleranceMs > 0 && (await isFencedRecently(output, node, action, toleranceMs))) return;
     await sleep(delayMs);
-    const onDanger = dangerPrinter("stonith_admin", output);
+    const onDanger = warningPrinter("stonith_admin", output);
     await requestFence(await taggedSession(options, output), { node, action, timeoutMs }, { onDanger });
   } catch (error) {
     const { exit, message } = toToolError(error);
@@ -143,8 +142,7 @@ function agentOf(options: Given): string {
 async function runMetadata(options: Given, output: Output): Promise<void> {
   const { agentMetadata } = await import("../agents/metadata.ts");
   const text = await agentMetadata(`stonith:${agentOf(options)}`, output);
-  const wrapped = `<metadata><![CDATA[${text.replaceAll("]]>", "]]]]><![CDATA[>")}]]></metadata>\n`;
-  output.print(output.isXml ? wrapped : text);
+  output.print(output.isXml ? `<metadata>${cdata(text)}</metadata>\n` : text);
 }
 
 async function runValidate(options: Given, output: Output): Promise<Exit> {

@@ -26,6 +26,5 @@ export const tool = defineTool({
     else if (directory !== undefined) await saveCheckpoints(context, directory, options.positional);
     else if (restored !== undefined) await restoreCheckpoint(context, restored);
     else throw new ToolError("usage", "Give a command. --help lists them.");
-    return "ok";
   },
 });

@@ -3,22 +3,22 @@
 import { given } from "../../kernel/objects.ts";
 import { listAgents, listAlternatives, listProviders, listStandards } from "../agents/lists.ts";
 import { agentMetadata } from "../agents/metadata.ts";
-import { cdata, failure, type Handler, parentElement, type ResourceCall, textElement } from "./call.ts";
+import { cdata, parentElement, textElement } from "../output.ts";
+import { failure, type Handler, type ResourceCall } from "./call.ts";
 
 function printList(
   call: ResourceCall,
   names: readonly string[],
   [list, item]: readonly [list: string, item: string],
   attributes: Readonly<Record<string, string>>,
-): "ok" {
+): void {
   const items = names.map((name) => textElement(item, {}, name));
   call.printLines(call.isXml ? parentElement(list, attributes, items) : names);
-  return "ok";
 }
 
 export const standards: Handler = async (call) => {
   const names = listStandards();
-  return printList(call, names, ["list", "item"], { name: "standards", count: `${names.length}` });
+  printList(call, names, ["list", "item"], { name: "standards", count: `${names.length}` });
 };
 
 export const providers: Handler = async (call) =>
@@ -28,7 +28,7 @@ export const alternatives: Handler = async (call) => {
   const type = call.options.get("list-ocf-alternatives") ?? "";
   const names = await listAlternatives(type, call.context);
   if (names.length === 0) throw failure("noSuchObject", `No OCF provider has the agent ${type}.`);
-  return printList(call, names, ["providers", "provider"], { for: type });
+  printList(call, names, ["providers", "provider"], { for: type });
 };
 
 export const agents: Handler = async (call) => {
@@ -43,5 +43,4 @@ export const agents: Handler = async (call) => {
 export const metadata: Handler = async (call) => {
   const text = await agentMetadata(call.options.get("show-metadata") ?? "", call.context);
   call.printLines([call.isXml ? `<metadata>${cdata(text)}</metadata>` : text]);
-  return "ok";
 };

@@ -5,14 +5,14 @@ import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { valuesOf } from "../../model/cib/attribute-sets.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { idOf } from "../../model/cib/elements.ts";
-import { momentAt } from "../../model/cib/moment.ts";
 import { type ConfiguredResource, hasParameterRules, readParameters, readResource } from "../../model/cib/resources.ts";
 import { setOption } from "../../model/edits/options.ts";
-import { idMaker, plan, type ResourcePlace, resourcePlaces, stepTo } from "../../model/edits/plan.ts";
+import { idMaker, type ResourcePlace, resourcePlaces, stepTo } from "../../model/edits/plan.ts";
 import { markedEdits } from "../../model/records/agent-written.ts";
-import { localZone } from "../../os/time-zone.ts";
+import { momentNow } from "../../os/time-zone.ts";
 import { ToolError } from "../exit-codes.ts";
-import { failure, type Handler, parentElement, type ResourceCall, textElement } from "./call.ts";
+import { parentElement, textElement } from "../output.ts";
+import { failure, type Handler, type ResourceCall, type Step } from "./call.ts";
 import { ownersOf, withClone } from "./owners.ts";
 
 type SetKind = "instance_attributes" | "meta_attributes" | "utilization";
@@ -23,12 +23,6 @@ interface Selector {
   readonly name: string;
   readonly setId: string | undefined;
   readonly pairId: string | undefined;
-}
-
-/** The edits for one resource, and the lines that report them. */
-interface Step {
-  readonly edits: readonly CibEdit[];
-  readonly lines: readonly string[];
 }
 
 function selectorOf({ options }: ResourceCall, name = ""): Selector {
@@ -45,12 +39,11 @@ export const get: Handler = async (call) => {
   else if (!call.isXml) call.printLines([value]);
   else
     call.printLines(parentElement("list", { name: "attributes", count: "1" }, [textElement("item", { name }, value)]));
-  return "ok";
 };
 
 /** With templates, inherited values and rules. */
 async function effectiveValues(cib: Element, call: ResourceCall, kind: SetKind): Promise<ReadonlyMap<string, string>> {
-  const configuration = configurationAt(cib, momentAt(Date.now(), localZone));
+  const configuration = configurationAt(cib, momentNow());
   const { element: own, parents } = call.place(cib);
   let resource: ConfiguredResource = readResource(configuration, parents[0] ?? own);
   for (const part of [...parents, own].slice(1))
@@ -81,40 +74,35 @@ function onlyPair(place: ResourcePlace, selector: Selector) {
   throw failure("multiple", `'${selector.name}' is set more than once: ${ids}. Choose one with --nvpair.`);
 }
 
-/** Applies `step` to each owner in one change, and reports once that is committed. */
-async function changeOwners(
+/** Applies `step` to each owner in one change. */
+function changeOwners(
   call: ResourceCall,
   selector: Selector,
-  verb: "update" | "delete",
+  verb: "set" | "delete",
   step: (cib: Element, owner: ResourcePlace) => Step,
   others: readonly string[] = [],
-): Promise<"ok"> {
-  let lines: string[] = [];
-  await call.context.cib.change(
-    (cib) => {
-      lines = [];
-      const places = [call.place(cib), ...others.flatMap((id) => resourcePlaces(cib).get(id) ?? [])];
-      const isExact = call.options.has("force") || selector.kind !== "meta_attributes";
-      const owners = places.flatMap((place) => {
-        if (isExact) return [place];
-        const { places: found, notes } = ownersOf(cib, place, (owner) => pairsOf(owner, selector).length > 0);
-        lines.push(...notes);
-        return verb === "update" && (selector.setId ?? selector.pairId) !== undefined ? found.slice(-1) : found;
-      });
+): Promise<void> {
+  const force = call.options.has("force");
+  const allSteps = (cib: Element) => {
+    const lines: string[] = [];
+    const places = [call.place(cib), ...others.flatMap((id) => resourcePlaces(cib).get(id) ?? [])];
+    const owners = places.flatMap((place) => {
+      if (force || selector.kind !== "meta_attributes") return [place];
+      const { places: found, notes } = ownersOf(cib, place, (owner) => pairsOf(owner, selector).length > 0);
+      lines.push(...notes);
+      return verb === "set" && (selector.setId ?? selector.pairId) !== undefined ? found.slice(-1) : found;
+    });
 
-      const steps = [...new Set(owners)].map((owner) => step(cib, owner));
-      lines.push(...steps.flatMap((one) => one.lines));
-      const summary = `${verb === "update" ? "set" : verb} ${selector.name} of ${call.resourceId()}`;
-      return plan(
-        steps.flatMap(({ edits }) => edits),
-        summary,
-      );
-    },
-    { force: call.options.has("force") },
-  );
+    const steps = [...new Set(owners)].map((owner) => step(cib, owner));
+    lines.push(...steps.flatMap((part) => part.lines));
+    return {
+      edits: steps.flatMap(({ edits }) => edits),
+      lines,
+      summary: `${verb} ${selector.name} of ${call.resourceId()}`,
+    };
+  };
 
-  call.inform(lines);
-  return "ok";
+  return call.change(allSteps, { force });
 }
 
 export const set: Handler = async (call) => {
@@ -129,7 +117,7 @@ export const set: Handler = async (call) => {
     const found = setPair(cib, owner, selector, value);
     return context.resource === undefined ? found : { ...found, edits: agentEdits(cib, owner, selector, value, found) };
   };
-  return changeOwners(call, selector, "update", step, dependents);
+  return changeOwners(call, selector, "set", step, dependents);
 };
 
 /** A parameter with the name of a meta attribute is nearly always a forgotten --meta. */

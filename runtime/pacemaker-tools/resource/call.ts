@@ -1,13 +1,13 @@
 // The options of crm_resource, and what its commands share: arguments, lookups and output.
 
-import { escapeXml, formatXml } from "../../formats/xml.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { findAnyNode, findResource, type ResourcePlace } from "../../model/edits/plan.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { findAnyNode, findResource, plan, type ResourcePlace } from "../../model/edits/plan.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
-import type { ToolContext } from "../context.ts";
+import type { Overrides, ToolContext } from "../context.ts";
 import { type Exit, exitMessage, ToolError } from "../exit-codes.ts";
-import type { Options } from "../options.ts";
-import type { CommonOption } from "../tool.ts";
+import { indentedXml } from "../output.ts";
+import type { Completion, ParsedOptions } from "../tool.ts";
 
 export const COMMANDS = {
   list: { aliases: "L", help: "Show all resources with their state (default)" },
@@ -68,8 +68,14 @@ export const MODIFIERS = {
 } as const;
 
 export type Command = keyof typeof COMMANDS;
-export type ResourceOptions = Options<Command | keyof typeof MODIFIERS | CommonOption>;
-export type Handler = (call: ResourceCall) => Promise<Exit | number>;
+export type ResourceOptions = ParsedOptions<typeof COMMANDS & typeof MODIFIERS>;
+export type Handler = (call: ResourceCall) => Completion;
+
+/** Edits, and the lines that report them. */
+export interface Step {
+  readonly edits: readonly CibEdit[];
+  readonly lines: readonly string[];
+}
 
 /** Scripts match the last line. */
 export function failure(exit: Exit, text?: string): ToolError {
@@ -79,21 +85,6 @@ export function failure(exit: Exit, text?: string): ToolError {
 
 export function resourceNotFound(id: string): ToolError {
   return failure("noSuchObject", `Resource '${id}' not found`);
-}
-
-/** An element with text content, on one line. */
-export function textElement(name: string, attributes: Readonly<Record<string, string>>, text: string): string {
-  return formatXml({ name, attributes, children: [] }).replace(/\/>$/, () => `>${escapeXml(text)}</${name}>`);
-}
-
-/** An element around lines of XML. */
-export function parentElement(name: string, attributes: Readonly<Record<string, string>>, lines: readonly string[]) {
-  const empty = formatXml({ name, attributes, children: [] });
-  return lines.length === 0 ? [empty] : [empty.replace(/\/>$/, ">"), ...lines.map((line) => `  ${line}`), `</${name}>`];
-}
-
-export function cdata(text: string): string {
-  return `<![CDATA[${text.replaceAll("]]>", "]]]]><![CDATA[>")}]]>`;
 }
 
 export class ResourceCall {
@@ -162,12 +153,23 @@ export class ResourceCall {
     throw new ToolError("usage", `--${command} needs the running cluster. Unset CIB_file and CIB_shadow.`);
   }
 
+  /** Reports the step once it is committed. */
+  async change(stepFor: (cib: Element) => Step & { readonly summary: string }, overrides?: Overrides): Promise<void> {
+    let lines: readonly string[] = [];
+    await this.context.cib.change((cib) => {
+      const step = stepFor(cib);
+      lines = step.lines;
+      return plan(step.edits, step.summary);
+    }, overrides);
+    this.inform(lines);
+  }
+
   printLines(lines: readonly string[]): void {
     this.context.print(lines.map((line) => `${line}\n`).join(""));
   }
 
   printElement(root: Element): void {
-    this.context.print(formatXml(root, { indent: "  " }));
+    this.context.print(indentedXml(root));
   }
 
   /** Messages that --quiet and XML output leave out. */

@@ -8,6 +8,7 @@ import { findNode } from "../../formats/status/conditions.ts";
 import { type Resource, rootOf, shownId } from "../../formats/status/resources.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { idOf } from "../../model/cib/elements.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { nodeStates } from "../../model/cib/status-section.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
@@ -87,7 +88,7 @@ async function send(call: ResourceCall, session: Session, targets: readonly Targ
 }
 
 /** A node that is down is named only if something of it was cleared. */
-function report(call: ResourceCall, cib: Element, scope: CleanupScope, cleared: readonly Target[] = []): "ok" {
+function report(call: ResourceCall, cib: Element, scope: CleanupScope, cleared: readonly Target[] = []): void {
   const { resource, node } = scope;
   const down = nodeStates(cib)
     .filter(isDown)
@@ -100,24 +101,17 @@ function report(call: ResourceCall, cib: Element, scope: CleanupScope, cleared: 
     const cluster = clusterOf(cib);
     call.inform(obstaclesOf(cluster, resource, findNode(cluster, node)).lines);
   }
-  return "ok";
 }
 
 export const cleanup: Handler = async (call) => {
   const session = await call.liveSession("cleanup");
   const { cib, scope } = await readScope(call);
   const targets = failedTargets(cib, scope).sort((one, other) => compareText(one.resource ?? "", other.resource ?? ""));
-  const known = new Set([
-    ...resourcePlaces(cib).keys(),
-    ...nodeStates(cib)
-      .flatMap(historiesOf)
-      .map(({ attributes }) => attributes["id"]),
-  ]);
-  await send(
-    call,
-    session,
-    targets.filter(({ resource }) => known.has(resource)),
-  );
+  const recorded = nodeStates(cib).flatMap(historiesOf).map(idOf);
+  const known = new Set<string | undefined>([...resourcePlaces(cib).keys(), ...recorded]);
+  const requested = targets.filter(({ resource }) => known.has(resource));
+  await send(call, session, requested);
+
   // The request refuses a resource of which nothing is left but its fail count.
   for (const { resource, node = "" } of targets.filter((one) => !known.has(one.resource))) {
     const left = (["fail-count", "last-failure"] as const).flatMap((kind) => failureAttributes(cib, node, kind));
@@ -126,12 +120,12 @@ export const cleanup: Handler = async (call) => {
     ))
       await sendRequest(session, { request: "attribute", node, name, value: null, dampeningMs: 0 });
   }
-  return report(call, cib, scope, targets);
+  report(call, cib, scope, targets);
 };
 
 export const refresh: Handler = async (call) => {
   const session = await call.liveSession("refresh");
   const { cib, scope } = await readScope(call);
   await send(call, session, [given({ resource: scope.resource && shownId(scope.resource), node: scope.node })]);
-  return report(call, cib, scope);
+  report(call, cib, scope);
 };

@@ -44,7 +44,6 @@ export const constraints: Handler = async (call) => {
     addColocations(listing, resource, 0, { side, seen: new Set(), recursive: call.options.has("stack", "recursive") });
   if (call.isXml) call.printElement(element("constraints", {}, listing.elements));
   else call.printLines(listing.lines);
-  return "ok";
 };
 
 const item = (depth: number, text: string): string => (depth === 0 ? text : `${"  ".repeat(depth)}* ${text}`);
@@ -92,15 +91,8 @@ function colocationText({ origin, score, primaryRole }: Colocation, side: Side):
   return `score=${formatScore(score)}${role}, id=${origin.constraint}`;
 }
 
-function colocationElement({
-  origin,
-  dependent,
-  primary,
-  score,
-  attribute,
-  dependentRole,
-  primaryRole,
-}: Colocation): Element {
+function colocationElement(colocation: Colocation): Element {
+  const { origin, dependent, primary, score, attribute, dependentRole, primaryRole } = colocation;
   return element("rsc_colocation", {
     id: origin.constraint,
     rsc: dependent.id,

@@ -23,8 +23,8 @@ export const wait: Handler = async (call) => {
   const work = cib.isLive
     ? await awaitIdle(await call.liveSession("wait"), timeoutMs)
     : plannedWork(await cib.read(), Date.now());
-  if (work.length === 0) return "ok";
-  throw failure("timeout", ["The cluster has not finished:", ...work.map((one) => `\t${one}`)].join("\n"));
+  if (work.length > 0)
+    throw failure("timeout", ["The cluster has not finished:", ...work.map((one) => `\t${one}`)].join("\n"));
 };
 
 /** With `node`, only the instance there. */
@@ -63,7 +63,6 @@ export const restart: Handler = async (call) => {
       throw failure("timeout", [error.message, ...error.details].join("\n"));
     throw error;
   }
-  return "ok";
 };
 
 /** Deletes only the element, as Pacemaker does: a constraint that still names it makes the change invalid. */
@@ -78,5 +77,4 @@ export const remove: Handler = async (call) => {
       throw new ToolError("noSuchObject", `'${id}' is a ${element.name}, not a ${type}. Nothing was deleted.`);
     return plan([{ edit: "delete", path }], `delete ${id}`);
   });
-  return "ok";
 };

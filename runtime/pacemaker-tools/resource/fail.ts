@@ -27,5 +27,4 @@ export const fail: Handler = async (call) => {
     const edits = externalFailureEdits(cib, node, fact.historyId, cause);
     return plan(edits, `fail ${id} on ${node.name}`);
   });
-  return "ok";
 };

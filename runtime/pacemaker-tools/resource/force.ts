@@ -20,7 +20,6 @@ import { element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { baseId } from "../../model/cib/resources.ts";
-import { DEFAULT_SOCKET } from "../../os/paths.ts";
 import { bundledManifest, checkUse } from "../../plugin-host/describing.ts";
 import { callDirectly } from "../../plugin-host/installed-agents.ts";
 import type { AgentCall } from "../../services/calls.ts";
@@ -30,7 +29,8 @@ import { OWN_PROVIDER } from "../agents/lists.ts";
 import { directoriesFor } from "../agents/metadata.ts";
 import { optionalSession } from "../agents/plugins.ts";
 import { ToolError } from "../exit-codes.ts";
-import { failure, type Handler, parentElement, type ResourceCall, textElement } from "./call.ts";
+import { parentElement, textElement } from "../output.ts";
+import { failure, type Handler, type ResourceCall } from "./call.ts";
 import { clusterOf, requireResource } from "./state.ts";
 
 type Action = "validate" | "force-start" | "force-stop" | "force-check";
@@ -103,7 +103,7 @@ async function runAgent(call: ResourceCall, subject: Subject, action: Action): P
     { ...subject, id: 1, verb: VERBS[action], intervalMs: 0, parameters },
     {
       directories: kind === "ocf" ? await directoriesFor(provider, type, context) : [],
-      socket: context.process().env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET,
+      socket: context.process().socket,
       environment: {
         ...(verbosity > 0 ? { HA_debug: "1" } : {}),
         ...(verbosity > 1 ? { OCF_TRACE_RA: "1", OCF_TRACE_FILE: "2" } : {}),

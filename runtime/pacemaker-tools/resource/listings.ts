@@ -9,7 +9,6 @@ import { resourceElements, resourceListElements } from "../../formats/status/res
 import { findResource, type Resource, shownId, treeOf } from "../../formats/status/resources.ts";
 import { clockText, statusName } from "../../formats/status/results.ts";
 import { viewOf } from "../../formats/status/view.ts";
-import { formatXml } from "../../formats/xml.ts";
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { baseId } from "../../model/cib/resources.ts";
@@ -18,17 +17,15 @@ import { resourcePlaces } from "../../model/edits/plan.ts";
 import { type Entry, entriesOf, historiesOf, STATUS } from "../../model/history/entries.ts";
 import type { Cluster } from "../../services/scheduler/mod.ts";
 import { readSnapshot } from "../mon/snapshot.ts";
-import { cdata, type Handler, parentElement } from "./call.ts";
+import { cdata, indentedXml, parentElement } from "../output.ts";
+import type { Handler } from "./call.ts";
 import { clusterOf, requireResource } from "./state.ts";
-
-const INDENTED = { indent: "  " };
 
 export const list: Handler = async (call) => {
   const cluster = (await readSnapshot(call.context)).cluster;
   const view = viewOf(cluster, { withNode: false });
   if (call.isXml) call.printElement(element("resources", {}, resourceListElements(view)));
   else call.printLines(outlineLines(resourceSection(view)));
-  return "ok";
 };
 
 export const queryXml: Handler = async (call) => {
@@ -41,14 +38,13 @@ export const queryXml: Handler = async (call) => {
   const config = isMerged ? resource.definition.element : (written ?? resource.definition.element);
   const isInstance = resource.id !== resource.definition.id;
   const number = resource.id.slice(resource.id.lastIndexOf(":") + 1);
-  const xml = formatXml(isInstance ? withInstanceNumber(config, number) : config, INDENTED);
+  const xml = indentedXml(isInstance ? withInstanceNumber(config, number) : config);
   const view = viewOf(cluster, { inactive: false });
   const items = withoutHeaders(resourceItems(view, resource));
   if (call.isXml) {
-    const state = resourceElements(view, resource).flatMap((one) => formatXml(one, INDENTED).trimEnd().split("\n"));
+    const state = resourceElements(view, resource).flatMap((one) => indentedXml(one).trimEnd().split("\n"));
     call.printLines(parentElement("resource_config", {}, [...state, `<xml>${cdata(xml)}</xml>`]));
   } else call.printLines([...items, "Resource XML:", xml.trimEnd()]);
-  return "ok";
 };
 
 /** Pacemaker leaves out the headers of groups and clones here. */
@@ -107,7 +103,7 @@ export const operations: Handler = async (call) => {
       return element("operation", { ...facts, ...owner, "last-rc-change": changed, "exec-time": exec });
     });
     if (elements.length > 0) call.printElement(element("operations", {}, elements));
-    return "ok";
+    return;
   }
   const lines = found.map(({ resource, facts: { op, node, call: number, rc, status, changed, exec } }) => {
     const owner = resource === undefined ? "Unknown resource" : primitiveText(view, resource, { node: undefined });
@@ -115,7 +111,6 @@ export const operations: Handler = async (call) => {
     return `${owner}: ${op} (node=${node}, call=${number}, rc=${rc}${times}): ${status}`;
   });
   call.printLines(lines);
-  return "ok";
 };
 
 function factsOf({ element: { attributes }, status, epochSeconds }: Entry, node: string) {

@@ -5,31 +5,21 @@ import { childNamed, childrenNamed, type Element, element } from "../../kernel/c
 import type { CibEdit } from "../../kernel/messages.ts";
 import { CONSTRAINTS, configSection } from "../../model/cib/sections.ts";
 import { clearEdits } from "../../model/edits/move.ts";
-import { plan, putConstraint } from "../../model/edits/plan.ts";
+import { putConstraint } from "../../model/edits/plan.ts";
 import { parseIsoDuration } from "../../model/values/duration.ts";
 import { addDuration, formatInstant, parseInstant } from "../../model/values/iso8601.ts";
 import { isPromotedRole } from "../../model/values/text.ts";
 import { orThrow } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { ToolError } from "../exit-codes.ts";
-import { failure, type Handler, type ResourceCall } from "./call.ts";
+import { failure, type Handler, type ResourceCall, type Step } from "./call.ts";
+import type { Whereabouts } from "./state.ts";
 
 interface Request {
   readonly resource: string;
   readonly promoted: boolean;
   /** The end of the lifetime. */
   readonly until: string | undefined;
-}
-
-/** Where a resource is active, and where it is promoted; `promoted` is undefined unless it is promotable. */
-interface Whereabouts {
-  readonly active: readonly string[];
-  readonly promoted: readonly string[] | undefined;
-}
-
-interface Step {
-  readonly edits: readonly CibEdit[];
-  readonly lines: readonly string[];
 }
 
 const nowEpochSeconds = (): number => Math.floor(Date.now() / 1_000);
@@ -100,15 +90,8 @@ const deletedId = (edit: CibEdit): string => (edit.edit === "delete" ? (edit.pat
 const isPreference = (edit: CibEdit): boolean => deletedId(edit).startsWith("cli-prefer-");
 const removalLines = (edits: readonly CibEdit[]) => edits.map((edit) => `Removing constraint: ${deletedId(edit)}`);
 
-async function apply(call: ResourceCall, summary: string, stepFor: (cib: Element) => Step): Promise<"ok"> {
-  let lines: readonly string[] = [];
-  await call.context.cib.change((cib) => {
-    const step = stepFor(cib);
-    lines = step.lines;
-    return plan(step.edits, summary);
-  });
-  call.inform(lines);
-  return "ok";
+function apply(call: ResourceCall, summary: string, stepFor: (cib: Element) => Step): Promise<void> {
+  return call.change((cib) => ({ summary, ...stepFor(cib) }));
 }
 
 /** Agents ban themselves from a named node, which must not cost the scheduler. */

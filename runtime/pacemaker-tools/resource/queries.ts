@@ -9,7 +9,8 @@ import { addScores, INFINITY, parseScore } from "../../model/values/score.ts";
 import { isTrue, sameText } from "../../model/values/text.ts";
 import type { Cluster, Node } from "../../services/scheduler/mod.ts";
 import { readSnapshot } from "../mon/snapshot.ts";
-import { failure, type Handler, parentElement, resourceNotFound, textElement } from "./call.ts";
+import { parentElement, textElement } from "../output.ts";
+import { failure, type Handler, resourceNotFound } from "./call.ts";
 import { clusterOf, isPromoted, primitivesOf, requireResource } from "./state.ts";
 
 export const listRaw: Handler = async (call) => {
@@ -21,7 +22,6 @@ export const listRaw: Handler = async (call) => {
   }
   const items = ids.map((id) => textElement("item", { name: "resource" }, id));
   call.printLines(call.isXml ? parentElement("list", { name: "resource names", count: `${ids.length}` }, items) : ids);
-  return "ok";
 };
 
 /** A clone stands for all its copies, and so does the id under which the history records them. */
@@ -55,7 +55,6 @@ export const locate: Handler = async (call) => {
   } else if (places.length === 0) call.context.printError(`resource ${id} is NOT running\n`);
   else if (call.options.has("quiet")) call.printLines(places.map(({ name }) => name));
   else call.printLines(places.map((on) => `resource ${id} is running on: ${on.name}${on.promoted ? " Promoted" : ""}`));
-  return "ok";
 };
 
 function isUnhealthy({ definitions: { properties } }: Cluster, { attributes }: Node): boolean {
@@ -129,5 +128,4 @@ export const why: Handler = async (call) => {
     );
     call.printElement(element("reason", {}, [element("resources", {}, resources)]));
   }
-  return "ok";
 };

@@ -1,4 +1,4 @@
-// The observed state of a CIB, from which crm_resource answers its queries.
+// The observed state of a CIB, from which crm_resource and crm_mon answer their queries.
 
 import { highestRole, nodesOf } from "../../formats/status/conditions.ts";
 import { findResource, type Resource, treeOf, withDescendants } from "../../formats/status/resources.ts";
@@ -10,8 +10,8 @@ import type { Cluster, Node } from "../../services/scheduler/mod.ts";
 import { readCluster } from "../../services/scheduler/read.ts";
 import { resourceNotFound } from "./call.ts";
 
-export function clusterOf(cib: Element): Cluster {
-  const nowEpochSeconds = Math.floor(Date.now() / 1_000);
+export function clusterOf(cib: Element, nowEpochMs = Date.now()): Cluster {
+  const nowEpochSeconds = Math.floor(nowEpochMs / 1_000);
   return readCluster(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone });
 }
 
@@ -35,6 +35,8 @@ export function onlyNodeOf(cib: Element, id: string): Node | undefined {
   const [node, ...others] = nodesOf(requireResource(clusterOf(cib), id));
   return others.length === 0 ? node : undefined;
 }
+
+export type Whereabouts = ReturnType<typeof whereabouts>;
 
 /** The nodes of all instances that an id stands for. `promoted` is undefined unless the resource is promotable. */
 export function whereabouts(cib: Element, id: string) {

@@ -5,35 +5,29 @@
 
 import { planChange } from "../../client/change/plan.ts";
 import type { SecretParameter } from "../../client/pacemaker-secrets.ts";
-import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { historyPlaces } from "../../model/cib/status-section.ts";
 import { parametersOf, setOption } from "../../model/edits/options.ts";
 import { findResource, stepTo } from "../../model/edits/plan.ts";
-import { orThrow, refused } from "../../os/errors.ts";
+import { orThrow } from "../../os/errors.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { changeOf, currentDigests, define, observe } from "../../services/scheduler/read.ts";
+import { withEdits } from "../cib-store.ts";
 import { ToolError } from "../exit-codes.ts";
 
 /** @throws ToolError if the cluster would still act on the change, as for a fence device that has unfenced the nodes */
 export function equivalentValueEdits(cib: Element, { resource, parameter }: SecretParameter, value: string): CibEdit[] {
   const setting = setOption(cib, parametersOf(orThrow(findResource(cib, resource))), parameter, value);
-  const edits = [...setting, ...digestEdits(cib, edited(cib, setting))];
+  const edits = [...setting, ...digestEdits(cib, withEdits(cib, setting))];
 
-  const [action] = planChange(cib, edited(cib, edits)).actions;
+  const [action] = planChange(cib, withEdits(cib, edits)).actions;
   if (action === undefined) return edits;
 
   const effect = `The change would cause "${action.verb} ${action.subject}", so nothing was changed.`;
   throw new ToolError("unsafe", `${effect} To accept that, use "systole secret" and "systole resource update".`);
-}
-
-function edited(cib: Element, edits: readonly CibEdit[]): Element {
-  const result = applyEdits(cib, edits);
-  if (!result.ok) throw refused(result.code, result.reason);
-  return result.cib;
 }
 
 /**

@@ -31,8 +31,6 @@ const OLD = join(ROOT, `dist.${process.pid}.old`);
 const STAMP = join(DIST, ".built");
 const SOURCES = ["runtime", "sdk", "plugins", "package.json", "package-lock.json"];
 
-const TOOLS = readdirSync(join(ROOT, "runtime/pacemaker-tools/programs")).map((file) => basename(file, ".ts"));
-
 /** The latest modification time below a path. A directory's own time covers added and deleted files. */
 function newest(path) {
   const stat = statSync(path, { throwIfNoEntry: false });
@@ -114,7 +112,8 @@ async function writeTools() {
     banner: {},
   });
   copyFileSync(join(client, "ask.pl"), join(folder, "ask.pl"));
-  for (const name of TOOLS) {
+  const { TOOLS } = await tsImport("../../pacemaker-tools/tools.ts", import.meta.url);
+  for (const name of Object.keys(TOOLS)) {
     copyFileSync(join(client, "tool.sh"), join(folder, name));
     chmodSync(join(folder, name), 0o755);
   }

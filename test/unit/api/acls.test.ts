@@ -1,6 +1,7 @@
 // The gate of ACLs: who is exempt, which requests pass, and the vetoes that the node asks for.
 
 import assert from "node:assert/strict";
+import { Readable } from "node:stream";
 import { type TestContext, test } from "node:test";
 import { AclGate, allowsMetrics, type Identity } from "../../../runtime/api/acl/gate.ts";
 import type { Call } from "../../../runtime/api/acl/limited.ts";
@@ -248,7 +249,7 @@ test("a tool learns the members as a user without a role, and nothing else", asy
   t.after(() => server.close());
 
   const env = { SYSTOLE_SOCKET: serverOptions(node).path };
-  const context = processContext("crm_node", { env, stdin: [], print: () => {}, printError: () => {} });
+  const context = processContext("crm_node", { env, stdin: Readable.from([]), print: () => {}, printError: () => {} });
   t.after(() => context.close());
   const local = await context.localNode();
   assert.deepEqual([local.name, local.quorate, local.nodes[0]], ["n1", true, { id: 1, name: "n1", member: true }]);

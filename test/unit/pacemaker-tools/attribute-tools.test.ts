@@ -207,6 +207,25 @@ test("tools that would act on the running cluster refuse a file", async () => {
   assert.equal((await callTool("attrd_updater", ["-n", "a", "-U", "1"], { env })).code, 64);
 });
 
+test("crm_simulate prints promotion scores and capacities without bullets", async () => {
+  const input = `<cib validate-with="pacemaker-3.9" have-quorum="1"><configuration>
+    <crm_config><cluster_property_set id="options">
+      <nvpair id="fencing" name="stonith-enabled" value="false"/>
+    </cluster_property_set></crm_config>
+    <nodes><node id="1" uname="n1"/></nodes>
+    <resources><clone id="db-clone">
+      <meta_attributes id="meta"><nvpair id="roles" name="promotable" value="true"/></meta_attributes>
+      <primitive id="db" class="ocf" provider="pacemaker" type="Stateful"/>
+    </clone></resources><constraints/></configuration>
+    <status><node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member" expected="member"/></status></cib>`;
+
+  const { out } = await callTool("crm_simulate", ["--xml-pipe", "--show-scores", "--show-utilization"], { input });
+
+  assert.match(out, /^db:0 promotion score on n1: \S+$/m);
+  assert.match(out, /^Original: n1 capacity:$/m);
+  assert.match(out, /^Remaining: n1 capacity:$/m);
+});
+
 test("pcs reads the results of crm_simulate through the descriptors that it holds", async (t) => {
   const directory = mkdtempSync(join(tmpdir(), "systole-simulate-"));
   t.after(() => rmSync(directory, { recursive: true }));

@@ -1,5 +1,6 @@
 // Calls one of Pacemaker's tools within this process.
 
+import { Readable } from "node:stream";
 import { runTool } from "../../../runtime/pacemaker-tools/run.ts";
 
 export interface CallOptions {
@@ -12,7 +13,7 @@ export async function callTool(name: string, args: readonly string[], { env, inp
   let [out, err] = ["", ""];
   const code = await runTool(name, args, {
     env: { SYSTOLE_SOCKET: "/nonexistent/control.sock", ...env },
-    stdin: [Buffer.from(input)],
+    stdin: Readable.from([Buffer.from(input)]),
     print: (text) => (out += text),
     printError: (text) => (err += text),
   });

@@ -1,5 +1,0 @@
-// pacemaker-controld: only `metadata` and `version`.
-
-import { daemonTool } from "../agents/daemons.ts";
-
-export const tool = daemonTool("controld");

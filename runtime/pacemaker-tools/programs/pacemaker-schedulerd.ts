@@ -1,5 +1,0 @@
-// pacemaker-schedulerd: only `metadata` and `version`.
-
-import { daemonTool } from "../agents/daemons.ts";
-
-export const tool = daemonTool("schedulerd");
