@@ -292,7 +292,7 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
   const report = () => handlers.status({}, OWNER);
   deps.observers.attach("metrics", (scope) => observeMetrics(scope, { ...deps, report }));
   // This is no observer: without it, a client would go on showing an outdated status.
-  const stopListening = host.events.listen({ event: () => undefined, changed: () => subscribers.changed() });
+  const stopListening = host.events.listen({ changed: () => subscribers.changed() });
 
   return async () => {
     stopWatching();

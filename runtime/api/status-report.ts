@@ -30,7 +30,7 @@ export interface StatusDeps {
 
 export function statusOf(deps: StatusDeps, report: TransportReport): StatusReport {
   const { host, plugins, config, identity } = deps;
-  const { standing, transition, heldSinceMs } = host;
+  const { standing, machine, heldSinceMs } = host;
   const { disabled: disabledObservers } = deps.observers;
   const atMs = nowMs();
   const runMs = runClock.nowMs();
@@ -69,14 +69,14 @@ export function statusOf(deps: StatusDeps, report: TransportReport): StatusRepor
     },
     inFlight: plugins.inFlight(),
     plugins: plugins.status(),
-    operations: host.operations.map(({ what, sinceMs }) => ({ what, sinceMs: Math.max(0, runMs - sinceMs) })),
-    ...given({ transition }),
-    fencingHistory: host.fencingHistory,
+    operations: machine.inFlight.map(({ what, sinceMs }) => ({ what, sinceMs: Math.max(0, runMs - sinceMs) })),
+    ...given({ transition: machine.transition }),
+    fencingHistory: machine.fencingHistory,
     acceptsLoss: config.quorum.acceptLoss,
-    alertProblems: host.alertProblems,
+    alertProblems: machine.alertProblems,
     ...(disabledObservers.length === 0 ? {} : { disabledObservers }),
     fencingProblems: host.fencingProblems,
-    ...given({ arbiter: host.arbiter && withoutProgress(host.arbiter), precedenceProblem, advice }),
+    ...given({ arbiter: machine.arbiter && withoutProgress(machine.arbiter), precedenceProblem, advice }),
     ...(heldSinceMs === undefined ? {} : { heldSinceMs: Math.max(0, atMs - heldSinceMs) }),
     longestLagMs: Math.max(0, host.longestLagMs),
     stateDirectory: config.stateDirectory,

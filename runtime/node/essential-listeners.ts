@@ -33,7 +33,7 @@ export function endIfOutdated(
     timers: realTimers,
     onOutdated: () => host.stopping || host.abandon({ code: EXIT.system, text, withServices: false, restarts: true }),
   });
-  host.events.listen({ event: () => undefined, changed });
+  host.events.listen({ changed });
   return stop;
 }
 
@@ -71,9 +71,7 @@ export function followVirtualIps({ self }: NodeConfig, host: NodeHost, log: Log)
     new Carriers({ ...deps, network: watchNetwork }),
     new AddressAnnouncer({ ...deps, announce: announceAddress, warn }),
   ];
-  const stops = followers.map((follower) =>
-    host.events.listen({ event: () => undefined, changed: () => follower.changed() }),
-  );
+  const stops = followers.map((follower) => host.events.listen({ changed: () => follower.changed() }));
   return () => {
     for (const stop of stops) stop();
     for (const follower of followers) follower.close();

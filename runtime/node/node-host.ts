@@ -16,11 +16,9 @@ import { realTimers } from "../os/timers.ts";
 import { Waiters } from "../os/waiters.ts";
 import { outcomeOf } from "../plugin-host/mod.ts";
 import { createMessageCodec } from "../protocol/codec-message.ts";
-import type { ArbiterStatus } from "../services/arbiter/monitor.ts";
 import type { PluginCall } from "../services/calls.ts";
-import type { FenceRecord } from "../services/fencer/fencer.ts";
 import type { CoordinatorRequest, NodeEffect, NodeInput, PlanRequest, RequestOutcome } from "../services/messages.ts";
-import type { NodeMachine, OperationInFlight } from "../services/node.ts";
+import type { NodeMachine } from "../services/node.ts";
 import { NodeDriver } from "../services/node-driver.ts";
 import type { UntimedEvent } from "../services/node-events.ts";
 import type { LinkInput } from "../services/remote/contract.ts";
@@ -150,30 +148,14 @@ export class NodeHost {
     return this.#deps.machine.stored;
   }
 
-  /** The running transition, on the coordinator. */
-  get transition(): NodeMachine["transition"] {
-    return this.#deps.machine.transition;
-  }
-
-  get operations(): readonly OperationInFlight[] {
-    return this.#deps.machine.inFlight;
-  }
-
-  get arbiter(): ArbiterStatus | undefined {
-    return this.#deps.machine.arbiter;
-  }
-
-  get alertProblems(): readonly string[] {
-    return this.#deps.machine.alertProblems;
+  /** For reading only: inputs go through the driver. */
+  get machine(): Omit<NodeMachine, "step"> {
+    return this.#deps.machine;
   }
 
   /** Fence device problems, as seen from this node. */
   get fencingProblems(): readonly string[] {
     return [...this.#deps.machine.fencingProblems, ...this.#powerMonitor.problems];
-  }
-
-  get fencingHistory(): readonly FenceRecord[] {
-    return this.#deps.machine.fencingHistory;
   }
 
   get stopping(): boolean {
@@ -247,7 +229,7 @@ export class NodeHost {
   /** Resolves when the arbiter has been asked again. Its call has a timeout. */
   async checkArbiter(): Promise<void> {
     this.#driver.input({ type: "check-arbiter" });
-    await poll(() => this.stopping || this.arbiter?.isChecking !== true, { intervalMs: 20 });
+    await poll(() => this.stopping || this.machine.arbiter?.isChecking !== true, { intervalMs: 20 });
   }
 
   /** Passes an observer's finding to the alerts. */

@@ -54,7 +54,6 @@ const SYNCHRONOUS: Readonly<Record<string, readonly string[]>> = {
     "node/diagnostics/foreign-cluster-manager.ts",
     "node/diagnostics/health-check.ts",
     "node/diagnostics/own-unit.ts",
-    "node/network/transport-failure.ts",
     "os/boot-id.ts",
     "os/clock.ts",
     "os/machine-identity.ts",

@@ -45,7 +45,7 @@ export class ReadinessService {
       cluster: host,
       timers: scope.timers,
       isResponsible: () => this.#responsibleNode() === config.self.id,
-      isBusy: () => host.transition !== undefined || host.stopping,
+      isBusy: () => host.machine.transition !== undefined || host.stopping,
       basis: () => this.#board.basis,
       snapshot: () => this.#snapshot(),
       assess: (snapshot, signal) => this.#assess(snapshot, signal),

@@ -96,26 +96,20 @@ function maintenanceButton(enabled: boolean, node?: string) {
 
 /** Ends a move, standby or maintenance. A stop of the whole cluster is ended on the command line. */
 export const LeftBehindAction = forAdministrators(({ item }: { item: LeftBehind }) => {
-  const action = actionOf(item.command);
+  const action = remedyOf(item);
   const text = item.kind === "move" ? "Clear move" : `End ${item.kind}`;
   return action && actionButton(text, `${text}: ${item.text}`, action, "small");
 });
 
-/** The status names the remedy only as a command. */
-function actionOf(command: string): Action | undefined {
-  if (command.includes("'")) return undefined;
-  const [, noun, verb = "", name = "", value = "", meta = ""] = command.split(" ");
-  if (noun === "online") return { action: "online", node: verb };
-  if (noun === "maintenance") return { action: "maintenance", enabled: false, ...(value && { node: value }) };
-  if (verb === "clear") return { action: "clear", resource: name };
-  if (verb !== "update") return undefined;
-  return {
-    action: "update",
-    kind: "resource-agent",
-    resource: name,
-    parameters: {},
-    meta: { [meta.replace("=", "")]: "" },
-  };
+function remedyOf({ kind, node, resource, metaAttribute, command }: LeftBehind): Action | undefined {
+  if (resource !== undefined) {
+    if (metaAttribute === undefined) return { action: "clear", resource };
+    return { action: "update", kind: "resource-agent", resource, parameters: {}, meta: { [metaAttribute]: "" } };
+  }
+  if (node !== undefined)
+    return kind === "standby" ? { action: "online", node } : { action: "maintenance", enabled: false, node };
+  // A node of 0.2.0 names no resource, so the lack of one does not mean the whole cluster.
+  return command === "systole maintenance off" ? { action: "maintenance", enabled: false } : undefined;
 }
 
 function createButton(noun: string, form: Extract<Task, { form: unknown }>["form"], classes?: string) {

@@ -125,7 +125,7 @@ function positionOf(change: CibChange): number {
 }
 
 /** Trims the common prefix and suffix, compared by identity. */
-function changedRange(before: readonly Element[], after: readonly Element[]) {
+export function changedRange(before: readonly Element[], after: readonly Element[]) {
   let start = 0;
   let endBefore = before.length;
   let endAfter = after.length;

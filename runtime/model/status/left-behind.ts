@@ -91,7 +91,7 @@ function resourceLeftover(id: string, { name, value, ...source }: Option): Overr
   if (!unmanaged && !(name === "maintenance" && isTrue(value))) return [];
   const text = unmanaged ? `${id} is not managed` : `${id} is in maintenance`;
   const command = commandLine("resource", "update", id, "--meta", `${name}=`);
-  return [{ kind: "maintenance", text, command, ...source }];
+  return [{ kind: "maintenance", text, command, resource: id, metaAttribute: name, ...source }];
 }
 
 /** Constraints from `resource move`, Systole's or Pacemaker's, and that of a rolling restart. */
@@ -109,5 +109,5 @@ function moveLeftover(location: Element, epochMs: number): Override[] {
     kept === undefined
       ? `${rsc} prefers another primary than ${node} for a rolling restart${until}`
       : `${rsc} is kept ${kept} ${node ?? "a node"} by a move${until}`;
-  return [{ kind: "move", text, command: commandLine("resource", "clear", rsc), element: id }];
+  return [{ kind: "move", text, command: commandLine("resource", "clear", rsc), resource: rsc, element: id }];
 }

@@ -287,6 +287,8 @@ const LeftBehindSchema = Type.Object({
   text: Type.String({ description: "Human-readable text." }),
   command: Type.String({ description: "The command that ends it." }),
   node: Type.Optional(Type.String({ description: "The node that is in standby or maintenance." })),
+  resource: Type.Optional(Type.String({ description: "The resource that is moved, unmanaged or in maintenance." })),
+  metaAttribute: Type.Optional(Type.String({ description: "The meta attribute of the resource that sets it." })),
   element: Type.Optional(Type.String({ description: "Id of the element of the CIB that sets it." })),
   sinceEpochMs: Type.Optional(Type.Number({ description: "Absent when the history does not go back so far." })),
 });

@@ -4,6 +4,7 @@
 // suffice, the caller falls back to full validation. The indexes follow the last valid configuration, forwards and
 // backwards.
 
+import { changedRange } from "../../kernel/cib/diff.ts";
 import { type Element, sameAttributes, sameElements } from "../../kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { checkOptions } from "./options.ts";
@@ -157,15 +158,7 @@ function addDifference(
   after: readonly Element[],
   difference: Difference,
 ): void {
-  let start = 0;
-  let endBefore = before.length;
-  let endAfter = after.length;
-  while (start < endBefore && start < endAfter && before[start] === after[start]) start += 1;
-  while (endBefore > start && endAfter > start && before[endBefore - 1] === after[endAfter - 1]) {
-    endBefore -= 1;
-    endAfter -= 1;
-  }
-
+  const { start, endBefore, endAfter } = changedRange(before, after);
   const old = before.slice(start, endBefore);
   const fresh = after.slice(start, endAfter);
   const only = old[0];

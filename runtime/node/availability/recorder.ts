@@ -26,7 +26,7 @@ export interface RecorderDeps {
   readonly host: NodeHost;
   readonly log: Log;
   readonly secrets: Pick<KnownSecrets, "redact">;
-  readonly machine: Pick<NodeMachine, "pendingResources">;
+  readonly machine: Pick<NodeMachine, "pendingResources" | "fencingHistory">;
   /** When an earlier incarnation last wrote an event. */
   readonly lastEventEpochMs: number;
 }
@@ -89,7 +89,7 @@ export class Recorder {
     const changed = (): void => {
       if (host.standing !== standing) replica.viewChanged();
       ({ standing } = host);
-      write(witness.changed({ cib: host.cib, standing, fencingHistory: host.fencingHistory }, now()));
+      write(witness.changed({ cib: host.cib, standing, fencingHistory: machine.fencingHistory }, now()));
       if (cancelRest === undefined) reconcileAtRest();
     };
     scope.listen({

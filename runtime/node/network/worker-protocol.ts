@@ -85,7 +85,7 @@ export interface TransportReport {
 
 export type FromNetwork =
   /** `takesPeers`: the node list may change while this transport is open. */
-  | { readonly type: "ready"; readonly links: number; readonly takesPeers: boolean }
+  | { readonly type: "ready"; readonly takesPeers: boolean }
   | Exclude<RosterHostInput, { report: "files" }>
   /** The new settings apply, unless there is a `problem`. */
   | { readonly type: "settings"; readonly problem?: string }

@@ -22,7 +22,7 @@ import { type ArmedWatchdog, armWatchdog } from "../fencing/watchdog-device.ts";
 import { DatagramCipher, ENCRYPTION_OVERHEAD_BYTES } from "./encryption.ts";
 import { DATAGRAM_BYTES, DatagramParts } from "./fragmentation.ts";
 import { OlderPeers } from "./older-peers.ts";
-import { PeerCounters } from "./peer-counters.ts";
+import { type DropCause, PeerCounters } from "./peer-counters.ts";
 import { HeardRoutes, Routes, type RoutesDeps } from "./routes.ts";
 import { transportFailure } from "./transport-failure.ts";
 import type {
@@ -123,8 +123,7 @@ class NetworkThread {
   }
 
   start(): void {
-    const { links, provides } = this.#routes;
-    post({ type: "ready", links, takesPeers: !provides.views });
+    post({ type: "ready", takesPeers: !this.#routes.provides.views });
     this.#driver.wake();
   }
 
@@ -330,13 +329,7 @@ class NetworkThread {
     }
   }
 
-  #drop(
-    from: string,
-    link: number,
-    cause: Parameters<PeerCounters["dropped"]>[2],
-    encrypted: Uint8Array,
-    atMs: number,
-  ): void {
+  #drop(from: string, link: number, cause: DropCause, encrypted: Uint8Array, atMs: number): void {
     const note = this.#counters.dropped(from, link, cause, encrypted, atMs);
     if (note !== undefined) post({ type: "note", ...note });
   }

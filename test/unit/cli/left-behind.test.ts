@@ -22,6 +22,17 @@ test("each advised command clears its leftover, and nothing else", async (t) => 
   for (const command of COMMANDS) assert.equal((await node.run(command)).code, 0, command);
   const left = leftBehind(node.cib, NOON_EPOCH_MS);
   assert.equal(left.length, COMMANDS.length);
+  const subjects = left.flatMap(({ resource, metaAttribute = "move" }) =>
+    resource ? `${resource} ${metaAttribute}` : [],
+  );
+  assert.deepEqual(subjects.sort(), [
+    "database is-managed",
+    "database-clone move",
+    "desk move",
+    "web maintenance",
+    "web move",
+  ]);
+
   for (const [at, { command, text }] of left.entries()) {
     const { code, err } = await node.run(command.replace(/^systole /, ""));
     assert.equal(code, 0, `${command}: ${err}`);
