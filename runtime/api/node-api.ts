@@ -11,7 +11,7 @@ import { given } from "../kernel/objects.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { isUnfenced } from "../model/cib/unfenced-mode.ts";
 import { webTokens } from "../model/records/web-tokens.ts";
-import { twoNodesProblems, UNFENCED_COMMAND, UNFENCED_PAIR } from "../model/two-nodes.ts";
+import { twoNodesProblems } from "../model/two-nodes.ts";
 import { expandedSize } from "../model/validate/expansion.ts";
 import type { Problem } from "../model/validate/problem.ts";
 import { nodeName } from "../model/values/wording.ts";
@@ -92,7 +92,9 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       // Reading a bundle starts a process.
       problems: [
         ...(await findProblems(deps, configuration, caller.role === "change" ? candidates : [])),
-        ...quorumProblems(deps, withChildren(deps.host.cib, [configuration])),
+        ...quorumProblems(deps, withChildren(deps.host.cib, [configuration])).map(
+          ({ command: _, ...problem }) => problem,
+        ),
       ],
     }),
     "cluster-tool": (query, caller) =>
@@ -258,7 +260,7 @@ async function findProblems(
 }
 
 /** `wanted`: the CIB whose fencing counts. A configuration that lacks the unfenced mode does not end it. */
-function quorumProblems({ host, config }: NodeApiDeps, wanted = host.cib): Problem[] {
+function quorumProblems({ host, config }: NodeApiDeps, wanted = host.cib) {
   const unfenced = isUnfenced(wanted) || isUnfenced(host.cib);
   const isFencingDisabled = !propertiesOf(wanted, momentNow()).fencingEnabled;
   // A node that is being added has no vote in the CIB yet.
@@ -289,10 +291,10 @@ async function withPluginErrors<Result>(work: Promise<Result>): Promise<Result> 
 
 async function healthChecks(deps: NodeApiDeps): Promise<ApiResult<"checkup">["nodes"]> {
   const { host, config } = deps;
-  const ofQuorum = quorumProblems(deps).map(({ text }) => ({
+  const ofQuorum = quorumProblems(deps).map(({ text, command }) => ({
     topic: "cluster" as const,
     text,
-    command: text === UNFENCED_PAIR ? UNFENCED_COMMAND : `vi ${config.file}`,
+    command: command ?? `vi ${config.file}`,
   }));
   const all = await collectHealthChecks(host.rpc);
   return all.map(({ from, answer: response }) => ({

@@ -85,14 +85,17 @@ export function twoNodesProblems(
     readonly isFencingDisabled?: boolean;
   },
   view?: View,
-): Problem[] {
+): (Problem & { readonly command?: string })[] {
   const rules = effectiveQuorum({ ...config.quorum, fencing: true }, view);
   const { nodes, deviceVotes, tieBreaker } = rules;
   if (nodes.length !== 2 || config.arbiter !== undefined || deviceVotes !== undefined) return [];
   if (rules.unfenced === true) return [];
 
   const [first, second] = nodes.filter(({ id }) => holdsQuorumAlone(rules, [id]));
-  if (second !== undefined) return config.isFencingDisabled && !rules.acceptLoss ? [warning(UNFENCED_PAIR)] : [];
+  if (second !== undefined)
+    return config.isFencingDisabled && !rules.acceptLoss
+      ? [{ ...warning(UNFENCED_PAIR), command: UNFENCED_COMMAND }]
+      : [];
   if (first === undefined) return [warning(`${noFailoverText(false)} ${UNFENCED_REMEDY}`)];
   if (first.votes < rules.quorumVotes && first.id === tieBreaker) return [warning(noFailoverText(true))];
   const text = `Only the node with more votes has quorum alone. If that node is lost, nothing fails over. Give each node one vote. ${TWO_NODE_REMEDY}`;

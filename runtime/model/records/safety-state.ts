@@ -109,6 +109,7 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   // An old copy would let `cluster start` take an unclean node for one that has stopped cleanly.
   { of: "cluster", name: NOTES.ending, mayVanish: true },
   { of: "cluster", name: NOTES.empty, mayVanish: true },
+  { of: "cluster", name: NOTES.emptyRemotes, mayVanish: true },
 ];
 
 /** Undefined for an ordinary property or attribute. */
