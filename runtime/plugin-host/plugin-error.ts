@@ -1,8 +1,9 @@
-// The error type for expected plugin failures. Its message is one line, and ends with the remedy from sdk/errors.ts.
+// The error types for expected failures of plugins and installed agents.
 
-import { PLUGIN_ERRORS, type PluginErrorCode } from "../../sdk/errors.ts";
+import { AgentError, type AgentErrorCode, PLUGIN_ERRORS, type PluginErrorCode } from "../../sdk/errors.ts";
 import { oneLine } from "../model/one-line.ts";
 
+/** Its message is one line, and ends with the remedy from sdk/errors.ts. */
 export class PluginError extends Error {
   override readonly name = "PluginError";
   readonly code: PluginErrorCode;
@@ -17,5 +18,16 @@ export class PluginError extends Error {
     this.code = code;
     this.problem = oneLine(what);
     this.isTransient = options.isTransient ?? false;
+  }
+}
+
+/** An error whose message begins with the id of a resource. */
+export class ResourceError extends AgentError {
+  /** The message without the id. */
+  readonly problem: string;
+
+  constructor(code: AgentErrorCode, id: string, problem: string) {
+    super(code, `${id}: ${problem}`);
+    this.problem = problem;
   }
 }

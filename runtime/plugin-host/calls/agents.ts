@@ -145,7 +145,9 @@ export class AgentCalls {
 
     const { daemons } = this.#deps;
     const { outcome } = step.value;
-    return daemons.has(id) ? await withCause(call, outcome, () => daemons.describe(id), endsMs) : outcome;
+    return daemons.has(id)
+      ? await withCause(call, outcome, () => daemons.describe(id, outcome.reason), endsMs)
+      : outcome;
   }
 
   async #attempt(invocation: Invocation, signal: AbortSignal, endsMs: number): Promise<Attempt> {

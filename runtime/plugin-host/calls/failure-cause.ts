@@ -12,8 +12,6 @@ const DIAGNOSIS_LEAD_MS = 500;
 const MAX_TIMER_MS = 2_147_483_647;
 /** Room for a long path, besides the quoted output. */
 const MAX_CAUSE_CHARACTERS = 700;
-/** An agent that passes on `ended` has named the cause itself. */
-const NAMES_EXIT = /\(pid \d+\) ended (?:with|by) /;
 
 /** The other verbs do not fail a resource. A failed reload leaves it running. */
 const CHANGES_OR_READS_STATE: ReadonlySet<AgentCall["verb"]> = new Set([
@@ -53,7 +51,7 @@ export async function withCause(
   const mayBeFailure =
     outcome.outcome === "error" ||
     (outcome.outcome === "state" && (outcome.state === "failed" || outcome.state === "stopped"));
-  if (!mayBeFailure || !CHANGES_OR_READS_STATE.has(verb) || NAMES_EXIT.test(outcome.reason ?? "")) return outcome;
+  if (!mayBeFailure || !CHANGES_OR_READS_STATE.has(verb)) return outcome;
 
   const cause = await causeWithin(Math.min(MAX_WAIT_MS, (endsMs - performance.now()) / 2), describe);
   return cause === undefined ? outcome : { ...outcome, reason: joined(outcome.reason, cause) };

@@ -8,6 +8,7 @@ import { parsePreflightResult } from "../../../sdk/preflight-result.ts";
 import { oneLine } from "../../model/one-line.ts";
 import type { PreflightFinding } from "../../model/preflight/suppliers.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
+import { capitalized } from "../../model/values/wording.ts";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import { fileCall } from "../../os/files/resource-files.ts";
@@ -17,7 +18,7 @@ import { readOnlyContext } from "../capabilities/read-only.ts";
 import { readParameters } from "../catalogue/parameters.ts";
 import { redact } from "../catalogue/redact.ts";
 import { type ResolvedParameters, ResourceSecrets } from "../catalogue/secret-references.ts";
-import { PluginError } from "../plugin-error.ts";
+import { PluginError, ResourceError } from "../plugin-error.ts";
 import { GuestFailure } from "../sandbox/session.ts";
 import type { PreflightCall } from "../types.ts";
 import { exclusiveRefusal } from "./agent-verbs.ts";
@@ -52,7 +53,7 @@ function resultOfCode(code: string, text: string): PreflightResult {
 
 /** A denial during the check says nothing about the start, which may not need that permission. */
 function resultOfError(error: unknown, wasDenied = false): PreflightResult {
-  const text = errorText(error);
+  const text = error instanceof ResourceError ? error.problem : errorText(error);
   if (error instanceof PluginError && !error.isTransient) return { notReady: text, cause: "local" };
 
   const hasCode = error instanceof GuestFailure || isAgentError(error);
@@ -109,10 +110,8 @@ export class PreflightCalls {
 
   /** Never rejects, and resolves by the deadline or when `closing` fires. */
   async check(call: PreflightCall, closing?: AbortSignal): Promise<PreflightFinding> {
-    const { id } = call.resource;
-    const withoutId = (text: string): string => oneLine(text.startsWith(`${id}: `) ? text.slice(id.length + 2) : text);
     const find = async (signal: AbortSignal): Promise<PreflightFinding> => {
-      const result = withText(await this.#resultOf(call, signal), withoutId);
+      const result = withText(await this.#resultOf(call, signal), oneLine);
       return { result, paths: await pathsOf(result, call) };
     };
 
@@ -136,7 +135,7 @@ export class PreflightCalls {
     const secrets = new ResourceSecrets(this.#deps.readSecret);
     const { missing, missingFile: path, ...resolved } = await secrets.resolve(resource.id, parameters);
     if (missing !== undefined) {
-      const notReady = missing.replace(/^the/, "The");
+      const notReady = capitalized(missing);
       return path === undefined ? { notReady, cause: "local" } : { notReady, cause: "file", path };
     }
 

@@ -102,9 +102,9 @@ export interface Daemons {
   has(instance: string): boolean;
   /**
    * For the report of a failure: how the daemon has ended, or what a running one has printed last. Undefined if there
-   * is nothing to tell.
+   * is nothing to tell, or if the agent has passed this exit on in its `reason`.
    */
-  describe(instance: string): Promise<string | undefined>;
+  describe(instance: string, reason?: string): Promise<string | undefined>;
   readonly output: DaemonOutput;
   stopAll(signal: AbortSignal): Promise<void>;
   /** Deletes the old output of instances that are not configured and have no daemon. */
@@ -203,13 +203,14 @@ function lastOutputOf(record: DaemonRecord, instance: string, deps: DaemonDeps):
   return lastOutput(logFileOf(record, instance, deps), record.outputStart ?? 0, QUOTE_TIMEOUT_MS);
 }
 
+/** `exit` tells how the daemon has ended, and `ended` adds its last output. */
 async function formatExit(
   record: DaemonRecord,
   instance: string,
   deps: DaemonDeps,
   exits: Exits,
   redact: Redact,
-): Promise<string> {
+): Promise<{ readonly exit: string; readonly ended: string }> {
   const reading = lastWords.get(record) ?? lastOutputOf(record, instance, deps);
   lastWords.set(record, reading);
   const child = exits.get(instance);
@@ -217,13 +218,17 @@ async function formatExit(
 
   const code = status === undefined ? "an unknown exit status" : `exit code ${status.code}`;
   const how = status?.signal === undefined ? `with ${code}` : `by ${status.signal}`;
-  return plainText(`${record.program} (pid ${record.identity.pid}) ended ${how}${quotedOutput(redact(await reading))}`);
+  const exit = plainText(`${record.program} (pid ${record.identity.pid}) ended ${how}`);
+  return { exit, ended: exit + plainText(quotedOutput(redact(await reading))) };
 }
 
-async function describe(instance: string, deps: DaemonDeps, exits: Exits, redact: Redact): Promise<string | undefined> {
+async function describe(instance: string, deps: DaemonDeps, exits: Exits, redact: Redact, reason: string) {
   const record = readRecord(deps.states.of(instance));
   if (record === undefined || !("identity" in record) || record.identity.bootId !== bootId()) return undefined;
-  if (!lives(record.identity)) return await formatExit(record, instance, deps, exits, redact);
+  if (!lives(record.identity)) {
+    const { exit, ended } = await formatExit(record, instance, deps, exits, redact);
+    return reason.includes(redact(exit)) ? undefined : ended;
+  }
 
   const quote = quotedOutput(redact(await lastOutputOf(record, instance, deps)));
   return quote === "" ? undefined : plainText(`${record.program} (pid ${record.identity.pid}) is running${quote}`);
@@ -247,7 +252,7 @@ async function adopt(instance: string, deps: DaemonDeps, exits: Exits, redact: R
   }
   if (lives(record.identity)) return { identity: record.identity, leftBehind: [] };
   const left = await findLeftBehind(record.identity, signsOf(record));
-  const ended = await formatExit(record, instance, deps, exits, redact);
+  const { ended } = await formatExit(record, instance, deps, exits, redact);
   const output = redact((await lastWords.get(record)) ?? "");
   return { leftBehind: left.map(({ pid }) => pid), ended, ...(output === "" ? {} : { output }) };
 }
@@ -465,9 +470,9 @@ export function openDaemons(deps: DaemonDeps): Daemons {
       };
     },
     has,
-    async describe(instance) {
+    async describe(instance, reason = "") {
       const redact = redactors.get(instance);
-      return redact && (await describe(instance, deps, exits, redact));
+      return redact && (await describe(instance, deps, exits, redact, reason));
     },
     output: {
       read: (instance, request) => readOutput(instance, request, deps),

@@ -3,9 +3,9 @@
 
 import { isAbsolute, sep } from "node:path";
 import { codeLoadingVariables } from "../../../sdk/grants/environment.ts";
-import { AgentError } from "../../../sdk/mod.ts";
 import { systemCode } from "../../os/errors.ts";
 import { fileCall } from "../../os/files/resource-files.ts";
+import { ResourceError } from "../plugin-error.ts";
 
 /** A program that the CIB names. */
 export interface WantedProgram {
@@ -31,12 +31,12 @@ export async function allowedProgram(
   { directories, text }: AllowedDirectories,
 ): Promise<string> {
   const { subject, path, settings } = wanted;
-  const refuse = (what: string): AgentError => new AgentError("privileges", `${subject}: the program ${path} ${what}`);
+  const refuse = (what: string) => new ResourceError("privileges", subject, `the program ${path} ${what}`);
 
   if (!isAbsolute(path)) throw refuse(`is not an absolute path. ${text}`);
   const real = await realPath(path);
   if (real === undefined)
-    throw new AgentError("not-installed", `${subject}: there is no program ${path} on this node.`);
+    throw new ResourceError("not-installed", subject, `there is no program ${path} on this node.`);
   const allowed = await Promise.all(directories.map(realPath));
   if (!allowed.some((directory) => directory !== undefined && real.startsWith(directory + sep)))
     throw refuse(`is not in an allowed directory. ${text}`);
@@ -50,8 +50,8 @@ export async function allowedProgram(
   const [steering] = codeLoadingVariables(settings);
   if (steering !== undefined) {
     const name = steering.slice(0, steering.indexOf("="));
-    const reason = `${subject}: the instance attribute ${name} would decide which code ${path} runs, or is not the name of a variable.`;
-    throw new AgentError("arguments", reason);
+    const reason = `the instance attribute ${name} would decide which code ${path} runs, or is not the name of a variable.`;
+    throw new ResourceError("arguments", subject, reason);
   }
 
   return real;

@@ -9,6 +9,7 @@ import { didYouMean } from "../../model/nearest.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { fileCall, firstFile, visibleFacts } from "../../os/files/resource-files.ts";
 import { type RunContext, runCommand } from "../../os/programs/run.ts";
+import { ResourceError } from "../plugin-error.ts";
 import { allowedProgram } from "./allowed-programs.ts";
 import { REMOTE_METADATA } from "./remote-agent.ts";
 
@@ -56,9 +57,9 @@ export class OcfAgents {
       const name = `ocf:${provider}:${type}`;
       const types = (await Promise.all(directories.map(entries))).flat().sort();
       const hint = didYouMean(type, types) || " Install the package that has it.";
-      const begin = subject === name ? `The agent ${name}` : `${subject}: the agent ${name}`;
-      const reason = `${begin} is not installed on this node.${hint} ${text}`;
-      throw new AgentError("not-installed", reason);
+      const missing = `agent ${name} is not installed on this node.${hint} ${text}`;
+      if (subject === name) throw new AgentError("not-installed", `The ${missing}`);
+      throw new ResourceError("not-installed", subject, `the ${missing}`);
     }
     await allowedProgram({ subject, path, settings: {} }, { directories: this.#directories, text });
     // Links are not resolved: an agent can have several names.

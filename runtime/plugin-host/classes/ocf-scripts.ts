@@ -1,12 +1,13 @@
 // The agent class `ocf`: the action is the script's only argument, and everything else is in its environment.
 // Source: OCF Resource Agent API 1.1, and the environment of agents under Pacemaker 2.1.5.
 
-import { isAgentError, OCF_EXIT_CODES, type PreflightResult, type RunResult } from "../../../sdk/mod.ts";
+import { OCF_EXIT_CODES, type PreflightResult, type RunResult } from "../../../sdk/mod.ts";
 import { type AgentMetadata, reloadAction, restartParameters } from "../../formats/agent-metadata.ts";
 import { given } from "../../kernel/objects.ts";
 import type { AgentCall, ParameterNotes } from "../../services/calls.ts";
 import { CRM_FEATURE_SET } from "../../services/executor/history.ts";
 import { actionOf } from "../../services/executor/ocf.ts";
+import { ResourceError } from "../plugin-error.ts";
 import { apiVariables, type OcfAgents, REASON_PREFIX } from "./installed-ocf-agents.ts";
 import { checkPodmanImage } from "./podman-image.ts";
 import type { AgentClass, ScriptCommand } from "./script-agents.ts";
@@ -39,7 +40,7 @@ export function ocfScripts(agents: OcfAgents, sharedEnvironment: Readonly<Record
     async preflight(call, { run, redact }) {
       const { id, provider = "", type } = call.resource;
       const found = await agents.find(id, { provider, type }).catch((error: unknown) => {
-        if (isAgentError(error)) return error.message;
+        if (error instanceof ResourceError) return error.problem;
         throw error;
       });
       if (typeof found === "string") return { notReady: found, cause: "local" };

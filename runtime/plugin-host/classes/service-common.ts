@@ -1,8 +1,9 @@
 // Verbs and name checks that the classes `lsb` and `systemd` share.
 
-import { AgentError, type RunResult } from "../../../sdk/mod.ts";
+import type { RunResult } from "../../../sdk/mod.ts";
 import { serviceNameProblem } from "../../model/agent-names.ts";
 import type { AgentCall, AgentVerb } from "../../services/calls.ts";
+import { ResourceError } from "../plugin-error.ts";
 
 /** Translates the verb. Throws AgentError if it is unsupported, or the service name is invalid. */
 export function verbFor(
@@ -10,9 +11,9 @@ export function verbFor(
   verbs: Partial<Record<AgentVerb, string>>,
 ): string {
   const action = verbs[verb];
-  if (action === undefined) throw new AgentError("unimplemented", `${resource.id}: a system service cannot "${verb}".`);
+  if (action === undefined) throw new ResourceError("unimplemented", resource.id, `a system service cannot "${verb}".`);
   const problem = serviceNameProblem({ class: resource.class, type: resource.type });
-  if (problem !== undefined) throw new AgentError("not-configured", `${resource.id}: ${problem}`);
+  if (problem !== undefined) throw new ResourceError("not-configured", resource.id, problem);
   return action;
 }
 

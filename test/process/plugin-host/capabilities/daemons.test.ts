@@ -78,6 +78,19 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
     assert.equal(node.states.of("d").get("host:daemon"), undefined);
   });
 
+  test("an exit is described unless the agent's reason has this very exit", async () => {
+    const node = open();
+    const daemon = node.of("crash", never);
+    const leader = await daemon.start("sh", ["-c", "echo last words; exit 3"]);
+    await eventually(async () => (await daemon.adopt()).ended?.includes("exit code 3") === true, "it has ended");
+    const { ended = "" } = await daemon.adopt();
+
+    assert.equal(await node.describe("crash", `It did not start: ${ended}.`), undefined);
+    assert.equal(await node.describe("crash", ended.replace("last words", "a better quote")), undefined);
+    assert.equal(await node.describe("crash", "It does not answer."), ended);
+    assert.equal(await node.describe("crash", ended.replace(`${leader.pid}`, "1")), ended);
+  });
+
   test("leftover processes are detected, block a start, and are killed by a stop", async () => {
     const daemon = open().of("e", never);
     const leader = await daemon.start("sh", ["-c", "sleep 1000 & setsid sleep 1000 & echo last words; exit 3"]);
