@@ -2,6 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
+import { tryOrUndefined } from "./best-effort.ts";
 import { bootId, processFacts } from "./processes/proc.ts";
 
 /** A container can restart, even on another machine, while its machine keeps running. */
@@ -28,9 +29,5 @@ export function containerBootId(): string {
 }
 
 function readOrEmpty(path: string): string {
-  try {
-    return readFileSync(path, "utf8").trim();
-  } catch {
-    return "";
-  }
+  return tryOrUndefined(() => readFileSync(path, "utf8").trim()) ?? "";
 }

@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { RunClock } from "../kernel/run-clock.ts";
+import { tryOrUndefined } from "./best-effort.ts";
 
 /**
  * Monotonic milliseconds, with fractions. Advances while the process is stopped (SIGSTOP), but not while the machine is
@@ -48,10 +49,6 @@ export class SuspendDetector {
 
 /** Includes time suspended. Falls back to the monotonic clock without /proc. */
 function bootMs(): number {
-  try {
-    const [seconds = ""] = readFileSync("/proc/uptime", "utf8").split(" ");
-    return Number(seconds) * 1000;
-  } catch {
-    return nowMs();
-  }
+  const seconds = tryOrUndefined(() => readFileSync("/proc/uptime", "utf8"))?.split(" ")[0];
+  return seconds === undefined ? nowMs() : Number(seconds) * 1000;
 }

@@ -1,6 +1,7 @@
 // Stores why a node refused to run in a file beside its control socket, so that clients can show the reason.
 
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tryOrUndefined } from "./best-effort.ts";
 
 const MAX_CHARACTERS = 4_096;
 
@@ -23,9 +24,5 @@ export function clearExitReason(socket: string): void {
 
 /** Undefined if there is none, or it is unreadable. */
 export function readExitReason(socket: string): string | undefined {
-  try {
-    return readFileSync(fileBeside(socket), "utf8").slice(0, MAX_CHARACTERS);
-  } catch {
-    return undefined;
-  }
+  return tryOrUndefined(() => readFileSync(fileBeside(socket), "utf8").slice(0, MAX_CHARACTERS));
 }

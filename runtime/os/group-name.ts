@@ -2,16 +2,13 @@
 // command.
 
 import { execFileSync } from "node:child_process";
+import { tryOrUndefined } from "./best-effort.ts";
 
 /** A directory server that is down must not hold up a command. */
 export const LOOKUP_TIMEOUT_MS = 3_000;
 
 /** Falls back to the number. Blocks, so it is for commands, not for nodes. */
 export function groupName(id: number): string {
-  try {
-    const line = execFileSync("getent", ["group", `${id}`], { encoding: "utf8", timeout: LOOKUP_TIMEOUT_MS });
-    return line.split(":")[0] || `${id}`;
-  } catch {
-    return `${id}`;
-  }
+  const options = { encoding: "utf8", timeout: LOOKUP_TIMEOUT_MS } as const;
+  return tryOrUndefined(() => execFileSync("getent", ["group", `${id}`], options))?.split(":")[0] || `${id}`;
 }

@@ -3,6 +3,7 @@
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { given } from "../kernel/objects.ts";
+import { tryOrUndefined } from "./best-effort.ts";
 
 export interface MachineIdentity {
   readonly uuid?: string;
@@ -23,11 +24,7 @@ export function isThisMachine({ uuid }: MachineIdentity): boolean {
 }
 
 function firmwareUuid(): string | undefined {
-  try {
-    return readFileSync(UUID_FILE, "utf8").trim();
-  } catch {
-    return undefined;
-  }
+  return tryOrUndefined(() => readFileSync(UUID_FILE, "utf8").trim());
 }
 
 /**
@@ -37,7 +34,7 @@ function firmwareUuid(): string | undefined {
 export function isSameMachine(own: MachineIdentity, reported: MachineIdentity): boolean | undefined {
   const one = bytesOf(own.uuid);
   const other = bytesOf(reported.uuid);
-  if (one !== undefined && other !== undefined) return ORDERS.some((order) => sameBytes(one, order(other)));
+  if (one !== undefined && other !== undefined) return ORDERS.some((order) => one.join("") === order(other).join(""));
   const [name, reportedName] = [own.hostName, reported.hostName].map((text) => text?.toLowerCase().split(".")[0]);
   return name !== undefined && name !== "" && name === reportedName ? true : undefined;
 }
@@ -55,14 +52,10 @@ const asItIs: Order = (bytes) => bytes;
 const backwards: Order = (bytes) => [...bytes].reverse();
 /** SMBIOS stores the first three fields little-endian. */
 const mixed: Order = (bytes) => [
-  ...[...bytes.slice(0, 4)].reverse(),
-  ...[...bytes.slice(4, 6)].reverse(),
-  ...[...bytes.slice(6, 8)].reverse(),
+  ...bytes.slice(0, 4).reverse(),
+  ...bytes.slice(4, 6).reverse(),
+  ...bytes.slice(6, 8).reverse(),
   ...bytes.slice(8),
 ];
 /** Vendors disagree on the byte order. */
 const ORDERS: readonly Order[] = [asItIs, backwards, mixed, (bytes) => mixed(backwards(bytes))];
-
-function sameBytes(one: readonly string[], other: readonly string[]): boolean {
-  return one.join("") === other.join("");
-}

@@ -5,6 +5,7 @@
 import { constants as fsConstants } from "node:fs";
 import { createRequire } from "node:module";
 import { constants, endianness } from "node:os";
+import { tryOrUndefined } from "./best-effort.ts";
 import { errorText } from "./errors.ts";
 
 /** A thread's scheduling policy: SCHED_OTHER or SCHED_RR. */
@@ -143,19 +144,11 @@ function load(): CLibrary | { readonly problem: string } {
       interfaceIndex: c.func("unsigned int if_nametoindex(const char *name)"),
       close: c.func("int close(int descriptor)"),
       end: c.func("void _exit(int code)"),
-      trim: optional(() => c.func("int malloc_trim(size_t keptBytes)")),
+      trim: tryOrUndefined(() => c.func("int malloc_trim(size_t keptBytes)")),
       errno: () => koffi.errno(),
     };
   } catch (error) {
     return { problem: `the package koffi cannot be loaded (${errorText(error)})` };
-  }
-}
-
-function optional<Found>(find: () => Found): Found | undefined {
-  try {
-    return find();
-  } catch {
-    return undefined;
   }
 }
 

@@ -7,6 +7,7 @@
 
 import { writeFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
+import { succeeds, tryOrUndefined } from "./best-effort.ts";
 import { nativeProblem, RESOURCE, resourceLimit, type Scheduling, setResourceLimit, setScheduling } from "./native.ts";
 import { procText, threadsOf } from "./processes/proc.ts";
 
@@ -120,15 +121,7 @@ function takeNice(): number {
   // Without SCHED_RESET_ON_FORK, services would inherit the value.
   if (setScheduling(0, ORDINARY) !== 0) return 0;
 
-  for (const nice of NICE_VALUES) {
-    try {
-      setPriority(nice);
-      return nice;
-    } catch {
-      // Try the next value.
-    }
-  }
-  return 0;
+  return NICE_VALUES.find((nice) => succeeds(() => setPriority(nice))) ?? 0;
 }
 
 /** Raises new threads, which start at ordinary priority. Call on every tick. */
@@ -151,7 +144,8 @@ function scheduleThreads({ granted, nice }: PriorityState): void {
   for (const thread of threads) {
     if (scheduledThreads.includes(thread)) continue;
     setScheduling(thread, granted.cpu === "real-time" ? REAL_TIME : ORDINARY);
-    if (granted.cpu === "nice") trySetPriority(thread, nice);
+    // The thread may be gone, or the value not permitted.
+    if (granted.cpu === "nice") tryOrUndefined(() => setPriority(thread, nice));
   }
   scheduledThreads = threads;
 }
@@ -191,20 +185,7 @@ function applySettings({ oomScore, runawayMicroseconds }: InheritedSettings): vo
 }
 
 function writeProc(path: string, text: string): boolean {
-  try {
-    writeFileSync(`/proc/${path}`, text);
-    return true;
-  } catch {
-    return false;
-  }
+  return succeeds(() => writeFileSync(`/proc/${path}`, text));
 }
 
 const writeOomScore = (score: number): boolean => writeProc("self/oom_score_adj", `${score}`);
-
-function trySetPriority(thread: number, nice: number): void {
-  try {
-    setPriority(thread, nice);
-  } catch {
-    // The thread is gone, or the value is not permitted.
-  }
-}

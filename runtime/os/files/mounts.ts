@@ -5,6 +5,7 @@
 
 import { lstatSync, readlinkSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { tryOrUndefined } from "../best-effort.ts";
 import { nowMs } from "../clock.ts";
 import { procText } from "../processes/proc.ts";
 
@@ -57,21 +58,14 @@ function innermost(mounts: readonly Mount[], path: string): Mount[] {
 }
 
 function linkTarget(path: string): string | undefined {
-  try {
-    return lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() ? readlinkSync(path) : undefined;
-  } catch {
-    // The call itself will meet the error.
-    return undefined;
-  }
+  // The call itself will meet any error.
+  const isLink = tryOrUndefined(() => lstatSync(path, { throwIfNoEntry: false }))?.isSymbolicLink();
+  return isLink ? tryOrUndefined(() => readlinkSync(path)) : undefined;
 }
 
 /** A path that does not exist yet will be on the file system of its parent. */
 function nearestReal(path: string): string {
-  try {
-    return realpathSync(path);
-  } catch {
-    return dirname(path) === path ? path : nearestReal(dirname(path));
-  }
+  return tryOrUndefined(() => realpathSync(path)) ?? (dirname(path) === path ? path : nearestReal(dirname(path)));
 }
 
 const ownTable = (): string => procText("self/mountinfo") ?? "";

@@ -3,6 +3,7 @@
 // docs/internals/hung-file-systems.md.
 
 import { closeSync, constants, type FSWatcher, openSync, readSync, statSync, watch } from "node:fs";
+import { tryOrUndefined } from "../best-effort.ts";
 import { concurrencyLimit } from "../concurrency.ts";
 import { systemCode } from "../errors.ts";
 import { type Arguments, type Call, type CallName, callHere, type FileFacts, factsOf, type Results } from "./calls.ts";
@@ -117,12 +118,9 @@ function ifInvisible(error: unknown): undefined {
 
 /** Like `visibleFacts`, and undefined for a foreign path too. */
 export function ownFacts(path: string): FileFacts | undefined {
-  try {
-    const stats = isForeign(path) ? undefined : statSync(path, { bigint: true, throwIfNoEntry: false });
-    return stats && factsOf(stats);
-  } catch {
-    return undefined;
-  }
+  if (isForeign(path)) return undefined;
+  const stats = tryOrUndefined(() => statSync(path, { bigint: true, throwIfNoEntry: false }));
+  return stats && factsOf(stats);
 }
 
 /** The start of a file; undefined if it is foreign or unreadable. */
@@ -147,9 +145,6 @@ export function readOwnFile(path: string, maxBytes: number): Buffer | undefined 
 
 /** Undefined if the file is foreign or cannot be watched. */
 export function watchOwnFile(path: string, onChange: () => void): FSWatcher | undefined {
-  try {
-    return isForeign(path) ? undefined : watch(path, { persistent: false }, onChange).on("error", onChange);
-  } catch {
-    return undefined;
-  }
+  if (isForeign(path)) return undefined;
+  return tryOrUndefined(() => watch(path, { persistent: false }, onChange).on("error", onChange));
 }

@@ -2,9 +2,10 @@
 
 import { setImmediate as nextTurn, setTimeout as wait } from "node:timers/promises";
 import type { ProcessIdentity, ProcessQuery } from "../../../sdk/mod.ts";
+import { systemCode } from "../errors.ts";
 import { markOf, nodeOf, nodesWith } from "./marks.ts";
 import { readMemoryFile } from "./memory-files.ts";
-import { allPids, bootId, isAlive, type ProcessFacts, processFacts, procText, threadsOf } from "./proc.ts";
+import { allPids, bootId, childrenOf, isAlive, type ProcessFacts, processFacts, procText, threadsOf } from "./proc.ts";
 
 export { bootId, isAlive as lives, processFacts } from "./proc.ts";
 
@@ -24,7 +25,7 @@ export function signalProcess(identity: ProcessIdentity, signal: NodeJS.Signals)
     process.kill(identity.pid, signal);
     return true;
   } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === "ESRCH") return false;
+    if (systemCode(error) === "ESRCH") return false;
     throw error;
   }
 }
@@ -73,8 +74,7 @@ function kernelThreads(): ReadonlySet<number> {
   const parent = processFacts(KERNEL_PARENT);
   // If pid 2 has its own memory, it is an ordinary process in a container, where kernel threads are invisible.
   if (parent === undefined || parent.hasMemory || parent.ended) return new Set();
-  const children = procText(`${KERNEL_PARENT}/task/${KERNEL_PARENT}/children`) ?? "";
-  return new Set([KERNEL_PARENT, ...children.split(" ").map(Number)]);
+  return new Set([KERNEL_PARENT, ...(childrenOf(KERNEL_PARENT) ?? [])]);
 }
 
 /** The variable's value by pid. */

@@ -4,7 +4,7 @@
 import { setTimeout as wait } from "node:timers/promises";
 import { restoreMarks } from "./lost-marks.ts";
 import { markOf, nodeOf, nodesOf } from "./marks.ts";
-import { allPids, processFacts } from "./proc.ts";
+import { allPids, processFacts, trySignal } from "./proc.ts";
 
 /** A process may fork while it is being killed, so the scan repeats, at most this often. */
 const MAX_SCANS = 100;
@@ -29,13 +29,7 @@ export async function killNodeProcesses(stateDirectory: string): Promise<void> {
     restoreMarks();
     const left = processesOf(nodes);
     if (left.length === 0) return;
-    for (const pid of left) {
-      try {
-        process.kill(pid, "SIGKILL");
-      } catch {
-        // It has just exited, or this user may not kill it.
-      }
-    }
+    for (const pid of left) trySignal(pid, "SIGKILL");
     await wait(SCAN_INTERVAL_MS);
   }
 }

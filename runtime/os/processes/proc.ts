@@ -6,6 +6,7 @@
 
 import { closeSync, openSync, readdirSync, readlinkSync, readSync } from "node:fs";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
+import { succeeds, tryOrUndefined } from "../best-effort.ts";
 
 /** From /proc/PID/stat. */
 export interface ProcessFacts {
@@ -82,11 +83,7 @@ export function allPids(): number[] {
 
 /** Thread ids; none if the process is gone. */
 export function threadsOf(pid: number | "self"): number[] {
-  try {
-    return readdirSync(`/proc/${pid}/task`).map(Number);
-  } catch {
-    return [];
-  }
+  return tryOrUndefined(() => readdirSync(`/proc/${pid}/task`).map(Number)) ?? [];
 }
 
 /**
@@ -99,18 +96,15 @@ export function childrenOf(pid: number, thread = pid): number[] | undefined {
 
 /** Open file descriptors; none if the process is gone or may not be inspected. */
 export function descriptorsOf(pid: number): number[] {
-  try {
-    return readdirSync(`/proc/${pid}/fd`).map(Number);
-  } catch {
-    return [];
-  }
+  return tryOrUndefined(() => readdirSync(`/proc/${pid}/fd`).map(Number)) ?? [];
 }
 
 /** The target of a link; undefined if it is unreadable. */
 export function procLink(path: string): string | undefined {
-  try {
-    return readlinkSync(`/proc/${path}`);
-  } catch {
-    return undefined;
-  }
+  return tryOrUndefined(() => readlinkSync(`/proc/${path}`));
+}
+
+/** False if the process, or for a negative pid its group, is gone or belongs to another user. */
+export function trySignal(pid: number, signal: string): boolean {
+  return succeeds(() => process.kill(pid, signal));
 }

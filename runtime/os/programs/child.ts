@@ -6,7 +6,7 @@ import { once } from "node:events";
 import type { Readable, Writable } from "node:stream";
 import type { ExitStatus } from "../../../sdk/mod.ts";
 import { type Mark, startMarked } from "../processes/marks.ts";
-import { processFacts } from "../processes/proc.ts";
+import { processFacts, trySignal } from "../processes/proc.ts";
 import { startUnprotected } from "../scheduling-priority.ts";
 import { discardOutput } from "./leftover-output.ts";
 import type { ProgramStart } from "./user.ts";
@@ -56,11 +56,7 @@ export interface Child {
 
 /** Signals a process group, which may be empty. */
 export function killGroup(leader: number, signal: string): void {
-  try {
-    process.kill(-leader, signal);
-  } catch {
-    // The whole group has exited.
-  }
+  trySignal(-leader, signal);
 }
 
 function spawnProcess(request: ChildRequest): ChildProcess {

@@ -4,19 +4,16 @@
 // The links are no documented interface. Without them, units are polled.
 
 import { readdirSync, watch } from "node:fs";
+import { tryOrUndefined } from "../best-effort.ts";
 import { type Cancel, source } from "./source.ts";
 
 const DIRECTORY = "/run/systemd/units";
 const PREFIX = "invocation:";
 
 function open(wake: () => void): Cancel | undefined {
-  try {
-    const watcher = watch(DIRECTORY, { persistent: false }, wake).on("error", () => undefined);
-    return () => watcher.close();
-  } catch {
-    // No systemd, or no inotify instance is left.
-    return undefined;
-  }
+  // Fails without systemd, or if no inotify instance is left.
+  const watcher = tryOrUndefined(() => watch(DIRECTORY, { persistent: false }, wake).on("error", () => undefined));
+  return watcher && (() => watcher.close());
 }
 
 function read(): ReadonlySet<string> {

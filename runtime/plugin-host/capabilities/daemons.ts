@@ -20,6 +20,7 @@ import {
   type ExitStatus,
   type ProcessIdentity,
 } from "../../../sdk/mod.ts";
+import { STOP_SIGNALS } from "../../../sdk/parameters.ts";
 import { quotedOutput } from "../../../sdk/quoted-output.ts";
 import { backoff } from "../../kernel/backoff.ts";
 import { given } from "../../kernel/objects.ts";
@@ -27,13 +28,8 @@ import { plainText } from "../../model/one-line.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { bootId, lives, signalProcess } from "../../os/processes/find.ts";
 import { freeMark, markProcess, newMark } from "../../os/processes/marks.ts";
-import {
-  findLeftBehind,
-  findService,
-  registerService,
-  type ServiceTags,
-  TOKEN_NAME,
-} from "../../os/processes/service-search.ts";
+import { trySignal } from "../../os/processes/proc.ts";
+import { findLeftBehind, findService, registerService, TOKEN_NAME } from "../../os/processes/service-search.ts";
 import type { Child } from "../../os/programs/child.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { startChild } from "../../os/programs/run.ts";
@@ -151,10 +147,6 @@ function readRecord(state: InstanceState): DaemonRecord | Intention | undefined 
   return read;
 }
 
-function signsOf({ token, mark }: DaemonRecord | Intention): ServiceTags {
-  return { token, mark };
-}
-
 /** The daemon that was started and not stopped. If only the intent was recorded, all processes are searched. */
 async function knownDaemon(state: InstanceState): Promise<DaemonRecord | undefined> {
   while (launches.has(state)) await launches.get(state);
@@ -162,7 +154,7 @@ async function knownDaemon(state: InstanceState): Promise<DaemonRecord | undefin
   if (written === undefined) return undefined;
   if ("identity" in written) return written.mark === undefined ? await withMark(state, written) : written;
   const { bootId: boot, ...members } = written;
-  const identity = boot === bootId() ? await findService(signsOf(written)) : undefined;
+  const identity = boot === bootId() ? await findService(written) : undefined;
   // Another call has changed the record during the search.
   if (readRecord(state) !== written) return await knownDaemon(state);
   // It never started, or has exited without descendants.
@@ -180,7 +172,7 @@ async function knownDaemon(state: InstanceState): Promise<DaemonRecord | undefin
 async function withMark(state: InstanceState, known: DaemonRecord): Promise<DaemonRecord> {
   const mark = lives(known.identity) ? newMark() : undefined;
   if (mark === undefined) return known;
-  for (const { pid } of await findLeftBehind(known.identity, signsOf(known))) markProcess(pid, mark);
+  for (const { pid } of await findLeftBehind(known.identity, known)) markProcess(pid, mark);
   const marked = { ...known, mark };
   state.set(RECORD_KEY, JSON.stringify(marked));
   return marked;
@@ -251,7 +243,7 @@ async function adopt(instance: string, deps: DaemonDeps, exits: Exits, redact: R
     return { leftBehind: [], ended: `${record.program} ended with the restart of the machine` };
   }
   if (lives(record.identity)) return { identity: record.identity, leftBehind: [] };
-  const left = await findLeftBehind(record.identity, signsOf(record));
+  const left = await findLeftBehind(record.identity, record);
   const { ended } = await formatExit(record, instance, deps, exits, redact);
   const output = redact((await lastWords.get(record)) ?? "");
   return { leftBehind: left.map(({ pid }) => pid), ended, ...(output === "" ? {} : { output }) };
@@ -323,12 +315,8 @@ async function launch(
 function signalDaemon(record: DaemonRecord, left: readonly ProcessIdentity[], signal: NodeJS.Signals): void {
   for (const identity of left) signalProcess(identity, signal);
   if (!lives(record.identity)) return;
-  try {
-    process.kill(-record.identity.pid, signal);
-  } catch {
-    // The program has left its process group.
-    signalProcess(record.identity, signal);
-  }
+  // The program may have left its process group.
+  if (!trySignal(-record.identity.pid, signal)) signalProcess(record.identity, signal);
 }
 
 async function stopDaemon(
@@ -341,7 +329,7 @@ async function stopDaemon(
   const remaining = async (): Promise<{ leaderLives: boolean; left: ProcessIdentity[] }> =>
     lives(record.identity)
       ? { leaderLives: true, left: [] }
-      : { leaderLives: false, left: await findLeftBehind(record.identity, signsOf(record)) };
+      : { leaderLives: false, left: await findLeftBehind(record.identity, record) };
 
   const signal = readSignal(options.signal ?? "SIGTERM");
   const isGraceOver = await beginGracePeriod(
@@ -371,12 +359,10 @@ async function stopDaemon(
   }
 }
 
-const SIGNALS = ["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGWINCH", "SIGKILL"] as const;
-
 function readSignal(name: string): NodeJS.Signals {
-  const found = SIGNALS.find((signal) => signal === name || signal === `SIG${name}`);
+  const found = STOP_SIGNALS.find((signal) => signal === name || signal === `SIG${name}`);
   if (found === undefined)
-    throw new AgentError("not-configured", `${name} is not a stop signal; use one of ${SIGNALS.join(", ")}.`);
+    throw new AgentError("not-configured", `${name} is not a stop signal; use one of ${STOP_SIGNALS.join(", ")}.`);
   return found;
 }
 

@@ -7,6 +7,7 @@ import * as Type from "typebox";
 import { Check } from "typebox/schema";
 import { baseId } from "../../model/cib/resources.ts";
 import { tryParseJson } from "../../model/values/text.ts";
+import { tryOrUndefined } from "../../os/best-effort.ts";
 import { epochMs } from "../../os/clock.ts";
 import { unlessAborted } from "../../os/deadline.ts";
 import { fileCall, ownFacts, visibleFacts } from "../../os/files/resource-files.ts";
@@ -109,11 +110,7 @@ export async function prepareOutput(
 
 function instanceOf(name: string): string | undefined {
   const suffix = [SUFFIX, POINTER_SUFFIX].find((one) => name.endsWith(one));
-  try {
-    return suffix && decodeURIComponent(name.slice(0, -suffix.length));
-  } catch {
-    return undefined;
-  }
+  return tryOrUndefined(() => suffix && decodeURIComponent(name.slice(0, -suffix.length)));
 }
 
 /**

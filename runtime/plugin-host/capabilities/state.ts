@@ -19,6 +19,7 @@ import { open as openFile } from "node:fs/promises";
 import { join } from "node:path";
 import { AgentError } from "../../../sdk/errors.ts";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
+import { tryOrUndefined } from "../../os/best-effort.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { systemCode } from "../../os/errors.ts";
 import { instanceFileName } from "./instance-file.ts";
@@ -91,12 +92,8 @@ const MAX_PENDING_CLOSES = 256;
  * disk.
  */
 function removeFile(file: string): void {
-  let descriptor: number | undefined;
-  try {
-    if (pendingCloses < MAX_PENDING_CLOSES) descriptor = openSync(file, "r");
-  } catch {
-    // Out of descriptors: the removal may block this thread.
-  }
+  // Without a free descriptor, the removal may block this thread.
+  const descriptor = pendingCloses < MAX_PENDING_CLOSES ? tryOrUndefined(() => openSync(file, "r")) : undefined;
   try {
     rmSync(file, { force: true });
   } finally {

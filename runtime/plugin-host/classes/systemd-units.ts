@@ -6,6 +6,7 @@ import { dirname, join } from "node:path";
 import { AgentError, type RunResult } from "../../../sdk/mod.ts";
 import { checkUnit, type SystemdAccess, SystemdUnit, unitProperty } from "../../../sdk/systemd-unit.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
+import { tryOrUndefined } from "../../os/best-effort.ts";
 import type { AgentClass, ScriptResult } from "./script-agents.ts";
 import { verbFor } from "./service-common.ts";
 
@@ -25,11 +26,7 @@ const SUCCESS: ScriptResult = { code: OCF.ok, reason: "" };
 
 const FILES: Omit<SystemdAccess, "systemctl" | "warn"> = {
   async readText(path) {
-    try {
-      return readFileSync(path, "utf8");
-    } catch {
-      return undefined;
-    }
+    return tryOrUndefined(() => readFileSync(path, "utf8"));
   },
   async writeDropIn(directory, path, text) {
     try {

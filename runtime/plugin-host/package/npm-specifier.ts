@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import satisfies from "semver/functions/satisfies.js";
 import validRange from "semver/ranges/valid.js";
 import { isRecord } from "../../kernel/objects.ts";
+import { tryOrUndefined } from "../../os/best-effort.ts";
 
 export interface NpmSpecifier {
   readonly name: string;
@@ -20,12 +21,8 @@ export function parseNpmSpecifier(specifier: string): NpmSpecifier | undefined {
 
 /** The version of the package in a directory; undefined where there is none. */
 export function versionIn(directory: string): string | undefined {
-  try {
-    const settings: unknown = JSON.parse(readFileSync(join(directory, "package.json"), "utf8"));
-    return isRecord(settings) ? String(settings["version"]) : undefined;
-  } catch {
-    return undefined;
-  }
+  const settings: unknown = tryOrUndefined(() => JSON.parse(readFileSync(join(directory, "package.json"), "utf8")));
+  return isRecord(settings) ? String(settings["version"]) : undefined;
 }
 
 /** The version that an import from `directory` finds, within `folder`. */

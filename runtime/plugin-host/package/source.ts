@@ -8,6 +8,7 @@ import { basename, dirname, extname, isAbsolute, join, relative, resolve, sep } 
 import { promisify } from "node:util";
 import { readJson } from "../../formats/json.ts";
 import { isRecord } from "../../kernel/objects.ts";
+import { tryOrUndefined } from "../../os/best-effort.ts";
 import { errorText } from "../../os/errors.ts";
 import { PluginError } from "../plugin-error.ts";
 import { CODE_FILE, hasOnlyBundle, PACKED_FILES } from "./packed.ts";
@@ -93,11 +94,7 @@ function asksFullTrust({ systole }: Record<string, unknown>): boolean {
 
 /** A file needs no package.json, so one beside it that cannot be read is no error. */
 function fileRequestsFullTrust(directory: string): boolean {
-  try {
-    return asksFullTrust(packageSettings(directory, directory));
-  } catch {
-    return false;
-  }
+  return tryOrUndefined(() => asksFullTrust(packageSettings(directory, directory))) ?? false;
 }
 
 async function inScratch(make: (scratch: string) => Promise<PackageSource>): Promise<PackageSource> {

@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { type TarHeader, unpackTar } from "modern-tar";
 import { readFileBounded } from "../../os/bounded-read.ts";
-import { errorText } from "../../os/errors.ts";
+import { errorText, systemCode } from "../../os/errors.ts";
 import { PluginError } from "../plugin-error.ts";
 
 export const TARBALL_LIMITS = {
@@ -49,7 +49,7 @@ function unzipped(file: string): Buffer {
       maxOutputLength: TARBALL_LIMITS.unpackedBytes,
     });
   } catch (error) {
-    const tooLarge = error instanceof Error && "code" in error && error.code === "ERR_BUFFER_TOO_LARGE";
+    const tooLarge = systemCode(error) === "ERR_BUFFER_TOO_LARGE";
     throw refusal(
       file,
       tooLarge

@@ -3,7 +3,7 @@
 import { readFileSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { isRecord } from "../../kernel/objects.ts";
-import { tryParseJson } from "../../model/values/text.ts";
+import { tryOrUndefined } from "../../os/best-effort.ts";
 import type { PackageSource } from "./source.ts";
 
 /** For commands only. A node keeps to the directory that it was given, whose owners it checks. */
@@ -34,11 +34,7 @@ function isWorkspaceOf(root: string, member: string, name: string): boolean {
 }
 
 function settingsIn(directory: string): Readonly<Record<string, unknown>> {
-  try {
-    const file = join(directory, "package.json");
-    const settings = statSync(file).isFile() ? tryParseJson(readFileSync(file, "utf8")) : undefined;
-    return isRecord(settings) ? settings : {};
-  } catch {
-    return {};
-  }
+  const file = join(directory, "package.json");
+  const settings: unknown = tryOrUndefined(() => statSync(file).isFile() && JSON.parse(readFileSync(file, "utf8")));
+  return isRecord(settings) ? settings : {};
 }

@@ -9,6 +9,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
+import { succeeds, tryOrUndefined } from "../../os/best-effort.ts";
 
 const ROOT = "/sys/fs/cgroup";
 const NODE_GROUP = "node";
@@ -32,11 +33,7 @@ export interface ControlGroup {
 
 /** Empty if the file cannot be read. */
 function readFields(file: string): string[] {
-  try {
-    return readFileSync(file, "utf8").split(/\s+/).filter(Boolean);
-  } catch {
-    return [];
-  }
+  return tryOrUndefined(() => readFileSync(file, "utf8").split(/\s+/).filter(Boolean)) ?? [];
 }
 
 function bounds(directory: string, list: "cgroup.controllers" | "cgroup.subtree_control"): boolean {
@@ -50,12 +47,7 @@ function write(directory: string, file: string, text: string): void {
 }
 
 function tryWrite(directory: string, file: string, text: string): boolean {
-  try {
-    write(directory, file, text);
-    return true;
-  } catch {
-    return false;
-  }
+  return succeeds(() => write(directory, file, text));
 }
 
 /** The group in which this process was started. */
@@ -80,11 +72,7 @@ export async function prepareControlGroups(isDelegated: () => Promise<boolean>, 
   for (const parent of [ROOT, own]) removeLeftovers(parent);
   if (!bounds(own, "cgroup.controllers") || !(await isDelegated())) return;
   const leaf = join(own, NODE_GROUP);
-  try {
-    mkdirSync(leaf, { recursive: true });
-  } catch {
-    return;
-  }
+  if (!succeeds(() => mkdirSync(leaf, { recursive: true }))) return;
   for (let attempt = 0; attempt < MOVE_ATTEMPTS; attempt += 1) {
     for (const pid of readFields(join(own, "cgroup.procs"))) tryWrite(leaf, "cgroup.procs", pid);
     if (tryWrite(own, "cgroup.subtree_control", "+memory +pids")) return;
@@ -97,11 +85,7 @@ export function confine(pids: readonly number[], limitMiB: number, parent = ownG
 
   groupCount += 1;
   const directory = join(parent, `systole-${process.pid}-${groupCount}`);
-  try {
-    mkdirSync(directory);
-  } catch {
-    return undefined;
-  }
+  if (!succeeds(() => mkdirSync(directory))) return undefined;
 
   try {
     write(directory, "memory.max", `${(limitMiB + RUNTIME_MIB) * MEBIBYTE}`);
@@ -124,10 +108,5 @@ export function confine(pids: readonly number[], limitMiB: number, parent = ownG
 }
 
 function removeNow(directory: string): boolean {
-  try {
-    rmdirSync(directory);
-    return true;
-  } catch {
-    return false;
-  }
+  return succeeds(() => rmdirSync(directory));
 }

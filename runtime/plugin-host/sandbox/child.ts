@@ -4,6 +4,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { oneLine } from "../../model/one-line.ts";
 import { errorText } from "../../os/errors.ts";
+import { trySignal } from "../../os/processes/proc.ts";
 import { startUnprotected } from "../../os/scheduling-priority.ts";
 import { debuggerAddress } from "./debugging.ts";
 import type { GuestProgram } from "./program.ts";
@@ -145,11 +146,7 @@ export class GuestChild {
   #signal(signal: NodeJS.Signals): void {
     const { pid } = this.#child;
     if (pid === undefined || this.#child.exitCode !== null || this.#child.signalCode !== null) return;
-    try {
-      process.kill(-pid, signal);
-    } catch {
-      this.#child.kill(signal);
-    }
+    if (!trySignal(-pid, signal)) this.#child.kill(signal);
   }
 
   #finish(code: number | null, signal: NodeJS.Signals | null): void {

@@ -1,20 +1,14 @@
 // Kills guests that a crashed node left behind. Usually they exit with their input or their parent, but not in an
 // endless loop without a parent-death signal.
 
-import { readdirSync, readFileSync, readlinkSync, realpathSync } from "node:fs";
+import { realpathSync } from "node:fs";
+import { allPids, procLink, procText, trySignal } from "../../os/processes/proc.ts";
 
 /** Occurs in every guest's command line: see program.ts. */
 const MARK = "--max-old-space-size=";
 
-function isGuestIn(directory: string, pid: string): boolean {
-  try {
-    return (
-      readlinkSync(`/proc/${pid}/cwd`) === directory && readFileSync(`/proc/${pid}/cmdline`, "latin1").includes(MARK)
-    );
-  } catch {
-    // It has exited, or belongs to another user.
-    return false;
-  }
+function isGuestIn(directory: string, pid: number): boolean {
+  return procLink(`${pid}/cwd`) === directory && procText(`${pid}/cmdline`)?.includes(MARK) === true;
 }
 
 /**
@@ -24,12 +18,5 @@ function isGuestIn(directory: string, pid: string): boolean {
 export function killLeftovers(directory: string): void {
   if (process.platform !== "linux") return;
   const real = realpathSync(directory);
-  for (const pid of readdirSync("/proc")) {
-    if (!/^\d+$/.test(pid) || !isGuestIn(real, pid)) continue;
-    try {
-      process.kill(Number(pid), "SIGKILL");
-    } catch {
-      // It has just exited.
-    }
-  }
+  for (const pid of allPids()) if (isGuestIn(real, pid)) trySignal(pid, "SIGKILL");
 }

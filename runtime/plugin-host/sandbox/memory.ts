@@ -2,7 +2,7 @@
 // grandchild.
 
 import { constants } from "node:os";
-import { procText } from "../../os/processes/proc.ts";
+import { childrenOf, procText, trySignal } from "../../os/processes/proc.ts";
 
 const PAGE_BYTES = 4_096;
 const MAXIMUM_GENERATIONS = 4;
@@ -10,9 +10,8 @@ const MAXIMUM_GENERATIONS = 4;
 const TRIM_AFTER_MS = 10_000;
 
 export function processTree(pid: number, generations = MAXIMUM_GENERATIONS): number[] {
-  const children = generations === 0 ? "" : (procText(`${pid}/task/${pid}/children`) ?? "");
-  const pids = children.split(" ").filter((child) => child !== "");
-  return [pid, ...pids.flatMap((child) => processTree(Number(child), generations - 1))];
+  const children = generations === 0 ? [] : (childrenOf(pid) ?? []);
+  return [pid, ...children.flatMap((child) => processTree(child, generations - 1))];
 }
 
 /** Resident bytes that are not file-backed. 0 for exited processes, and without /proc. */
@@ -32,11 +31,7 @@ export function privateBytes(pids: readonly number[]): number {
 function trimMemory(pid: number): void {
   const caught = /^SigCgt:\s+([\da-f]+)$/m.exec(procText(`${pid}/status`) ?? "")?.[1] ?? "0";
   if (((BigInt(`0x${caught}`) >> BigInt(constants.signals.SIGUSR2 - 1)) & 1n) === 0n) return;
-  try {
-    process.kill(pid, "SIGUSR2");
-  } catch {
-    // It has just exited, or belongs to another user.
-  }
+  trySignal(pid, "SIGUSR2");
 }
 
 /** Trims a sandbox once, between its calls. Returns a function that cancels that. */

@@ -1,7 +1,7 @@
 // Timeouts that exclude the time a guest waits for a CPU or the disk, so that a busy machine does not make it look
 // hung. They count only its CPU time and its idle time.
 
-import { readdirSync, readFileSync } from "node:fs";
+import { procText, threadsOf } from "../../os/processes/proc.ts";
 import { processTree } from "./memory.ts";
 
 /** Poll interval, and the most that one poll counts: a longer gap means that this process was late itself. */
@@ -30,23 +30,17 @@ export function activityOf(pid: number): GuestActivity | undefined {
   let threads = 0;
   for (const process of processTree(pid)) {
     for (const thread of threadsOf(process)) {
+      const stat = procText(`${process}/task/${thread}/stat`);
+      if (stat === undefined) continue;
+
       // After the name in parentheses, which may contain anything: state, ..., user time (12th), system time (13th).
-      const fields = thread.slice(thread.lastIndexOf(")") + 2).split(" ");
+      const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
       usedMs += (Number(fields[11]) + Number(fields[12])) * TICK_MS;
       isIdle &&= fields[0] !== "R" && fields[0] !== "D";
       threads += 1;
     }
   }
   return threads === 0 ? undefined : { usedMs, isIdle };
-}
-
-function threadsOf(pid: number): string[] {
-  try {
-    return readdirSync(`/proc/${pid}/task`).map((thread) => readFileSync(`/proc/${pid}/task/${thread}/stat`, "latin1"));
-  } catch {
-    // The process or a thread has just exited. The next poll sees the others.
-    return [];
-  }
 }
 
 /**

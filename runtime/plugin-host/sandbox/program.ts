@@ -8,6 +8,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { given } from "../../kernel/objects.ts";
+import { tryOrUndefined } from "../../os/best-effort.ts";
 import { FROM_SOURCE, releaseFile } from "../package/release-file.ts";
 import { bubblewrapFor } from "./bubblewrap.ts";
 import { type Debugging, waitForDebugger } from "./debugging.ts";
@@ -100,12 +101,8 @@ async function readGuestSource(): Promise<string> {
 export function findDeno(): string | undefined {
   const require = createRequire(import.meta.url);
   const platform = process.platform === "linux" ? `linux-${process.arch}-glibc` : `${process.platform}-${process.arch}`;
-  try {
-    const file = join(dirname(require.resolve(`@deno/${platform}/package.json`)), "deno");
-    return existsSync(file) ? file : undefined;
-  } catch {
-    return undefined;
-  }
+  const file = tryOrUndefined(() => join(dirname(require.resolve(`@deno/${platform}/package.json`)), "deno"));
+  return file !== undefined && existsSync(file) ? file : undefined;
 }
 
 function address(source: string): string {

@@ -4,7 +4,7 @@ import type { ChildProcess } from "node:child_process";
 import { Socket } from "node:net";
 import { errorText } from "../../errors.ts";
 import { startHelper } from "../../processes/helpers.ts";
-import { allPids, processFacts } from "../../processes/proc.ts";
+import { allPids, processFacts, trySignal } from "../../processes/proc.ts";
 import { grantedPriority } from "../../scheduling-priority.ts";
 import { type Child, type ChildRequest, killGroup } from "../child.ts";
 import { discardOutput } from "../leftover-output.ts";
@@ -98,12 +98,8 @@ export class SpawnerProcess implements Spawner {
     // It begins its starts in order, and even a child that has exited stays as a zombie now.
     this.#notBegunFrom = [...this.#pending.keys()][unreported.length] ?? Number.POSITIVE_INFINITY;
     for (const pid of unreported) {
-      try {
-        // It has no group of its own until shortly before its program is loaded.
-        process.kill(pid, "SIGKILL");
-      } catch {
-        // It has changed its user.
-      }
+      // It has no group of its own until shortly before its program is loaded.
+      trySignal(pid, "SIGKILL");
       killGroup(pid, "SIGKILL");
     }
     this.#process.kill("SIGKILL");
