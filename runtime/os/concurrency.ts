@@ -1,4 +1,4 @@
-// Cooperative scheduling: time slices for long computations, and a concurrency limiter.
+// Cooperative scheduling: time slices for long computations, and concurrency limiters.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Steps } from "../model/steps.ts";
@@ -38,6 +38,42 @@ export function concurrencyLimit(count: number): <Result>(start: () => Promise<R
       else next();
     }
   };
+}
+
+/** A `concurrencyLimit` for each key. A key without tasks takes no memory. */
+export class KeyedQueues<Key> {
+  readonly #count: number;
+  readonly #queues = new Map<Key, { readonly turn: ReturnType<typeof concurrencyLimit>; tasks: number }>();
+
+  constructor(count: number) {
+    this.#count = count;
+  }
+
+  /** The number of tasks that run or wait. */
+  size(key: Key): number {
+    return this.#queues.get(key)?.tasks ?? 0;
+  }
+
+  async run<Result>(key: Key, start: () => Promise<Result>): Promise<Result> {
+    const queue = this.#queues.get(key) ?? { turn: concurrencyLimit(this.#count), tasks: 0 };
+    this.#queues.set(key, queue);
+    queue.tasks += 1;
+    try {
+      return await queue.turn(start);
+    } finally {
+      queue.tasks -= 1;
+      if (queue.tasks === 0) this.#queues.delete(key);
+    }
+  }
+}
+
+/** `Promise.withResolvers`, which Node.js 20 lacks, without `reject`. */
+export function withResolvers<Value = void>() {
+  let resolve: (value: Value) => void = () => undefined;
+  const promise = new Promise<Value>((settle) => {
+    resolve = settle;
+  });
+  return { promise, resolve };
 }
 
 /**

@@ -4,7 +4,7 @@
 import { setMaxListeners } from "node:events";
 
 /** The maximum of `setTimeout`. */
-const LONGEST_TIMER_MS = 2_147_483_647;
+export const LONGEST_TIMER_MS = 2_147_483_647;
 
 /** Calls the listener at once if the signal has fired already. Returns a function that removes the listener. */
 export function whenAborted(signal: AbortSignal, listener: () => void): () => void {
@@ -53,5 +53,13 @@ export function unlessAborted<Result>(work: Promise<Result>, signal: AbortSignal
   return new Promise((resolve, reject) => {
     const detach = whenAborted(signal, () => reject(signal.reason));
     void work.then(resolve, reject).then(detach);
+  });
+}
+
+/** Settles like `work`, or resolves to undefined after the timeout and leaves the work behind. */
+export function resultWithin<Result>(timeoutMs: number, work: Promise<Result>): Promise<Result | undefined> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(resolve, timeoutMs, undefined);
+    void work.then(resolve, reject).then(() => clearTimeout(timer));
   });
 }

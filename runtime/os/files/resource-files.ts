@@ -4,7 +4,7 @@
 
 import { closeSync, constants, type FSWatcher, openSync, readSync, statSync, watch } from "node:fs";
 import { tryOrUndefined } from "../best-effort.ts";
-import { concurrencyLimit } from "../concurrency.ts";
+import { concurrencyLimit, KeyedQueues } from "../concurrency.ts";
 import { systemCode } from "../errors.ts";
 import { type Arguments, type Call, type CallName, callHere, type FileFacts, factsOf, type Results } from "./calls.ts";
 import type { MountId, Mounts } from "./mounts.ts";
@@ -34,7 +34,7 @@ interface Isolation {
 let isolation: Isolation | undefined;
 const scratch = Buffer.alloc(64 * 1024);
 const ownTurn = concurrencyLimit(OWN_CALLS);
-const lanes = new Map<MountId, { readonly turn: typeof ownTurn; calls: number }>();
+const lanes = new KeyedQueues<MountId>(CALLS_PER_MOUNT);
 
 /** For a node. In other processes, every file system counts as their own. */
 export function isolateForeignFiles(wanted: Isolation): void {
@@ -55,18 +55,10 @@ async function callOn<Name extends CallName>(
   if (mount === undefined || isolation === undefined) return await ownTurn(() => callHere(name, args));
   const { callHelper } = isolation;
 
-  const lane = lanes.get(mount) ?? { turn: concurrencyLimit(CALLS_PER_MOUNT), calls: 0 };
-  if (lane.calls >= MAX_WAITING_CALLS && name !== "close")
+  if (lanes.size(mount) >= MAX_WAITING_CALLS && name !== "close")
     throw Object.assign(new Error("its file system does not respond"), { code: "EAGAIN" });
 
-  lanes.set(mount, lane);
-  lane.calls += 1;
-  try {
-    return await lane.turn(() => callHelper(name, args));
-  } finally {
-    lane.calls -= 1;
-    if (lane.calls === 0) lanes.delete(mount);
-  }
+  return await lanes.run(mount, () => callHelper(name, args));
 }
 
 /** Rejects with the system's error. Never settles while the file system hangs. */

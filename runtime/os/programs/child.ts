@@ -5,6 +5,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import type { Readable, Writable } from "node:stream";
 import type { ExitStatus } from "../../../sdk/mod.ts";
+import { withResolvers } from "../concurrency.ts";
 import { type Mark, startMarked } from "../processes/marks.ts";
 import { processFacts, trySignal } from "../processes/proc.ts";
 import { startUnprotected } from "../scheduling-priority.ts";
@@ -111,11 +112,8 @@ export async function spawnChild(request: ChildRequest, onLeftover = discardOutp
     });
   });
 
-  let releaseOutput = (): void => undefined;
-  const awaited = new Promise((resolve) => {
-    releaseOutput = () => resolve(undefined);
-    void awaitedOutputClosed(child, request).then(resolve);
-  });
+  const { promise: awaited, resolve: releaseOutput } = withResolvers();
+  void awaitedOutputClosed(child, request).then(() => releaseOutput());
   const finished = exited.then(async (status) => {
     await Promise.all([ended, awaited]);
     for (const pipe of [stdout, stderr]) onLeftover(pipe);

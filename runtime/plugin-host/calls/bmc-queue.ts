@@ -4,7 +4,7 @@
 // A more urgent call preempts a less urgent one, which is queued again: a fence never waits for a monitor, nor an "off"
 // for an "on". Monitors also avoid the BMCs that a fence on another node has reserved.
 
-import { createController, whenAborted } from "../../os/deadline.ts";
+import { createController, LONGEST_TIMER_MS, whenAborted } from "../../os/deadline.ts";
 
 /** In the order of urgency. */
 const URGENCIES = ["monitor", "power-on", "fence"] as const;
@@ -57,7 +57,7 @@ export class BmcQueue {
         this.#reserved.delete(timer);
         this.#schedule();
       };
-      const timer = setTimeout(expire, Math.min(forMs, 2 ** 31 - 1)).unref();
+      const timer = setTimeout(expire, Math.min(forMs, LONGEST_TIMER_MS)).unref();
       this.#reserved.set(timer, bmcs);
     }
     this.#schedule();

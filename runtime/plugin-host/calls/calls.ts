@@ -4,7 +4,8 @@
 
 import { KINDS } from "../../model/plugin-kinds.ts";
 import { runClock } from "../../os/clock.ts";
-import { createController, whenAborted } from "../../os/deadline.ts";
+import { withResolvers } from "../../os/concurrency.ts";
+import { createController, LONGEST_TIMER_MS, whenAborted } from "../../os/deadline.ts";
 import { poll } from "../../os/poll.ts";
 import { resourceStarts } from "../../os/programs/spawner/start-queue.ts";
 import type { CalledKind, CallId, PluginCalls } from "../../services/calls.ts";
@@ -17,8 +18,6 @@ const HANG_REPORT_MS = 2_000;
  * gets the node fenced, and sandbox/session.ts kills a process with hung calls, which makes them return.
  */
 const MAXIMUM_HUNG_CALLS = 8;
-/** The limit of `setTimeout`. */
-const MAX_TIMER_MS = 2_147_483_647;
 const CLOSE_POLL_MS = 5;
 /** Shared, because creating an error captures a stack trace and every call ends. */
 const ENDED = new Error("The call has ended.");
@@ -76,11 +75,10 @@ class Call<Outcome> {
   readonly header: CallHeader;
   readonly plan: CallPlan<Outcome>;
   readonly startedMs = performance.now();
-  readonly outcome: Promise<Outcome>;
+  readonly outcome = withResolvers<Outcome>();
   hasOutcome = false;
   readonly #controller = createController();
   readonly #hung: HungCalls;
-  readonly #caller: { resolve(outcome: Outcome): void };
   #deadlineTimer: NodeJS.Timeout | undefined;
   #hangTimer: NodeJS.Timeout | undefined;
 
@@ -88,11 +86,6 @@ class Call<Outcome> {
     this.header = header;
     this.plan = plan;
     this.#hung = hung;
-    const caller: { resolve(outcome: Outcome): void } = { resolve: () => undefined };
-    this.outcome = new Promise((resolve) => {
-      caller.resolve = resolve;
-    });
-    this.#caller = caller;
   }
 
   /** `web start (ocf:systole:process)` */
@@ -129,7 +122,7 @@ class Call<Outcome> {
       this.#abandon(this.plan.timedOut(reason), reason);
       return;
     }
-    const pauseMs = Math.min(Math.ceil(leftMs), MAX_TIMER_MS);
+    const pauseMs = Math.min(Math.ceil(leftMs), LONGEST_TIMER_MS);
     this.#deadlineTimer = setTimeout(() => this.#watchDeadline(deadlineMs), pauseMs);
   }
 
@@ -155,8 +148,8 @@ class Call<Outcome> {
     this.#controller.abort(why);
     // No process may start after the outcome of its call: a stop that follows would miss it.
     const starts = resourceStarts.abandonedStarts(this.plan.subject);
-    if (starts === undefined) this.#caller.resolve(outcome);
-    else void starts.then(() => this.#caller.resolve(outcome));
+    if (starts === undefined) this.outcome.resolve(outcome);
+    else void starts.then(() => this.outcome.resolve(outcome));
   }
 }
 
@@ -209,7 +202,7 @@ export function createCalls(onHang: HangListener): Calls {
       const call = new Call({ number: lastNumber, kind, id, verb, timeoutMs }, plan, hung);
       calls.add(call);
       void call.run().then(() => calls.delete(call));
-      return call.outcome;
+      return call.outcome.promise;
     },
     abort: (kind, id, why) => {
       for (const call of calls) if (call.header.kind === kind && call.header.id === id) call.abort(why);

@@ -1,15 +1,13 @@
 // Adds to the failure of an agent's call what the host knows about its service, so that no agent needs code for that.
 
 import { oneLine } from "../../model/one-line.ts";
-import { unlessAborted, whenAborted, withDeadline } from "../../os/deadline.ts";
+import { LONGEST_TIMER_MS, unlessAborted, whenAborted, withDeadline } from "../../os/deadline.ts";
 import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
 
 /** Recovery does not wait longer for a cause, as from a log file that hangs. */
 const MAX_WAIT_MS = 100;
 /** The executor ends an operation at its deadline without the call's outcome, so it is told this long before. */
 const DIAGNOSIS_LEAD_MS = 500;
-/** The limit of `setTimeout`. */
-const MAX_TIMER_MS = 2_147_483_647;
 /** Room for a long path, besides the quoted output. */
 const MAX_CAUSE_CHARACTERS = 700;
 
@@ -69,7 +67,7 @@ export class TimeoutDiagnosis {
       this.#cause = await causeWithin(leadMs, describe);
       if (this.#cause !== undefined && !signal.aborted) onCause(this.#cause);
     };
-    const timer = setTimeout(() => void diagnose(), Math.min(call.timeoutMs - leadMs, MAX_TIMER_MS)).unref();
+    const timer = setTimeout(() => void diagnose(), Math.min(call.timeoutMs - leadMs, LONGEST_TIMER_MS)).unref();
     whenAborted(signal, () => clearTimeout(timer));
   }
 

@@ -1,7 +1,9 @@
 // Keeps a sandbox's startup time out of an operation's timeout. A call whose plugin is still starting is reported as
 // not begun; the executor then extends the deadline and retries (services/executor/run.ts).
 
+import { resultWithin } from "../../os/deadline.ts";
 import type { AgentCall, AgentOutcome, DeviceCall, DeviceOutcome, StillStarting } from "../../services/calls.ts";
+import { isNative } from "../../services/executor/ocf.ts";
 import type { PluginPool } from "../sandbox/plugin-pool.ts";
 import type { CallPlan, Planners } from "./calls.ts";
 import { PREFIX } from "./devices.ts";
@@ -17,18 +19,6 @@ interface Plugins {
   load(...args: Parameters<PluginPool["load"]>): Promise<unknown>;
 }
 
-/** A rejection of `work` is left to whoever awaits it next. */
-function isPendingAfter(work: Promise<unknown>, waitMs: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(resolve, waitMs, true);
-    const settled = (): void => {
-      clearTimeout(timer);
-      resolve(false);
-    };
-    work.then(settled, settled);
-  });
-}
-
 function deferred<Outcome>(
   plan: CallPlan<Outcome | StillStarting>,
   timeoutMs: number,
@@ -38,7 +28,9 @@ function deferred<Outcome>(
   return {
     ...plan,
     async perform(signal) {
-      if (await isPendingAfter(load(), Math.min(MAX_WAIT_MS, timeoutMs * WAIT_SHARE)))
+      // A failure of the load is left to the call, which meets it again.
+      const settled = await resultWithin(Math.min(MAX_WAIT_MS, timeoutMs * WAIT_SHARE), Promise.allSettled([load()]));
+      if (settled === undefined)
         return { outcome: "timeout", reason: `The sandbox of ${plan.plugin} is still starting.`, isStarting: true };
       signal.throwIfAborted();
       return await plan.perform(signal);
@@ -49,8 +41,7 @@ function deferred<Outcome>(
 /** Operations only: no executor would retry an operator's request. */
 function deferAgentCall(call: AgentCall, plan: CallPlan<AgentOutcome>, plugins: Plugins): CallPlan<AgentOutcome> {
   const { resource, verb, timeoutMs } = call;
-  const isPlugin = resource.class === "ocf" && resource.provider === "systole";
-  if (!isPlugin || verb === "action" || verb === "veto") return plan;
+  if (!isNative(resource) || verb === "action" || verb === "veto") return plan;
   return deferred(plan, timeoutMs, () => plugins.load("resource-agent", resource.type));
 }
 

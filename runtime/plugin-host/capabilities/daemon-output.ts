@@ -7,7 +7,7 @@
 
 import { constants, type FSWatcher } from "node:fs";
 import { AgentError } from "../../../sdk/mod.ts";
-import { concurrencyLimit } from "../../os/concurrency.ts";
+import { KeyedQueues } from "../../os/concurrency.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
 import type { FileFacts } from "../../os/files/calls.ts";
 import {
@@ -153,32 +153,20 @@ export interface OpenLog {
 }
 
 /** By path. A reader must not see a file that is half cut. */
-const turns = new Map<string, { readonly turn: ReturnType<typeof concurrencyLimit>; waiting: number }>();
-
-async function inTurn<Result>(path: string, work: () => Promise<Result>): Promise<Result> {
-  const queue = turns.get(path) ?? { turn: concurrencyLimit(1), waiting: 0 };
-  if (queue.waiting >= MAX_WAITING)
-    throw Object.assign(new Error("its file system does not respond"), { code: "EAGAIN" });
-
-  turns.set(path, queue);
-  queue.waiting += 1;
-  try {
-    return await queue.turn(work);
-  } finally {
-    queue.waiting -= 1;
-    if (queue.waiting === 0) turns.delete(path);
-  }
-}
+const turns = new KeyedQueues<string>(1);
 
 /**
  * Opens the log file and no other, whatever its name refers to by now. Undefined if it is gone. Never settles while its
  * file system hangs.
  */
-export function withLogFile<Result>(
+export async function withLogFile<Result>(
   logFile: LogFile,
   use: (log: OpenLog) => Promise<Result>,
 ): Promise<Result | undefined> {
-  return inTurn(logFile.path, async () => {
+  if (turns.size(logFile.path) >= MAX_WAITING)
+    throw Object.assign(new Error("its file system does not respond"), { code: "EAGAIN" });
+
+  return await turns.run(logFile.path, async () => {
     const path = (await locate(logFile))?.path;
     if (path === undefined) return undefined;
 

@@ -17,7 +17,6 @@ import {
   type DaemonOptions,
   type DaemonState,
   type DaemonStop,
-  type ExitStatus,
   type ProcessIdentity,
 } from "../../../sdk/mod.ts";
 import { STOP_SIGNALS } from "../../../sdk/parameters.ts";
@@ -26,6 +25,7 @@ import { backoff } from "../../kernel/backoff.ts";
 import { given } from "../../kernel/objects.ts";
 import { plainText } from "../../model/one-line.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
+import { resultWithin } from "../../os/deadline.ts";
 import { bootId, lives, signalProcess } from "../../os/processes/find.ts";
 import { freeMark, markProcess, newMark } from "../../os/processes/marks.ts";
 import { trySignal } from "../../os/processes/proc.ts";
@@ -178,13 +178,6 @@ async function withMark(state: InstanceState, known: DaemonRecord): Promise<Daem
   return marked;
 }
 
-function exitStatusOf({ exited }: Pick<Child, "exited">): Promise<ExitStatus | undefined> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(() => resolve(undefined), EXIT_EVENT_DELAY_MS);
-    void exited.then(resolve).then(() => clearTimeout(timer));
-  });
-}
-
 function logFileOf(known: DaemonRecord | Intention, instance: string, { outputFolder }: DaemonDeps): LogFile {
   const { logFile: path, output: file } = known;
   const pid = "identity" in known ? known.identity.pid : 0;
@@ -206,7 +199,7 @@ async function formatExit(
   const reading = lastWords.get(record) ?? lastOutputOf(record, instance, deps);
   lastWords.set(record, reading);
   const child = exits.get(instance);
-  const status = child?.pid === record.identity.pid ? await exitStatusOf(child) : undefined;
+  const status = child?.pid === record.identity.pid ? await resultWithin(EXIT_EVENT_DELAY_MS, child.exited) : undefined;
 
   const code = status === undefined ? "an unknown exit status" : `exit code ${status.code}`;
   const how = status?.signal === undefined ? `with ${code}` : `by ${status.signal}`;

@@ -13,7 +13,7 @@ import type { Summary } from "../sandbox/wire.ts";
 import type { PluginReference } from "../types.ts";
 import { API_VERSIONS } from "./api-version.ts";
 import { checkManifest, type Manifest } from "./manifest.ts";
-import { summarize } from "./summary.ts";
+import { defaultExport, summarize } from "./summary.ts";
 
 /** Files of the release's plugins of a kind, by name: `agents/dummy.ts`, `comms/udp.ts` or `comms/udp/mod.ts`. */
 export function bundledFiles(kind: PluginKind): Map<string, string> {
@@ -58,7 +58,5 @@ function summaryFile(file: string): string {
 }
 
 async function importSummary(file: string): Promise<Summary> {
-  const loaded: unknown = await import(pathToFileURL(file).href);
-  const exported = typeof loaded === "object" && loaded !== null && "default" in loaded ? loaded.default : undefined;
-  return summarize(exported, PLUGIN_KINDS, API_VERSIONS);
+  return summarize(defaultExport(await import(pathToFileURL(file).href)), PLUGIN_KINDS, API_VERSIONS);
 }

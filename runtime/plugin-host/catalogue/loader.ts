@@ -11,6 +11,7 @@ import type { PluginKind } from "../../../sdk/mod.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { KINDS, PLUGIN_KINDS, referenceOf, type SandboxedKind } from "../../model/plugin-kinds.ts";
 import type { Trust } from "../../model/plugins/schema.ts";
+import { resultWithin } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import { markClosed } from "../package/known-closed.ts";
 import type { PluginSource } from "../package/module-file.ts";
@@ -19,6 +20,7 @@ import { PluginError } from "../plugin-error.ts";
 import type { Summary } from "../sandbox/wire.ts";
 import { bundledFiles, bundledSummary } from "./bundled.ts";
 import { checkTransport, type Manifest } from "./manifest.ts";
+import { defaultExport } from "./summary.ts";
 
 export type { PluginSource };
 
@@ -94,24 +96,16 @@ export interface Loader {
 
 /** Imports a transport into this process, where it is not confined to its `ctx`. */
 export async function importTransport({ shown, module }: PluginSource): Promise<ReturnType<typeof checkTransport>> {
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => {
-      const text = `${shown} did not finish loading within ${IMPORT_TIMEOUT_MS} ms: it waits for something at its top level.`;
-      reject(new PluginError("plugin-import", text));
-    }, IMPORT_TIMEOUT_MS);
-  });
   try {
-    const loaded: unknown = await Promise.race([import(pathToFileURL(module).href), late]);
-    const exported: unknown =
-      typeof loaded === "object" && loaded !== null && "default" in loaded ? loaded.default : undefined;
-    return checkTransport(exported, shown);
+    const loaded: unknown = await resultWithin(IMPORT_TIMEOUT_MS, import(pathToFileURL(module).href));
+    if (loaded !== undefined) return checkTransport(defaultExport(loaded), shown);
   } catch (error) {
     if (error instanceof PluginError) throw error;
     throw new PluginError("plugin-import", `${shown} failed while it was loaded: ${errorText(error)}.`);
-  } finally {
-    clearTimeout(timer);
   }
+
+  const text = `${shown} did not finish loading within ${IMPORT_TIMEOUT_MS} ms: it waits for something at its top level.`;
+  throw new PluginError("plugin-import", text);
 }
 
 /** The plugin's kind and name must match its path. */

@@ -1,5 +1,5 @@
 // Converts a plugin's export to plain data: its specification and the paths of its functions. Used by the guest, and by
-// the host for transports.
+// the host for transports and exported agents.
 
 import { isRecord } from "../../kernel/objects.ts";
 import type { Summary } from "../sandbox/wire.ts";
@@ -41,4 +41,8 @@ export function summarize(exported: unknown, kinds: readonly string[], apis: rea
   const spec: unknown = exported["spec"];
   if (!isRecord(spec)) return { ...head, spec: null, functions: [] };
   return { ...head, spec: plain(spec), functions: functionsOf(spec) };
+}
+
+export function defaultExport(module: unknown): unknown {
+  return isRecord(module) ? module["default"] : undefined;
 }

@@ -5,6 +5,7 @@
 
 import type { Corosync, CorosyncEvent, CorosyncGroup, CorosyncProcess, CorosyncVotes } from "../../../sdk/mod.ts";
 import { AgentError } from "../../../sdk/mod.ts";
+import { withResolvers } from "../../os/concurrency.ts";
 import { callDaemon } from "./call-daemon.ts";
 import { cutConnections } from "./disconnect.ts";
 import {
@@ -96,7 +97,7 @@ class Membership implements CorosyncGroup {
   #self: CorosyncProcess = { node: 0, pid: process.pid };
   /** Events received before `join` has resolved. */
   #early: CorosyncEvent[] | undefined = [];
-  #onFirst: ((event: CorosyncEvent) => void) | undefined;
+  readonly #firstEvent = withResolvers<CorosyncEvent>();
   #queue: SendQueue | undefined;
   #votes: Connection | undefined;
   #readingVotes: Promise<void> | undefined;
@@ -139,13 +140,10 @@ class Membership implements CorosyncGroup {
     }
 
     this.#queue = new SendQueue((bytes) => this.#put(connection, bytes), this.#warn);
-    const first = new Promise<CorosyncEvent>((resolve) => {
-      this.#onFirst = resolve;
-    });
     for (const connection of this.#connections)
       this.#watches.push(this.#libraries.watch(connection.descriptor, () => this.#dispatch(connection)));
 
-    refuseSecond(name, this.#self, await first);
+    refuseSecond(name, this.#self, await this.#firstEvent.promise);
     setImmediate(() => {
       const early = this.#early ?? [];
       this.#early = undefined;
@@ -159,7 +157,7 @@ class Membership implements CorosyncGroup {
       return;
     }
     this.#early.push(event);
-    if (event.type === "members" || event.type === "lost") this.#onFirst?.(event);
+    if (event.type === "members" || event.type === "lost") this.#firstEvent.resolve(event);
   }
 
   async #connect(name: string, service: Service): Promise<Connection> {

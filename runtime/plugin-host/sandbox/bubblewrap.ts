@@ -3,9 +3,10 @@
 //
 // It is probed once, because containers often forbid it. Guests then run without it, and the log says why.
 
-import { type ExecFileOptions, execFile } from "node:child_process";
+import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
+import { promisify } from "node:util";
 import { errorText } from "../../os/errors.ts";
 
 const BUBBLEWRAP = "/usr/bin/bwrap";
@@ -13,31 +14,17 @@ const SETPRIV = "/usr/bin/setpriv";
 /** Generous, because a timeout on a busy machine would disable bubblewrap until the next restart. */
 const PROBE_TIMEOUT_MS = 120_000;
 
-/** A working bubblewrap command, or why there is none. */
-export type Bubblewrap =
-  | {
-      /** Command prefix. The program and its arguments follow. */
-      readonly command: readonly string[];
-      /** The program's path inside the sandbox. */
-      readonly program: string;
-    }
-  | { readonly problem: string };
+/** A command that starts the executable, whose arguments follow; or why there is none. */
+export type Bubblewrap = { readonly command: readonly string[] } | { readonly problem: string };
 
 const probed = new Map<string, Promise<Bubblewrap>>();
 
-function run(program: string, args: readonly string[], options: ExecFileOptions): Promise<string> {
-  return new Promise((resolve, reject) => {
-    execFile(program, args, { ...options, encoding: "utf8", timeout: PROBE_TIMEOUT_MS }, (error, stdout) => {
-      if (error === null) resolve(stdout);
-      else reject(error);
-    });
-  });
-}
+const run = promisify(execFile);
 
 async function librariesOf(programs: readonly string[]): Promise<string[]> {
   const found = new Set<string>();
-  const output = await run("ldd", programs, {});
-  for (const [, file = ""] of output.matchAll(/(?:^|\s)(\/\S+)/g)) found.add(file);
+  const { stdout } = await run("ldd", programs, { timeout: PROBE_TIMEOUT_MS });
+  for (const [, file = ""] of stdout.matchAll(/(?:^|\s)(\/\S+)/g)) found.add(file);
   return [...found].filter((file) => existsSync(file)).sort();
 }
 
@@ -51,11 +38,7 @@ function parentDirectories(files: readonly string[]): string[] {
 }
 
 /** As root, bubblewrap needs no user namespace, and the child changes its user inside. */
-async function buildCommand(
-  executable: string,
-  env: Readonly<Record<string, string>>,
-  uid: number,
-): Promise<Bubblewrap> {
+async function buildCommand(executable: string, env: Readonly<Record<string, string>>, uid: number): Promise<string[]> {
   const root = process.getuid?.() === 0;
   const programs = root ? [executable, SETPRIV] : [executable];
   const libraries = await librariesOf(programs);
@@ -76,13 +59,11 @@ async function buildCommand(
     : [];
   const variables = Object.entries(env).flatMap(([name, value]) => ["--setenv", name, value]);
 
-  return {
-    program: "/guest",
-    command: [
-      ...[BUBBLEWRAP, "--die-with-parent", "--new-session", ...rights, ...kept, ...mounts],
-      ...["--chdir", "/", "--clearenv", ...variables, "--", ...drop, ...(root ? ["--no-new-privs", "--"] : [])],
-    ],
-  };
+  return [
+    ...[BUBBLEWRAP, "--die-with-parent", "--new-session", ...rights, ...kept, ...mounts],
+    ...["--chdir", "/", "--clearenv", ...variables, "--", ...drop, ...(root ? ["--no-new-privs", "--"] : [])],
+    "/guest",
+  ];
 }
 
 async function probeBubblewrap(
@@ -93,11 +74,9 @@ async function probeBubblewrap(
   if (process.platform !== "linux" || !existsSync(BUBBLEWRAP)) return { problem: "bubblewrap is not installed" };
   if (process.getuid?.() === 0 && !existsSync(SETPRIV)) return { problem: "setpriv, which it needs, is not installed" };
   try {
-    const bubblewrap = await buildCommand(executable, env, uid);
-    if ("problem" in bubblewrap) return bubblewrap;
-    const [command = "", ...args] = bubblewrap.command;
-    await run(command, [...args, bubblewrap.program, "--version"], { env: {} });
-    return bubblewrap;
+    const command = await buildCommand(executable, env, uid);
+    await run(BUBBLEWRAP, [...command.slice(1), "--version"], { env: {}, timeout: PROBE_TIMEOUT_MS });
+    return { command };
   } catch (error) {
     return { problem: `bubblewrap does not work here (${errorText(error).slice(0, 300)})` };
   }

@@ -1,6 +1,7 @@
 // Retries a plugin start that failed because the machine was busy, until the call's deadline. A refusal would mean that
 // the plugin is not installed.
 
+import { unlessAborted } from "../../os/deadline.ts";
 import { PluginError } from "../plugin-error.ts";
 import { GuestGone } from "./session.ts";
 
@@ -17,21 +18,6 @@ function pause(signal: AbortSignal): Promise<void> {
     const timer = setTimeout(end, PAUSE_MS);
     signal.addEventListener("abort", end, { once: true });
   });
-}
-
-/** Rejects with the signal's reason as soon as it fires. */
-async function unlessAborted<Result>(work: Promise<Result>, signal: AbortSignal): Promise<Result> {
-  let give = (): void => undefined;
-  const aborted = new Promise<never>((_, reject) => {
-    give = () => reject(signal.reason);
-    if (signal.aborted) give();
-    signal.addEventListener("abort", give, { once: true });
-  });
-  try {
-    return await Promise.race([work, aborted]);
-  } finally {
-    signal.removeEventListener("abort", give);
-  }
 }
 
 function isLate(error: unknown): boolean {

@@ -9,8 +9,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { given, isRecord } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { PLUGIN_KINDS } from "../../model/plugin-kinds.ts";
+import { withResolvers } from "../../os/concurrency.ts";
 import { createController, unlessAborted } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
+import type { LogLevel } from "../../os/log.ts";
 import { setBounded } from "../bounded-map.ts";
 import type { Caller } from "../capabilities/context.ts";
 import { API_VERSIONS } from "../catalogue/api-version.ts";
@@ -58,7 +60,7 @@ export interface PluginProcessDeps {
   readonly directory: string;
   /** Limits concurrent starts, which would compete for CPU time. */
   readonly startTurn: <Result>(start: () => Promise<Result>) => Promise<Result>;
-  readonly log: (level: "debug" | "info" | "warn" | "error", text: string) => void;
+  readonly log: (level: LogLevel, text: string) => void;
   /** The process has exited, and is being restarted. `text`: a sentence. */
   readonly onEnded: (text: string) => void;
   readonly onClosed?: () => void;
@@ -69,8 +71,6 @@ export interface PluginProcessDeps {
   /** The source may import anything, and `program` is unconfined. */
   readonly fullTrust?: true;
 }
-
-type LogLevel = "debug" | "info" | "warn" | "error";
 
 /** Instances whose secrets are redacted from `console` output. */
 const MAX_REDACTORS = 1_000;
@@ -103,7 +103,7 @@ export class PluginProcess {
   readonly #redactors = new Map<string, (text: string) => string>();
   readonly #restarts = new Restarts(() => this.#restart());
   /** Resolves when a process may have become available. */
-  #change = changes();
+  #change = withResolvers();
 
   constructor(shown: string, source: string, deps: PluginProcessDeps) {
     this.#shown = shown;
@@ -262,7 +262,7 @@ export class PluginProcess {
 
   #changed(): void {
     const { resolve } = this.#change;
-    this.#change = changes();
+    this.#change = withResolvers();
     resolve();
   }
 
@@ -408,14 +408,6 @@ export class PluginProcess {
     }
     return new PluginError("plugin-import", `${this.#shown} ${errorText(error)}.`, { isTransient: true, cause: error });
   }
-}
-
-function changes(): { readonly promise: Promise<void>; readonly resolve: () => void } {
-  let resolve = (): void => undefined;
-  const promise = new Promise<void>((settle) => {
-    resolve = settle;
-  });
-  return { promise, resolve };
 }
 
 function readLoadResponse(response: unknown): LoadResponse | undefined {

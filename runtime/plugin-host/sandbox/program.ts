@@ -132,7 +132,7 @@ export async function guestProgram(deno: string | undefined, limits: GuestLimits
   const what = deno === undefined ? "Node child process" : "Deno";
   const confinement = deno === undefined ? "not sandboxed" : "sandboxed";
   if (!("problem" in bubblewrap)) {
-    const [first = "", ...rest] = [...bubblewrap.command, bubblewrap.program, ...args];
+    const [first = "", ...rest] = [...bubblewrap.command, ...args];
     const who = process.getuid?.() === 0 ? `, user ${limits.uid}` : "";
     return { confinement, description: `${what}${who}, bubblewrap`, command: [first, ...rest], env: {} };
   }

@@ -7,9 +7,10 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import type { PluginProof, ProbeComparison } from "../../model/plugins/schema.ts";
-import { withDeadline } from "../../os/deadline.ts";
+import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { AgentCall, AgentOutcome, DeviceCall, DeviceOutcome } from "../../services/calls.ts";
+import { isNative } from "../../services/executor/ocf.ts";
 import { canFence, deviceOn, readDevices, targetName } from "../../services/fencer/devices.ts";
 import { setBounded } from "../bounded-map.ts";
 import { AgentCalls } from "../calls/agents.ts";
@@ -79,9 +80,8 @@ export class Probes {
   }
 
   noteAgent(call: AgentCall): void {
-    const { id, class: standard, provider } = call.resource;
-    if (standard === "ocf" && provider === "systole" && call.verb === "monitor")
-      setBounded(this.#monitors, id, call, MAX_ENTRIES);
+    if (isNative(call.resource) && call.verb === "monitor")
+      setBounded(this.#monitors, call.resource.id, call, MAX_ENTRIES);
   }
 
   /**
@@ -207,15 +207,9 @@ export class Probes {
     const timeoutMs = Math.min(Math.max(probe.call.timeoutMs, 1), MAX_OBSERVATION_MS);
     const late: Observation = { result: "late", reason: `it did not answer within ${Math.round(timeoutMs)} ms` };
     const perform = (signal: AbortSignal): Promise<Observation> => {
-      const aborted = new Promise<Observation>((resolve) => {
-        if (signal.aborted) resolve(late);
-        signal.addEventListener("abort", () => resolve(late), { once: true });
-      });
       const response = this.#plan(probe, running, isCandidate).perform(signal);
-      return Promise.race([
-        aborted,
-        response.then(observationOf, (error: unknown) => ({ result: "error", reason: String(error) })),
-      ]);
+      const observed = response.then(observationOf, (error: unknown) => ({ result: "error", reason: String(error) }));
+      return unlessAborted(observed, signal).catch(() => late);
     };
     return withDeadline(timeoutMs, perform, this.#options.signal);
   }

@@ -5,8 +5,11 @@
 
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
+import { isRecord } from "../../kernel/objects.ts";
+import { tryParseJson } from "../../model/values/text.ts";
 import { realFiles, type StoreFiles } from "../../node/store/files.ts";
-import { SystoleError, systemCode } from "../../os/errors.ts";
+import { KeyedQueues } from "../../os/concurrency.ts";
+import { SystoleError } from "../../os/errors.ts";
 
 /** Real contents have a few hundred characters. */
 export const MAX_REGISTER_BYTES = 65_536;
@@ -32,12 +35,12 @@ export function isRegisterName(name: string): boolean {
   return NAME.test(name);
 }
 
-/** The registers of a directory, which this process must have locked (see takeStateDirectory). */
+/** The registers of a directory, which this process must have locked (see lockStateDirectory). */
 export class RegisterStore {
   readonly #directory: string;
   readonly #files: StoreFiles;
-  /** The last queued request for each register, which serialises access to it. */
-  readonly #queues = new Map<string, Promise<unknown>>();
+  /** Serialises the access to each register. */
+  readonly #queues = new KeyedQueues<string>(1);
   readonly #cache = new Map<string, Register | undefined>();
 
   constructor(directory: string, files: StoreFiles = realFiles) {
@@ -47,7 +50,7 @@ export class RegisterStore {
 
   /** Throws SystoleError if the file is damaged, because it must never be reported as empty. */
   read(name: string): Promise<Register | undefined> {
-    return this.#enqueue(name, () => this.#load(name));
+    return this.#queues.run(name, () => this.#load(name));
   }
 
   /**
@@ -55,7 +58,7 @@ export class RegisterStore {
    * exit.
    */
   replace(name: string, text: string, condition: Condition): Promise<Replaced> {
-    return this.#enqueue(name, async () => {
+    return this.#queues.run(name, async () => {
       const held = await this.#load(name);
       const meets = condition === "nothing" ? held === undefined : held?.tag === condition.tag;
       if (!meets) return { replaced: false };
@@ -66,18 +69,6 @@ export class RegisterStore {
       this.#cache.set(name, register);
       return { replaced: true, tag: register.tag };
     });
-  }
-
-  #enqueue<Result>(name: string, work: () => Promise<Result>): Promise<Result> {
-    const before = this.#queues.get(name) ?? Promise.resolve();
-    const result = before.then(work, work);
-    const settled = result
-      .catch(() => undefined)
-      .finally(() => {
-        if (this.#queues.get(name) === settled) this.#queues.delete(name);
-      });
-    this.#queues.set(name, settled);
-    return result;
   }
 
   async #load(name: string): Promise<Register | undefined> {
@@ -116,21 +107,12 @@ function nextTag(before: string | undefined): string {
 }
 
 function parse(bytes: Uint8Array, path: string): Register {
-  let value: unknown;
-  try {
-    value = JSON.parse(Buffer.from(bytes).toString("utf8"));
-  } catch (error) {
-    throw damaged(path, systemCode(error));
-  }
-  if (typeof value !== "object" || value === null || !("text" in value) || !("tag" in value)) throw damaged(path, "");
-  const { text, tag } = value;
-  if (typeof text !== "string" || typeof tag !== "string") throw damaged(path, "");
-  return { text, tag };
-}
+  const value = tryParseJson(Buffer.from(bytes).toString("utf8"));
+  const { text, tag } = isRecord(value) ? value : {};
+  if (typeof text === "string" && typeof tag === "string") return { text, tag };
 
-function damaged(path: string, code: string): SystoleError {
-  return new SystoleError(
+  throw new SystoleError(
     "store-damaged",
-    `${path} is damaged${code === "" ? "" : ` (${code})`}, so requests for this register fail. Remove it: the cluster recreates it as soon as a majority of its nodes is connected.`,
+    `${path} is damaged, so requests for this register fail. Remove it: the cluster recreates it as soon as a majority of its nodes is connected.`,
   );
 }

@@ -6,29 +6,20 @@
 
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { errorText, SystoleError } from "../../os/errors.ts";
-import { openHttpServer, type TlsIdentity } from "../../os/http/server.ts";
+import { readStreamBounded, TooLargeError } from "../../os/bounded-read.ts";
+import { errorText, hasCode } from "../../os/errors.ts";
+import { type HttpServer, type HttpServerOptions, openHttpServer } from "../../os/http/server.ts";
 import { type Condition, isRegisterName, MAX_REGISTER_BYTES, type RegisterStore } from "./register-store.ts";
 
 const PATH = /^\/registers\/([^/?#]+)$/;
 const STRONG_TAG = /^"([^"]{1,1000})"$/;
 
-export interface ArbiterServerOptions {
-  readonly address: string;
-  readonly port: number;
+export interface ArbiterServerOptions extends Omit<HttpServerOptions, "name"> {
   readonly store: RegisterStore;
   readonly token: string;
-  /** Plain HTTP without. */
-  readonly tls?: TlsIdentity;
   readonly log: (text: string) => void;
   /** The disk has failed. Its contents are unknown, so the server must stop responding. */
   readonly onBroken: (error: unknown) => void;
-}
-
-export interface ArbiterServer {
-  /** The actual port, also if 0 was requested. */
-  readonly port: number;
-  close(): Promise<void>;
 }
 
 /** An HTTP error response. */
@@ -44,7 +35,7 @@ class HttpError extends Error {
 }
 
 /** @throws SystoleError `config-invalid`, `port-used`, `port-permission`, `address-missing`, `socket-failed`. */
-export async function openArbiterServer(options: ArbiterServerOptions): Promise<ArbiterServer> {
+export async function openArbiterServer(options: ArbiterServerOptions): Promise<Pick<HttpServer, "port" | "close">> {
   const { address, port, tls } = options;
   const server = await openHttpServer({ name: "the arbiter", address, port, tls }, (request, response) => {
     const onAuthenticated = (): void => server.markAuthenticated(request.socket);
@@ -110,20 +101,14 @@ function conditionOf({ headers }: IncomingMessage): Condition {
 }
 
 async function bodyOf(request: IncomingMessage): Promise<string> {
-  const pieces: Buffer[] = [];
-  let bytes = 0;
   try {
-    for await (const piece of request) {
-      const buffer = Buffer.from(piece);
-      bytes += buffer.length;
-      if (bytes > MAX_REGISTER_BYTES) throw new HttpError(413, `A register holds at most ${MAX_REGISTER_BYTES} bytes.`);
-      pieces.push(buffer);
-    }
+    return (await readStreamBounded(request, MAX_REGISTER_BYTES)).toString("utf8");
   } catch (error) {
+    if (error instanceof TooLargeError)
+      throw new HttpError(413, `A register holds at most ${MAX_REGISTER_BYTES} bytes.`);
     // The client disconnected in the middle of its request.
-    throw error instanceof HttpError ? error : new HttpError(400, errorText(error));
+    throw new HttpError(400, errorText(error));
   }
-  return Buffer.concat(pieces).toString("utf8");
 }
 
 function fail(options: ArbiterServerOptions, response: ServerResponse, error: unknown): void {
@@ -133,6 +118,5 @@ function fail(options: ArbiterServerOptions, response: ServerResponse, error: un
   if (!response.headersSent)
     response.writeHead(status, { "content-type": "text/plain", connection: "close", ...refusal?.headers });
   response.end(`${errorText(error)}\n`);
-  const broken = error instanceof SystoleError && error.code !== "too-many-requests" && error.code !== "store-damaged";
-  if (broken || (refusal === undefined && !(error instanceof SystoleError))) options.onBroken(error);
+  if (refusal === undefined && !hasCode(error, "too-many-requests", "store-damaged")) options.onBroken(error);
 }

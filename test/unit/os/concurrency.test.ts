@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eachInSteps, ITEMS_PER_STEP } from "../../../runtime/model/steps.ts";
-import { MAX_SLICE_MS, runInSlices, SLICE_MS } from "../../../runtime/os/concurrency.ts";
+import { KeyedQueues, MAX_SLICE_MS, runInSlices, SLICE_MS, withResolvers } from "../../../runtime/os/concurrency.ts";
 
 test("long work yields when its time slice is used up, and not before", async () => {
   const done: number[] = [];
@@ -33,4 +33,19 @@ test("on a busy thread it gets as much time as the others, within a bound", asyn
   }
   await runInSlices(work(), () => nowMs);
   assert.deepEqual(turnsMs, [SLICE_MS, 25, MAX_SLICE_MS, SLICE_MS]);
+});
+
+test("tasks wait only for those of their key, also after a failure", async () => {
+  const queues = new KeyedQueues<string>(1);
+  const gate = withResolvers();
+  const done: string[] = [];
+  const failing = queues.run("a", () => gate.promise.then(() => Promise.reject(new Error("failed"))));
+  const waiting = queues.run("a", async () => done.push("a"));
+  await queues.run("b", async () => done.push("b"));
+  assert.deepEqual([done, queues.size("a"), queues.size("b")], [["b"], 2, 0]);
+
+  gate.resolve();
+  await assert.rejects(failing);
+  await waiting;
+  assert.deepEqual([done, queues.size("a")], [["b", "a"], 0]);
 });

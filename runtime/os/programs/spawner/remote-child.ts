@@ -3,6 +3,7 @@
 
 import { Readable, Writable } from "node:stream";
 import type { ExitStatus } from "../../../../sdk/mod.ts";
+import { withResolvers } from "../../concurrency.ts";
 import { poll } from "../../poll.ts";
 import { processFacts } from "../../processes/proc.ts";
 import { type Child, type ChildRequest, killGroup } from "../child.ts";
@@ -17,14 +18,14 @@ export class RemoteChild implements Child {
   readonly stdin: Writable | null;
   readonly stdout: Readable | null;
   readonly stderr: Readable | null;
-  readonly exited: Promise<ExitStatus | undefined>;
-  readonly finished: Promise<ExitStatus | undefined>;
+  readonly #exitStatus = withResolvers<ExitStatus | undefined>();
+  readonly #finalStatus = withResolvers<ExitStatus | undefined>();
+  readonly exited = this.#exitStatus.promise;
+  readonly finished = this.#finalStatus.promise;
   hasExited = false;
   readonly #send: (message: ToChild) => void;
   /** Outputs that the spawner has paused after a chunk. */
   readonly #paused = new Set<OutputName>();
-  #onExit: (status: ExitStatus | undefined) => void = () => undefined;
-  #onFinish: (status: ExitStatus | undefined) => void = () => undefined;
   #onWritten: ((error?: Error) => void) | undefined;
 
   constructor(request: ChildRequest, started: Pick<Child, "pid" | "startTicks">, send: (message: ToChild) => void) {
@@ -35,12 +36,6 @@ export class RemoteChild implements Child {
     this.stdin = request.role === "program" && request.hasInput ? this.#input() : null;
     this.stdout = this.isProgram ? this.#output("stdout") : null;
     this.stderr = this.isProgram ? this.#output("stderr") : null;
-    this.exited = new Promise((resolve) => {
-      this.#onExit = resolve;
-    });
-    this.finished = new Promise((resolve) => {
-      this.#onFinish = resolve;
-    });
   }
 
   signalGroup(signal: string): void {
@@ -57,7 +52,7 @@ export class RemoteChild implements Child {
     if (message.kind === "written") this.#written(message.failed);
     else if (message.kind === "exited") this.#exit(message.status);
     // After the streams have passed on what they hold.
-    else if (message.kind === "finished") setImmediate(this.#onFinish, message.status);
+    else if (message.kind === "finished") setImmediate(this.#finalStatus.resolve, message.status);
     else {
       if (message.bytes !== null) this.#paused.add(message.name);
       this[message.name]?.push(message.bytes);
@@ -71,7 +66,7 @@ export class RemoteChild implements Child {
       await poll(() => !this.#runs(), { intervalMs: DEATH_POLL_MS });
     }
     this.#exit(undefined);
-    this.#onFinish(undefined);
+    this.#finalStatus.resolve(undefined);
   }
 
   #runs(): boolean {
@@ -83,7 +78,7 @@ export class RemoteChild implements Child {
     this.hasExited = true;
     this.stdin?.destroy();
     this.#written(true);
-    this.#onExit(status);
+    this.#exitStatus.resolve(status);
   }
 
   #written(failed: boolean): void {

@@ -12,6 +12,7 @@ import {
 import { normalizeHost } from "../../../../sdk/grants/normalize.ts";
 import { AgentError, type Endpoint } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/objects.ts";
+import { concurrencyLimit } from "../../../os/concurrency.ts";
 import { unlessAborted } from "../../../os/deadline.ts";
 import type { CallScope } from "../call-scope.ts";
 import type { Grants } from "../grants.ts";
@@ -63,12 +64,9 @@ export function grantedDns(grants: Grants, scope: CallScope, resolved: ResolvedN
 
   // getaddrinfo cannot be cancelled, and fence devices wait for the same few threads. So a call has one lookup at a
   // time, and its end drops the others.
-  let lastLookup: Promise<unknown> = Promise.resolve();
-  const inTurn = <Result>(work: () => Promise<Result>): Promise<Result> => {
-    const result = lastLookup.then(() => (signal.aborted ? Promise.reject(signal.reason) : work()));
-    lastLookup = result.catch(() => undefined);
-    return result;
-  };
+  const oneAtATime = concurrencyLimit(1);
+  const inTurn = <Result>(work: () => Promise<Result>): Promise<Result> =>
+    oneAtATime(() => (signal.aborted ? Promise.reject(signal.reason) : work()));
 
   return {
     async lookup(name, options) {
