@@ -6,6 +6,8 @@ import { createWriteStream, type WriteStream } from "node:fs";
 import { finished } from "node:stream/promises";
 import { type GrantRequest, needsFlag, scopeSuffix } from "../../../sdk/grants/requests.ts";
 import { PERMISSION_KINDS, type Permissions } from "../../../sdk/permissions.ts";
+import { isRecord } from "../../kernel/objects.ts";
+import { tryParseJson } from "../../model/values/text.ts";
 import { errorText } from "../../os/errors.ts";
 import { isFlag } from "./grants.ts";
 
@@ -144,15 +146,10 @@ function isKind(value: unknown): value is AuditedKind {
 
 /** Parses an audit line. "call" for a control request, undefined for an invalid line. */
 function readUse(line: string): Pick<PluginUse, "plugin" | "permission" | "line"> | "call" | undefined {
-  let use: unknown;
-  try {
-    use = JSON.parse(line);
-  } catch {
-    return undefined;
-  }
-  if (typeof use === "object" && use !== null && "call" in use && "uid" in use) return "call";
-  if (typeof use !== "object" || use === null || !("plugin" in use) || !("permission" in use) || !("line" in use))
-    return undefined;
+  const use = tryParseJson(line);
+  if (!isRecord(use)) return undefined;
+  if ("call" in use && "uid" in use) return "call";
+
   const { plugin, permission, line: manifestLine } = use;
   if (typeof plugin !== "string" || !isKind(permission) || typeof manifestLine !== "string") return undefined;
   return { plugin, permission, line: manifestLine };

@@ -4,6 +4,7 @@
 // positions from the set of start positions. It counts steps, not time, so the result is deterministic.
 
 import { type AST, RegExpParser } from "@eslint-community/regexpp";
+import { memoize } from "../../kernel/objects.ts";
 
 /** A position in the text, with the captures that back references need. */
 interface Position {
@@ -25,13 +26,11 @@ export class StepLimitExceeded extends Error {
 /** One match against one text. `step`: 1 from left to right, -1 within a look-behind. */
 class Matcher {
   readonly #characters: readonly string[];
-  readonly #single: (element: Single) => (character: string) => boolean;
   readonly #keepsCaptures: boolean;
   #steps = 0;
 
-  constructor(text: string, single: (element: Single) => (character: string) => boolean, keepsCaptures: boolean) {
+  constructor(text: string, keepsCaptures: boolean) {
     this.#characters = [...text];
-    this.#single = single;
     this.#keepsCaptures = keepsCaptures;
   }
 
@@ -61,7 +60,7 @@ class Matcher {
       case "Character":
       case "CharacterSet":
       case "CharacterClass": {
-        const fits = this.#single(element);
+        const fits = testOf(element);
         const next = step === 1 ? 0 : -1;
         return from
           .filter(({ at }) => fits(this.#characters[at + next] ?? ""))
@@ -170,23 +169,14 @@ function isWord(character: string | undefined): boolean {
 }
 
 /** Single characters are tested by V8, which takes constant time. */
-function singleTest(): (element: Single) => (character: string) => boolean {
-  const known = new Map<Single, (character: string) => boolean>();
-  return (element) => {
-    const test = known.get(element) ?? testOf(element);
-    known.set(element, test);
-    return test;
-  };
-}
-
-function testOf(element: Single): (character: string) => boolean {
+const testOf = memoize((element: Single): ((character: string) => boolean) => {
   if (element.type === "Character") {
     const wanted = String.fromCodePoint(element.value);
     return (character) => character === wanted;
   }
   const expression = new RegExp(`^${element.raw}$`, "u");
   return (character) => expression.test(character);
-}
+});
 
 /**
  * Compiles a pattern, or throws SyntaxError. The result searches a whole text, and throws `StepLimitExceeded` at the
@@ -195,7 +185,6 @@ function testOf(element: Single): (character: string) => boolean {
 export function boundedPattern(source: string): (text: string) => boolean {
   const parser = new RegExpParser({ ecmaVersion: 2024 });
   const pattern = parser.parsePattern(source, 0, source.length, { unicode: true });
-  const single = singleTest();
   const keepsCaptures = /\\[1-9k]/.test(source);
-  return (text) => new Matcher(text, single, keepsCaptures).matches(pattern);
+  return (text) => new Matcher(text, keepsCaptures).matches(pattern);
 }

@@ -33,6 +33,7 @@ export function checkDeprecations(
     return;
   }
 
+  const warn = (text: string) => problems.add("warning", "deprecated-parameter", place, text);
   for (const name of names) {
     const current = renames.get(name) ?? name;
     const advice = described.find((one) => one.name === current)?.deprecated;
@@ -41,19 +42,7 @@ export function checkDeprecations(
         ? ""
         : ` To remove it: systole ${kind === "fence-device" ? kind : "resource"} update ${id} --param ${name}=`;
 
-    if (advice !== undefined)
-      problems.add(
-        "warning",
-        "deprecated-parameter",
-        place,
-        `The parameter ${name} of ${id} is deprecated: ${oneLine(advice)}${remove}`,
-      );
-    else if (current !== name)
-      problems.add(
-        "warning",
-        "deprecated-parameter",
-        place,
-        `The parameter ${name} of ${id} is now called ${current}. To rename it: ${rename}`,
-      );
+    if (advice !== undefined) warn(`The parameter ${name} of ${id} is deprecated: ${oneLine(advice)}${remove}`);
+    else if (current !== name) warn(`The parameter ${name} of ${id} is now called ${current}. To rename it: ${rename}`);
   }
 }

@@ -8,6 +8,7 @@ import { given, isRecord } from "../../kernel/objects.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { oneLine, plainText } from "../../model/one-line.ts";
 import { isPluginKind, KINDS, PLUGIN_KINDS } from "../../model/plugin-kinds.ts";
+import { errorText } from "../../os/errors.ts";
 import { permissionProblem } from "../capabilities/grants.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { Summary } from "../sandbox/wire.ts";
@@ -77,14 +78,13 @@ function functionProblem(
   return undefined;
 }
 
-function timeoutProblem(timeouts: unknown): string | undefined {
-  if (timeouts === undefined) return undefined;
-  if (!isRecord(timeouts)) return "timeouts must be an object";
-  for (const [verb, timeout] of Object.entries(timeouts)) {
-    if (typeof timeout !== "string" || readDuration(timeout) === undefined)
-      return `timeouts.${verb} must be a duration such as "20s"`;
-  }
-  return undefined;
+function readTimeouts(timeouts: unknown = {}): Record<string, string> {
+  if (!isRecord(timeouts)) throw new Error("timeouts must be an object");
+  const durations = Object.entries(timeouts).map(([verb, timeout]) => {
+    if (typeof timeout === "string" && readDuration(timeout) !== undefined) return [verb, timeout] as const;
+    throw new Error(`timeouts.${verb} must be a duration such as "20s"`);
+  });
+  return Object.fromEntries(durations);
 }
 
 /**
@@ -125,16 +125,10 @@ function parameterProblem(parameters: TObject): string | undefined {
   return undefined;
 }
 
-function memoryProblem(limitMiB: unknown): string | undefined {
-  if (limitMiB === undefined) return undefined;
-  const possible =
-    typeof limitMiB === "number" &&
-    Number.isInteger(limitMiB) &&
-    limitMiB >= MIN_MEMORY_LIMIT_MIB &&
-    limitMiB <= MAX_MEMORY_LIMIT_MIB;
-  return possible
-    ? undefined
-    : `memoryLimitMiB must be a whole number from ${MIN_MEMORY_LIMIT_MIB} to ${MAX_MEMORY_LIMIT_MIB}`;
+function readMemoryLimit(limitMiB: unknown = DEFAULT_MEMORY_LIMIT_MIB): number {
+  const isWhole = typeof limitMiB === "number" && Number.isInteger(limitMiB);
+  if (isWhole && limitMiB >= MIN_MEMORY_LIMIT_MIB && limitMiB <= MAX_MEMORY_LIMIT_MIB) return limitMiB;
+  throw new Error(`memoryLimitMiB must be a whole number from ${MIN_MEMORY_LIMIT_MIB} to ${MAX_MEMORY_LIMIT_MIB}`);
 }
 
 function providesProblem(provides: unknown): string | undefined {
@@ -147,18 +141,9 @@ function providesProblem(provides: unknown): string | undefined {
   return undefined;
 }
 
-/** A clause that names the invalid member, if any. */
-function specProblem(
-  kind: PluginKind,
-  spec: Record<string, unknown>,
-  functions: ReadonlySet<string>,
-): string | undefined {
-  if (typeof spec["name"] !== "string" || !NAME.test(spec["name"]))
-    return "name must be lower-case letters, digits and single hyphens";
-  if (typeof spec["summary"] !== "string" || spec["summary"].trim() === "") return "summary must be one line of text";
-  const wrong =
-    functionProblem(kind, spec, functions) ?? timeoutProblem(spec["timeouts"]) ?? memoryProblem(spec["memoryLimitMiB"]);
-  return wrong ?? (kind === "transport" ? providesProblem(spec["provides"]) : undefined);
+/** The readers of a definition throw an error whose message is a clause. */
+function failOn(problem: string | undefined): void {
+  if (problem !== undefined) throw new Error(problem);
 }
 
 /** Reads parameters and permissions, which refer to each other. Throws an error whose message is a clause. */
@@ -167,16 +152,14 @@ function readContract(
   spec: Record<string, unknown>,
 ): { parameters: TObject; permissions: Permissions } {
   const parameters = rebuildParameters(spec["parameters"]);
-  const problem = parameterProblem(parameters);
-  if (problem !== undefined) throw new Error(problem);
+  failOn(parameterProblem(parameters));
   const known = new Set<string>([
     ...Object.keys(parameters.properties),
     ...formerNames(parameters),
     ...KINDS[kind].placeholders,
   ]);
   const permissions = spec["permissions"] ?? {};
-  const wrong = permissionProblem(permissions, known);
-  if (wrong !== undefined) throw new Error(wrong);
+  failOn(permissionProblem(permissions, known));
   const read = readPermissions(permissions);
   if (read.corosync === true && kind !== "transport") throw new Error("permissions.corosync is for transports only");
   const ofAgents = (["record", "schedule"] as const).find((flag) => read[flag] === true);
@@ -195,12 +178,6 @@ function readPermissions(permissions: unknown): Permissions {
   return read;
 }
 
-function readTimeouts(timeouts: unknown): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(isRecord(timeouts) ? timeouts : {}).map(([verb, timeout]) => [verb, String(timeout)]),
-  );
-}
-
 /** Throws an error whose message is a clause. */
 function readDeviceTraits(spec: Record<string, unknown>, parameters: TObject): DeviceTraits {
   const durationMs = (name: string): number => {
@@ -212,6 +189,35 @@ function readDeviceTraits(spec: Record<string, unknown>, parameters: TObject): D
   const bmcParameter = Object.keys(parameters.properties).find((name) => name === spec["bmcParameter"]);
   if (bmcParameter !== spec["bmcParameter"]) throw new Error("bmcParameter must be the name of a parameter");
   return { settleMs: durationMs("settleTime"), minOffMs: durationMs("minOffTime"), ...given({ bmcParameter }) };
+}
+
+function readDefinition(kind: PluginKind, spec: unknown, functions: Set<string>): Omit<Manifest, "kind" | "api"> {
+  if (!isRecord(spec)) throw new Error("its definition is not an object");
+  if (hasControlCharacters([spec, [...functions]])) throw new Error("its definition has control characters in it");
+
+  const { name, summary } = spec;
+  if (typeof name !== "string" || !NAME.test(name))
+    throw new Error("name must be lower-case letters, digits and single hyphens");
+  if (typeof summary !== "string" || summary.trim() === "") throw new Error("summary must be one line of text");
+  failOn(functionProblem(kind, spec, functions));
+
+  const timeouts = readTimeouts(spec["timeouts"]);
+  const memoryLimitMiB = readMemoryLimit(spec["memoryLimitMiB"]);
+  if (kind === "transport") failOn(providesProblem(spec["provides"]));
+  const contract = readContract(kind, spec);
+
+  return {
+    name,
+    summary: oneLine(summary, 200),
+    ...contract,
+    ...(spec["strict"] === true ? { strict: true } : {}),
+    timeouts,
+    memoryLimitMiB,
+    functions: [...functions].sort(),
+    ...given({ traits: readTraits(kind, spec["traits"], contract.parameters) }),
+    ...(kind === "fence-device" ? { device: readDeviceTraits(spec, contract.parameters) } : {}),
+    ...(kind === "resource-agent" ? readAgentTraits(spec, contract.parameters, (path) => functions.has(path)) : {}),
+  };
 }
 
 /**
@@ -229,34 +235,10 @@ export function checkManifest(summary: Summary, file: string, apis: readonly num
   }
   if (!isRunnableApi(api, apis)) throw new PluginError("plugin-api", apiProblem(file, api, apis));
 
-  const refuse = (problem: string): PluginError =>
-    new PluginError("plugin-manifest", `${file}: ${oneLine(problem, 300)}.`);
-  if (!isRecord(spec)) throw refuse("its definition is not an object");
-  if (hasControlCharacters(spec) || hasControlCharacters(summary.functions ?? []))
-    throw refuse("its definition has control characters in it");
-  const functions = new Set(summary.functions ?? []);
-  const problem = specProblem(kind, spec, functions);
-  if (problem !== undefined) throw refuse(problem);
-
   try {
-    const limitMiB = spec["memoryLimitMiB"];
-    const contract = readContract(kind, spec);
-    return {
-      kind,
-      api,
-      name: String(spec["name"]),
-      summary: oneLine(String(spec["summary"]), 200),
-      ...contract,
-      ...(spec["strict"] === true ? { strict: true } : {}),
-      timeouts: readTimeouts(spec["timeouts"]),
-      memoryLimitMiB: typeof limitMiB === "number" ? limitMiB : DEFAULT_MEMORY_LIMIT_MIB,
-      functions: [...functions].sort(),
-      ...given({ traits: readTraits(kind, spec["traits"], contract.parameters) }),
-      ...(kind === "fence-device" ? { device: readDeviceTraits(spec, contract.parameters) } : {}),
-      ...(kind === "resource-agent" ? readAgentTraits(spec, contract.parameters, (path) => functions.has(path)) : {}),
-    };
+    return { kind, api, ...readDefinition(kind, spec, new Set(summary.functions)) };
   } catch (error) {
-    throw refuse(error instanceof Error ? error.message : String(error));
+    throw new PluginError("plugin-manifest", `${file}: ${oneLine(errorText(error), 300)}.`);
   }
 }
 

@@ -32,19 +32,14 @@ const OPTIONS: Readonly<Record<string, "string" | "number" | "boolean" | "list" 
 };
 const FORM = new Set(["type", "enum", "const", "anyOf", "items", "properties", "required"]);
 
-/** Its message is a clause. */
-export class SchemaProblem extends Error {
-  override readonly name = "SchemaProblem";
-}
-
 type Plain = Readonly<Record<string, unknown>>;
 
 function checkPattern(pattern: string, where: string): void {
-  if (pattern.length > MAXIMUM_PATTERN_LENGTH) throw new SchemaProblem(`${where} has a pattern that is too long`);
+  if (pattern.length > MAXIMUM_PATTERN_LENGTH) throw new Error(`${where} has a pattern that is too long`);
   try {
     new RegExp(pattern, "u");
   } catch {
-    throw new SchemaProblem(`${where} has a pattern that is not a regular expression`);
+    throw new Error(`${where} has a pattern that is not a regular expression`);
   }
 }
 
@@ -53,9 +48,9 @@ function optionsOf(schema: Plain, where: string): Record<string, unknown> {
   for (const [name, value] of Object.entries(schema)) {
     if (FORM.has(name)) continue;
     const wanted = Object.hasOwn(OPTIONS, name) ? OPTIONS[name] : undefined;
-    if (wanted === undefined) throw new SchemaProblem(`${where} has ${name}, which the SDK does not support`);
+    if (wanted === undefined) throw new Error(`${where} has ${name}, which the SDK does not support`);
     const type = Array.isArray(value) && value.every((one) => typeof one === "string") ? "list" : typeof value;
-    if (wanted !== "any" && type !== wanted) throw new SchemaProblem(`${where}.${name} must be a ${wanted}`);
+    if (wanted !== "any" && type !== wanted) throw new Error(`${where}.${name} must be a ${wanted}`);
     options[name] = value;
   }
   if (typeof options["pattern"] === "string") checkPattern(options["pattern"], where);
@@ -65,17 +60,17 @@ function optionsOf(schema: Plain, where: string): Record<string, unknown> {
 function listOf(schema: Plain, name: string, where: string): readonly unknown[] {
   const list = schema[name];
   if (!Array.isArray(list) || list.length === 0 || list.length > MAXIMUM_PROPERTIES)
-    throw new SchemaProblem(`${where}.${name} must be a list of 1 to ${MAXIMUM_PROPERTIES}`);
+    throw new Error(`${where}.${name} must be a list of 1 to ${MAXIMUM_PROPERTIES}`);
   return list;
 }
 
 function constant(value: unknown, where: string): string | number | boolean {
   if (typeof value === "string" || typeof value === "number" || typeof value === "boolean") return value;
-  throw new SchemaProblem(`${where} allows a value that is not a string, number or boolean`);
+  throw new Error(`${where} allows a value that is not a string, number or boolean`);
 }
 
 function property(schema: unknown, where: string, depth: number): Type.TSchema {
-  if (!isRecord(schema) || depth > MAXIMUM_DEPTH) throw new SchemaProblem(`${where} is not a schema`);
+  if (!isRecord(schema) || depth > MAXIMUM_DEPTH) throw new Error(`${where} is not a schema`);
   const options = optionsOf(schema, where);
 
   if ("enum" in schema)
@@ -103,7 +98,7 @@ function property(schema: unknown, where: string, depth: number): Type.TSchema {
     case "object":
       return objectSchema(schema, where, depth);
     default:
-      throw new SchemaProblem(`${where} has a type that is not supported for parameters`);
+      throw new Error(`${where} has a type that is not supported for parameters`);
   }
 }
 
@@ -111,18 +106,17 @@ function objectSchema(schema: Plain, where: string, depth: number): Type.TObject
   const properties = schema["properties"] ?? {};
   const required = schema["required"] ?? [];
   if (!isRecord(properties) || !Array.isArray(required) || Object.keys(properties).length > MAXIMUM_PROPERTIES)
-    throw new SchemaProblem(`${where} must have up to ${MAXIMUM_PROPERTIES} properties`);
+    throw new Error(`${where} must have up to ${MAXIMUM_PROPERTIES} properties`);
   const rebuilt = Object.entries(properties).map(([name, member]): [string, Type.TSchema] => {
-    if (name === "__proto__") throw new SchemaProblem(`${where} has a parameter with a reserved name`);
+    if (name === "__proto__") throw new Error(`${where} has a parameter with a reserved name`);
     const one = property(member, `${where}.${name}`, depth + 1);
     return [name, required.includes(name) ? one : Type.Optional(one)];
   });
   return Type.Object(Object.fromEntries(rebuilt), optionsOf(schema, where));
 }
 
-/** Throws SchemaProblem. */
+/** Throws an error whose message is a clause. */
 export function rebuildParameters(schema: unknown): Type.TObject {
-  if (!isRecord(schema) || schema["type"] !== "object")
-    throw new SchemaProblem("parameters must be a Type.Object({ ... })");
+  if (!isRecord(schema) || schema["type"] !== "object") throw new Error("parameters must be a Type.Object({ ... })");
   return objectSchema(schema, "parameters", 0);
 }

@@ -4,9 +4,11 @@
 import { Partial as PartialType, type TObject, type TSchema } from "typebox";
 import { Value } from "typebox/value";
 import { MAXIMUM_DURATION_MS, renamesOf } from "../../../sdk/parameters.ts";
-import { given as defined } from "../../kernel/objects.ts";
+import { given as defined, isRecord } from "../../kernel/objects.ts";
 import type { ParameterDescription } from "../../model/plugins/schema.ts";
 import { doubledNames, withCurrentNames } from "../../model/records/renamed-parameters.ts";
+import { parseMilliseconds } from "../../model/values/duration.ts";
+import { parseBoolean, tryParseJson } from "../../model/values/text.ts";
 import { stopSignal } from "../capabilities/signals.ts";
 import { PluginError } from "../plugin-error.ts";
 import { withBoundedPatterns } from "./patterns.ts";
@@ -27,25 +29,8 @@ function text(value: unknown): string {
 
 /** Parses `500ms`, `20s`, `5min`, `2h` or `20` (seconds), in Pacemaker's spellings, to milliseconds. */
 export function readDuration(written: string): number | undefined {
-  const match = /^\s*(\d{1,10})\s*(ms|msec|us|usec|s|sec|m|min|h|hr)?\s*$/i.exec(written);
-  if (match === null) return undefined;
-  const count = Number(match[1]);
-  switch ((match[2] ?? "s").toLowerCase()) {
-    case "ms":
-    case "msec":
-      return count;
-    case "us":
-    case "usec":
-      return Math.floor(count / 1_000);
-    case "m":
-    case "min":
-      return count * 60_000;
-    case "h":
-    case "hr":
-      return count * 3_600_000;
-    default:
-      return count * 1_000;
-  }
+  const isValid = /^\s*\d{1,10}\s*(ms|msec|us|usec|s|sec|m|min|h|hr)?\s*$/i.test(written);
+  return isValid ? parseMilliseconds(written.trim()) : undefined;
 }
 
 function formatDuration(durationMs: number): string {
@@ -90,19 +75,6 @@ function quoteArgument(word: string): string {
   return /^[\w@%+=:,./{}-]+$/.test(word) ? word : `"${word.replace(/(["\\])/g, "\\$1")}"`;
 }
 
-const BOOLEANS: Readonly<Record<string, boolean>> = {
-  true: true,
-  yes: true,
-  on: true,
-  y: true,
-  "1": true,
-  false: false,
-  no: false,
-  off: false,
-  n: false,
-  "0": false,
-};
-
 /** Parses a string by its schema. Returns it unchanged on failure, for the validation to report. */
 function readValue(schema: TSchema, written: string): unknown {
   const reading = member(schema, "systole");
@@ -113,15 +85,8 @@ function readValue(schema: TSchema, written: string): unknown {
   if (type === "integer" || type === "number") {
     return /^\s*[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?\s*$/i.test(written) ? Number(written) : written;
   }
-  if (type === "boolean") return BOOLEANS[written.trim().toLowerCase()] ?? written;
-  if (type === "array" || type === "object") {
-    try {
-      return JSON.parse(written);
-    } catch {
-      return written;
-    }
-  }
-  return written;
+  if (type === "boolean") return parseBoolean(written.trim()) ?? written;
+  return type === "array" || type === "object" ? (tryParseJson(written) ?? written) : written;
 }
 
 function expectation(schema: TSchema, value: unknown, fallback: string): string {
@@ -148,9 +113,7 @@ function allowedValues(schema: TSchema): readonly string[] | undefined {
   if (Array.isArray(enumeration)) return enumeration.map(String);
   const union: unknown = member(schema, "anyOf");
   if (!Array.isArray(union)) return undefined;
-  const constants = union.map((option: unknown) =>
-    typeof option === "object" && option !== null && "const" in option ? option.const : undefined,
-  );
+  const constants = union.map((option: unknown) => (isRecord(option) ? option["const"] : undefined));
   return constants.every((value) => value !== undefined) ? constants.map(String) : undefined;
 }
 

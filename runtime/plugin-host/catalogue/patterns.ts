@@ -2,21 +2,15 @@
 // bounded-pattern.ts.
 
 import { Refine, type TSchema } from "typebox";
+import { memoize } from "../../kernel/objects.ts";
 import { boundedPattern, StepLimitExceeded } from "./bounded-pattern.ts";
-
-/** Schemas live as long as their plugin's manifest. */
-const known = new WeakMap<TSchema, TSchema>();
 
 function mapped(value: unknown): unknown {
   return typeof value === "object" && value !== null ? withBoundedPatterns(value) : value;
 }
 
 /** An equivalent schema whose patterns always terminate quickly. */
-export function withBoundedPatterns(schema: TSchema): TSchema {
-  const bounded = known.get(schema) ?? build(schema);
-  known.set(schema, bounded);
-  return bounded;
-}
+export const withBoundedPatterns = memoize(build);
 
 function build(schema: TSchema): TSchema {
   const { pattern, properties, items, anyOf, ...rest }: Readonly<Record<string, unknown>> = { ...schema };

@@ -2,6 +2,7 @@
 
 import { inspect } from "node:util";
 import { asQuoted } from "../../../sdk/quoted-output.ts";
+import { memoize } from "../../kernel/objects.ts";
 import { BLOT, isDistinctive } from "../../model/secrets.ts";
 
 /** Shorter pieces of a Base64 text could be anything. */
@@ -171,15 +172,12 @@ export class Redactor {
   }
 }
 
-const redactors = new WeakMap<readonly string[], Redactor>();
+const redactorOf = memoize((secrets: readonly string[]) => {
+  const redactor = new Redactor();
+  for (const secret of secrets) redactor.add(secret);
+  return redactor;
+});
 
 export function redact(text: string, secrets: readonly string[]): string {
-  if (text === "" || secrets.length === 0) return text;
-  let redactor = redactors.get(secrets);
-  if (redactor === undefined) {
-    redactor = new Redactor();
-    for (const secret of secrets) redactor.add(secret);
-    redactors.set(secrets, redactor);
-  }
-  return redactor.redact(text);
+  return text === "" || secrets.length === 0 ? text : redactorOf(secrets).redact(text);
 }

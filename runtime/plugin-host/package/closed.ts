@@ -54,63 +54,47 @@ export function moduleProblem(text: string, shown: string): string | undefined {
   if (comment !== undefined) {
     return `has the comment ${JSON.stringify(oneLine(comment, 60))}, which can load a file`;
   }
-  return new Search(text).problemIn(parsed.program);
+  return problemIn(parsed.program, text, 0, false);
 }
 
 function lineOf(node: Tree, text: string): number {
   return text.slice(0, Number(node["start"])).split("\n").length;
 }
 
-/** Walks the tree; bounded by its depth, as its breadth is by the size of the text. */
-class Search {
-  /** How many of the enclosing scopes declare `require` themselves: then it is a name like any other. */
-  #ownRequire = 0;
-  #depth = 0;
-  readonly #text: string;
+/**
+ * Walks the tree; bounded by its depth, as its breadth is by the size of the text. `hasOwnRequire`: an enclosing scope
+ * declares `require` itself, so it is a name like any other.
+ */
+function problemIn(node: Tree, text: string, depth: number, hasOwnRequire: boolean): string | undefined {
+  const found = problemOf(node, hasOwnRequire);
+  if (found !== undefined) return `${found} (line ${lineOf(node, text)})`;
+  if (depth >= MAX_DEPTH) return "is nested too deeply to be checked";
 
-  constructor(text: string) {
-    this.#text = text;
-  }
-
-  problemIn(node: Tree): string | undefined {
-    const found = this.#problemOf(node);
-    if (found !== undefined) return `${found} (line ${lineOf(node, this.#text)})`;
-    if (this.#depth >= MAX_DEPTH) return "is nested too deeply to be checked";
-    const declares = declaresRequire(node);
-    this.#depth += 1;
-    if (declares) this.#ownRequire += 1;
-    const inner = this.#problemInChildren(node);
-    if (declares) this.#ownRequire -= 1;
-    this.#depth -= 1;
-    return inner;
-  }
-
-  #problemInChildren(node: Tree): string | undefined {
-    for (const [key, value] of Object.entries(node)) {
-      if (isPlainName(node, key)) continue;
-      for (const child of Array.isArray(value) ? value : [value]) {
-        const problem = isTree(child) ? this.problemIn(child) : undefined;
-        if (problem !== undefined) return problem;
-      }
+  const isDeclared = hasOwnRequire || declaresRequire(node);
+  for (const [key, value] of Object.entries(node)) {
+    if (isPlainName(node, key)) continue;
+    for (const child of Array.isArray(value) ? value : [value]) {
+      const problem = isTree(child) ? problemIn(child, text, depth + 1, isDeclared) : undefined;
+      if (problem !== undefined) return problem;
     }
-    return undefined;
   }
+  return undefined;
+}
 
-  #problemOf(node: Tree): string | undefined {
-    switch (node.type) {
-      case "ImportDeclaration":
-      case "ExportAllDeclaration":
-      case "ExportNamedDeclaration":
-        return sourceProblem(node);
-      case "ImportExpression":
-        return "uses a dynamic import()";
-      case "MetaProperty":
-        return isTree(node["meta"]) && node["meta"]["name"] === "import" ? "uses import.meta" : undefined;
-      case "Identifier":
-        return node["name"] === "require" && this.#ownRequire === 0 ? "uses require" : undefined;
-      default:
-        return undefined;
-    }
+function problemOf(node: Tree, hasOwnRequire: boolean): string | undefined {
+  switch (node.type) {
+    case "ImportDeclaration":
+    case "ExportAllDeclaration":
+    case "ExportNamedDeclaration":
+      return sourceProblem(node);
+    case "ImportExpression":
+      return "uses a dynamic import()";
+    case "MetaProperty":
+      return isTree(node["meta"]) && node["meta"]["name"] === "import" ? "uses import.meta" : undefined;
+    case "Identifier":
+      return node["name"] === "require" && !hasOwnRequire ? "uses require" : undefined;
+    default:
+      return undefined;
   }
 }
 

@@ -1,18 +1,25 @@
-// Provides this release's modules as single texts for plugin bundles. They are prebuilt, or built here when Systole
-// runs from source.
+// Provides this release's modules as single texts, for plugin bundles, the sandbox and exported agents. They are
+// prebuilt, or built here when Systole runs from source.
 
-import { readFile } from "node:fs/promises";
-import { fileURLToPath } from "node:url";
+import { readFileSync } from "node:fs";
+import type { BuildOptions } from "esbuild";
 import { FROM_SOURCE, releaseFile } from "./release-file.ts";
 
 const moduleCache = new Map<string, Promise<string>>();
 
-/** The text is the same in every process of a release. `source` is relative to the project's root, `built` to dist/. */
-export function releaseModule(source: string, built: string): Promise<string> {
-  const text =
-    moduleCache.get(source) ?? (FROM_SOURCE ? fromSource(source) : readFile(releaseFile(source, built), "utf8"));
+/**
+ * The text is the same in every process of a release. `source` is relative to the project's root, `built` to dist/.
+ * `settings`: where those of its build differ from the SDK's.
+ */
+export function releaseModule(source: string, built: string, settings: BuildOptions = {}): Promise<string> {
+  const text = moduleCache.get(source) ?? (FROM_SOURCE ? fromSource(source, settings) : prebuilt(built));
   moduleCache.set(source, text);
   return text;
+}
+
+/** Reads synchronously: the start of a sandbox must not wait for the thread pool. */
+async function prebuilt(file: string): Promise<string> {
+  return readFileSync(releaseFile("", file), "utf8");
 }
 
 export function sdkModule(): Promise<string> {
@@ -20,18 +27,19 @@ export function sdkModule(): Promise<string> {
 }
 
 /** With the settings of runtime/packaging/build/main.mjs. */
-async function fromSource(source: string): Promise<string> {
+async function fromSource(source: string, settings: BuildOptions): Promise<string> {
   const esbuild = await import("esbuild");
   const result = await esbuild.build({
     entryPoints: [source],
-    absWorkingDir: fileURLToPath(new URL("../../../", import.meta.url)),
+    absWorkingDir: releaseFile("", ""),
     bundle: true,
-    write: false,
     format: "esm",
     platform: "neutral",
     target: "es2022",
     legalComments: "none",
     logLevel: "silent",
+    ...settings,
+    write: false,
   });
   return result.outputFiles[0]?.text ?? "";
 }

@@ -1,9 +1,6 @@
-// Provides the self-contained script that every exported agent begins with. It is prebuilt, or built here when Systole
-// runs from source.
+// Provides the self-contained script that every exported agent begins with.
 
-import { readFile } from "node:fs/promises";
-import { fileURLToPath } from "node:url";
-import { FROM_SOURCE, releaseFile } from "./release-file.ts";
+import { releaseModule } from "./release-module.ts";
 
 /** The global name of each program. */
 const PROGRAMS = { "fence-agent": "systoleFenceAgent", "ocf-agent": "systoleOcfAgent" } as const;
@@ -18,23 +15,12 @@ export async function standaloneScript(program: keyof typeof PROGRAMS, exported:
   return `${LICENCE_COMMENT}\n${(await textOf(program)).trimEnd()}\n${call}\n`;
 }
 
-async function textOf(program: keyof typeof PROGRAMS): Promise<string> {
-  if (!FROM_SOURCE) return await readFile(releaseFile("", `${program}.js`), "utf8");
-  const esbuild = await import("esbuild");
-  const root = fileURLToPath(new URL("../../../", import.meta.url));
-  // With the settings of runtime/packaging/build/main.mjs.
-  const result = await esbuild.build({
-    entryPoints: [`runtime/standalone/${program}/main.ts`],
-    absWorkingDir: root,
-    bundle: true,
-    write: false,
+function textOf(program: keyof typeof PROGRAMS): Promise<string> {
+  return releaseModule(`runtime/standalone/${program}/main.ts`, `${program}.js`, {
     format: "iife",
     globalName: PROGRAMS[program],
     platform: "node",
     target: "node20.20",
     minify: true,
-    legalComments: "none",
-    logLevel: "silent",
   });
-  return result.outputFiles[0]?.text ?? "";
 }

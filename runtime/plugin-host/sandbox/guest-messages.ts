@@ -5,6 +5,7 @@ import type { Static } from "typebox";
 import * as Type from "typebox";
 import { Compile } from "typebox/compile";
 import { closed } from "../../model/values/schema.ts";
+import { tryParseJson } from "../../model/values/text.ts";
 import { MAGIC, PROTOCOL_VERSION } from "./wire.ts";
 
 const id = Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER });
@@ -87,17 +88,9 @@ const pong = Compile(pongSchema);
 const begun = Compile(begunSchema);
 const datagram = Compile(datagramSchema);
 
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
 /** Undefined for an invalid line. */
 export function readGuestLine(text: string): GuestLine | undefined {
-  const message = parse(text);
+  const message = tryParseJson(text);
   if (typeof message !== "object" || message === null) return undefined;
   if ("id" in message) {
     if (pending.Check(message)) return { kind: "question", ...message };

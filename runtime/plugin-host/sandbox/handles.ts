@@ -9,6 +9,7 @@ import {
   type Listener,
   type Subprocess,
 } from "../../../sdk/mod.ts";
+import { memoize } from "../../kernel/objects.ts";
 import { whenAborted } from "../../os/deadline.ts";
 
 /** Above the sum of an instance's limits, because finished streams count until they are closed. */
@@ -28,22 +29,17 @@ export interface Handle {
   readonly close?: () => Promise<void>;
 }
 
-const tables = new WeakMap<AbortSignal, Handles>();
-
 export class Handles {
   readonly #open = new Map<number, Handle>();
 
   /** The table of a call. Its handles are closed when the call ends. */
-  static of(call: AbortSignal): Handles {
-    const known = tables.get(call);
-    if (known !== undefined) return known;
+  static readonly of = memoize((call: AbortSignal): Handles => {
     const table = new Handles();
-    tables.set(call, table);
     whenAborted(call, () => {
       for (const id of table.#open.keys()) void table.close(id);
     });
     return table;
-  }
+  });
 
   /** Throws AgentError when the call has too many. */
   add(id: number, handle: Handle): void {

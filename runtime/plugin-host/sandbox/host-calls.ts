@@ -2,26 +2,14 @@
 // (capabilities/context.ts).
 
 import * as Type from "typebox";
-import { AgentError, type Permissions } from "../../../sdk/mod.ts";
+import { AgentError } from "../../../sdk/mod.ts";
 import { LIMIT_NAMES } from "../../../sdk/process-limits.ts";
 import { closed } from "../../model/values/schema.ts";
 import type { HostContext } from "../capabilities/context.ts";
 import { env, fromBase64, type GuestSockets, type HostMethod, method, tlsOptions, toBase64 } from "./host-method.ts";
 import { IO_METHODS } from "./stream-calls.ts";
 
-type Capability =
-  | "run"
-  | "daemon"
-  | "fetch"
-  | "udp"
-  | "attributes"
-  | "processes"
-  | "cluster"
-  | "record"
-  | "schedule"
-  | "promotionScore";
-
-const PERMISSION_OF: Readonly<Record<Capability, keyof Permissions>> = {
+const PERMISSION_OF = {
   run: "run",
   daemon: "daemon",
   fetch: "net",
@@ -32,14 +20,10 @@ const PERMISSION_OF: Readonly<Record<Capability, keyof Permissions>> = {
   record: "record",
   schedule: "schedule",
   promotionScore: "promotionScore",
-};
-
-function undeclared(name: string): AgentError {
-  return new AgentError("privileges", `The plugin's manifest does not declare ctx.${name}.`);
-}
+} as const;
 
 /** Throws if the capability is undeclared or withheld. `example`: a pattern for the suggested manifest line. */
-function granted<Name extends Capability>(
+function granted<Name extends keyof typeof PERMISSION_OF>(
   context: HostContext,
   name: Name,
   example?: string,
@@ -47,7 +31,7 @@ function granted<Name extends Capability>(
   const capability = context[name];
   if (capability !== undefined && capability !== null) return capability;
   context.refuseWithheld(PERMISSION_OF[name], example);
-  throw undeclared(name);
+  throw new AgentError("privileges", `The plugin's manifest does not declare ctx.${name}.`);
 }
 
 const { Array: List, Boolean: Flag, Integer, Object: Form, Optional, Record: Dictionary, String: Text, Union } = Type;
@@ -72,6 +56,7 @@ const daemonOptions = closed({
   group: Optional(Text()),
   limits: Optional(Type.Partial(Dictionary(Type.Enum(LIMIT_NAMES), limit), { additionalProperties: false })),
 });
+const daemonArguments = Form({ program: Text(), args: Optional(stringList), options: Optional(daemonOptions) });
 const daemonStop = closed({
   signal: Optional(Text()),
   to: Optional(Type.Enum(["group", "leader"])),
@@ -116,15 +101,11 @@ const METHODS: readonly HostMethod[] = [
     Form({ program: Text(), args: Optional(stringList), options: Optional(runOptions) }),
     (context, { program, args, options }) => granted(context, "run", program)(program, args, options),
   ),
-  method(
-    "daemon.start",
-    Form({ program: Text(), args: Optional(stringList), options: Optional(daemonOptions) }),
-    (context, { program, args, options }) => granted(context, "daemon", program).start(program, args, options),
+  method("daemon.start", daemonArguments, (context, { program, args, options }) =>
+    granted(context, "daemon", program).start(program, args, options),
   ),
-  method(
-    "daemon.check",
-    Form({ program: Text(), args: Optional(stringList), options: Optional(daemonOptions) }),
-    (context, { program, args, options }) => granted(context, "daemon", program).check(program, args, options),
+  method("daemon.check", daemonArguments, (context, { program, args, options }) =>
+    granted(context, "daemon", program).check(program, args, options),
   ),
   method("daemon.adopt", Form({}), (context) => granted(context, "daemon").adopt()),
   method(

@@ -4,12 +4,12 @@
 // The guest's source is passed as a `data:` URL and the executable as a descriptor, so the unprivileged user needs no
 // access to the installation.
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { given } from "../../kernel/objects.ts";
 import { tryOrUndefined } from "../../os/best-effort.ts";
-import { FROM_SOURCE, releaseFile } from "../package/release-file.ts";
+import { releaseModule } from "../package/release-module.ts";
 import { bubblewrapFor } from "./bubblewrap.ts";
 import { type Debugging, waitForDebugger } from "./debugging.ts";
 import { type GuestUser, probePrivilegeDrop } from "./privileges.ts";
@@ -72,29 +72,10 @@ export function heapOptions(heapMiB: number): string[] {
   return [`--max-old-space-size=${heapMiB}`, "--optimize-for-size"];
 }
 
-let knownSource: Promise<string> | undefined;
-
 /** The guest as one closed module. */
 export function guestSource(): Promise<string> {
-  knownSource ??= readGuestSource();
-  return knownSource;
-}
-
-async function readGuestSource(): Promise<string> {
-  if (!FROM_SOURCE) return readFileSync(releaseFile("", "guest.mjs"), "utf8");
-  const esbuild = await import("esbuild");
-  const { outputFiles } = await esbuild.build({
-    entryPoints: [releaseFile("runtime/plugin-host/sandbox/guest/main.ts", "")],
-    bundle: true,
-    write: false,
-    format: "esm",
-    platform: "neutral",
-    external: ["node:*"],
-    target: "es2023",
-    minify: true,
-    logLevel: "silent",
-  });
-  return outputFiles[0]?.text ?? "";
+  const settings = { external: ["node:*"], target: "es2023", minify: true };
+  return releaseModule("runtime/plugin-host/sandbox/guest/main.ts", "guest.mjs", settings);
 }
 
 /** The Deno binary of the optional npm package for this platform, if installed. */

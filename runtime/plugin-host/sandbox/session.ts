@@ -19,7 +19,14 @@ import { privateBytes, processTree } from "./memory.ts";
 import { activityOf, type GuestActivity, limitOwnTime, type OwnTimeLimit, slowdownOf } from "./own-time.ts";
 import type { GuestProgram } from "./program.ts";
 import { WAITING_METHODS } from "./stream-calls.ts";
-import { APPLICATION_ERROR, type CallRequest, type LoadRequest, type WireError } from "./wire.ts";
+import {
+  APPLICATION_ERROR,
+  type CallRequest,
+  type HostMessage,
+  type HostRequest,
+  type LoadRequest,
+  type WireError,
+} from "./wire.ts";
 
 /**
  * In the guest's own time (own-time.ts), from process start to handshake. No plugin runs yet, so this only catches a
@@ -163,7 +170,7 @@ export class GuestSession {
     const limitMs = loadLimitMs * this.#slowdown;
     const stopLimit = this.#endAfter(limitMs, `did not finish loading within ${limitMs} ms`);
     try {
-      return await this.#request("load", request).response;
+      return await this.#request({ method: "load", params: request }).response;
     } finally {
       stopLimit();
     }
@@ -171,7 +178,7 @@ export class GuestSession {
 
   /** Runs a function of the plugin. Rejects with GuestFailure or GuestGone; the end of its context cancels it. */
   async call(request: CallRequest, context: HostContext): Promise<unknown> {
-    const { id, response } = this.#request("call", request, context);
+    const { id, response } = this.#request({ method: "call", params: request }, context);
     this.#watchLongCalls();
     const { signal } = context;
     whenAborted(signal, () => this.#cancel(id, signal.reason));
@@ -232,24 +239,20 @@ export class GuestSession {
     await this.#child.close();
   }
 
-  #request(
-    method: "load" | "call",
-    params: LoadRequest | CallRequest,
-    context?: HostContext,
-  ): { readonly id: number; readonly response: Promise<unknown> } {
+  #request(request: HostRequest, context?: HostContext): { readonly id: number; readonly response: Promise<unknown> } {
     if (this.#over !== undefined)
       return { id: 0, response: Promise.reject(new GuestGone(this.#over, { begun: false, late: this.#isLate })) };
     this.#lastCall += 1;
     const id = this.#lastCall;
     const response = new Promise((resolve, reject) => {
-      const begun = !("announce" in params && params.announce === true);
+      const begun = !(request.method === "call" && request.params.announce === true);
       this.#pendingCalls.set(id, { context, begun, cancelled: false, resolve, reject });
     });
-    this.#send({ id, method, params });
+    this.#send({ id, ...request });
     return { id, response };
   }
 
-  #send(message: Readonly<Record<string, unknown>>): void {
+  #send(message: HostMessage): void {
     this.#child.write(JSON.stringify({ jsonrpc: "2.0", ...message }));
   }
 
@@ -370,7 +373,7 @@ export class GuestSession {
     }
     const context = this.#pendingCalls.get(call)?.context;
     if (context === undefined) {
-      this.#refuse(id, { code: APPLICATION_ERROR, message: CALL_IS_OVER });
+      this.#send({ id, error: { code: APPLICATION_ERROR, message: CALL_IS_OVER } });
       return;
     }
 
@@ -385,7 +388,7 @@ export class GuestSession {
     response
       .then(
         (result) => this.#send({ id, result: result ?? null }),
-        (error: unknown) => this.#refuse(id, asWireError(error)),
+        (error: unknown) => this.#send({ id, error: asWireError(error) }),
       )
       .finally(() => this.#countPending(-count, -characters));
   }
@@ -400,10 +403,6 @@ export class GuestSession {
 
   get #isReading(): boolean {
     return this.#pendingRequests < MAX_PENDING_REQUESTS && this.#pendingCharacters < MAX_PENDING_CHARACTERS;
-  }
-
-  #refuse(id: number, error: WireError): void {
-    this.#send({ id, error });
   }
 
   #socketsOf(call: number): GuestSockets {

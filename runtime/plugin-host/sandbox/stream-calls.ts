@@ -155,7 +155,6 @@ const PROGRAM_METHODS: readonly HostMethod[] = [
       const { pid } = await Handles.of(signal).open(id, () => io().spawn(program, args, options), subprocessHandle);
       return { pid };
     },
-    OPENS,
   ),
   method(
     "shell",
@@ -164,52 +163,34 @@ const PROGRAM_METHODS: readonly HostMethod[] = [
       const { pid } = await Handles.of(signal).open(id, () => io().shell(script, options), subprocessHandle);
       return { pid };
     },
-    OPENS,
   ),
   // The pid is for the trace.
-  method(
-    "subprocess.wait",
-    Form({ id, pid: Integer() }),
-    ({ signal }, { id }) => Handles.of(signal).get(id, "subprocess").wait(),
-    OPENS,
+  method("subprocess.wait", Form({ id, pid: Integer() }), ({ signal }, { id }) =>
+    Handles.of(signal).get(id, "subprocess").wait(),
   ),
-  method(
-    "subprocess.kill",
-    Form({ id, pid: Integer(), signal: Optional(Text()) }),
-    (context, { id, signal }) => Handles.of(context.signal).get(id, "subprocess").kill(signal),
-    OPENS,
+  method("subprocess.kill", Form({ id, pid: Integer(), signal: Optional(Text()) }), (context, { id, signal }) =>
+    Handles.of(context.signal).get(id, "subprocess").kill(signal),
   ),
 ];
 
+const SOCKET_METHODS: readonly HostMethod[] = [
+  method("tcp.connect", Form({ id, peer }), ({ io, signal }, { id, peer }) =>
+    openConnection(Handles.of(signal), id, () => io().tcp.connect(peer)),
+  ),
+  method("unix.connect", Form({ id, path }), ({ io, signal }, { id, path }) =>
+    openConnection(Handles.of(signal), id, () => io().unix.connect(path)),
+  ),
+  method("connection.startTls", Form({ id, tls }), ({ signal }, { id, tls }) =>
+    Handles.of(signal).get(id, "connection").startTls(tls),
+  ),
+  method("tcp.listen", Form({ id, local }), async ({ io, signal }, { id, local }) => {
+    const asHandle = (listener: Listener): Handle => ({ listener, close: listener.close });
+    const { address, port } = await Handles.of(signal).open(id, () => io().tcp.listen(local), asHandle);
+    return { address, port };
+  }),
+];
+
 const NETWORK_METHODS: readonly HostMethod[] = [
-  method(
-    "tcp.connect",
-    Form({ id, peer }),
-    ({ io, signal }, { id, peer }) => openConnection(Handles.of(signal), id, () => io().tcp.connect(peer)),
-    OPENS,
-  ),
-  method(
-    "unix.connect",
-    Form({ id, path }),
-    ({ io, signal }, { id, path }) => openConnection(Handles.of(signal), id, () => io().unix.connect(path)),
-    OPENS,
-  ),
-  method(
-    "connection.startTls",
-    Form({ id, tls }),
-    ({ signal }, { id, tls }) => Handles.of(signal).get(id, "connection").startTls(tls),
-    OPENS,
-  ),
-  method(
-    "tcp.listen",
-    Form({ id, local }),
-    async ({ io, signal }, { id, local }) => {
-      const asHandle = (listener: Listener): Handle => ({ listener, close: listener.close });
-      const { address, port } = await Handles.of(signal).open(id, () => io().tcp.listen(local), asHandle);
-      return { address, port };
-    },
-    OPENS,
-  ),
   method(
     "listener.accept",
     Form({ id, listener: id }),
@@ -271,23 +252,15 @@ const DNS_METHODS: readonly HostMethod[] = [
 ];
 
 const STREAM_METHODS: readonly HostMethod[] = [
-  method(
-    "stream.read",
-    Form({ id, part: Type.Enum(["output", "errors"]) }),
-    async ({ signal }, { id, part }) => {
-      const bytes = await Handles.of(signal).get(id, part).read();
-      return bytes && toBase64(bytes);
-    },
-    "hidden",
+  method("stream.read", Form({ id, part: Type.Enum(["output", "errors"]) }), async ({ signal }, { id, part }) => {
+    const bytes = await Handles.of(signal).get(id, part).read();
+    return bytes && toBase64(bytes);
+  }),
+  method("stream.write", Form({ id, bytes: Text() }), ({ signal }, { id, bytes }) =>
+    Handles.of(signal).get(id, "input").write(fromBase64(bytes)),
   ),
-  method(
-    "stream.write",
-    Form({ id, bytes: Text() }),
-    ({ signal }, { id, bytes }) => Handles.of(signal).get(id, "input").write(fromBase64(bytes)),
-    "hidden",
-  ),
-  method("stream.end", Form({ id }), ({ signal }, { id }) => Handles.of(signal).get(id, "input").end(), "hidden"),
-  method("stream.close", Form({ id }), ({ signal }, { id }) => Handles.of(signal).close(id), "hidden"),
+  method("stream.end", Form({ id }), ({ signal }, { id }) => Handles.of(signal).get(id, "input").end()),
+  method("stream.close", Form({ id }), ({ signal }, { id }) => Handles.of(signal).close(id)),
 ];
 
 /**
@@ -298,8 +271,8 @@ export const WAITING_METHODS: ReadonlySet<string> = new Set(["stream.read", "sub
 
 export const IO_METHODS: readonly HostMethod[] = [
   ...FILE_METHODS,
-  ...PROGRAM_METHODS,
+  ...[...PROGRAM_METHODS, ...SOCKET_METHODS].map((entry) => ({ ...entry, trace: OPENS })),
   ...NETWORK_METHODS,
   ...DNS_METHODS,
-  ...STREAM_METHODS,
+  ...STREAM_METHODS.map((entry) => ({ ...entry, trace: "hidden" as const })),
 ];

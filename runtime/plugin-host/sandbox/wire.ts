@@ -71,3 +71,18 @@ export interface WireError {
   /** `systemCode` and `denied`: as in AgentError; only the host sends them. */
   readonly data?: { readonly code: string; readonly systemCode?: string; readonly denied?: true };
 }
+
+export interface HostResponse {
+  readonly id: number;
+  readonly result?: unknown;
+  readonly error?: WireError;
+}
+
+export type HostRequest = { method: "load"; params: LoadRequest } | { method: "call"; params: CallRequest };
+
+export type HostMessage =
+  | HostResponse
+  | (HostRequest & { id: number })
+  | { method: "cancel"; params: { call: number; reason: string } }
+  | { method: "ping"; params: { serial: number } }
+  | { method: "received"; params: { socket: number; bytes: string; address: string; port: number } };

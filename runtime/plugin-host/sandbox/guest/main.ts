@@ -6,11 +6,13 @@
 
 import { AgentError, isAgentError } from "../../../../sdk/errors.ts";
 import { isRecord } from "../../../kernel/objects.ts";
-import { summarize } from "../../catalogue/summary.ts";
+import { defaultExport, summarize } from "../../catalogue/summary.ts";
 import { splitMap } from "../../package/mappings.ts";
 import {
   APPLICATION_ERROR,
   type CallRequest,
+  type HostMessage,
+  type HostResponse,
   LINE_LIMIT_BYTES,
   type LoadRequest,
   MAGIC,
@@ -146,8 +148,7 @@ async function load(id: number, request: LoadRequest): Promise<void> {
     errors = new ErrorLog(stacks, log);
     if (hasFullTrust) Object.assign(console, createConsole({ ...(await import("node:util")), write: log }));
     else await lockDownGlobals(code, createConsole({ ...(await formattersFor(code)), write: log }));
-    const module = await importModule(address);
-    const exported = isRecord(module) ? module["default"] : undefined;
+    const exported = defaultExport(await importModule(address));
     const summary = summarize(exported, request.kinds, request.apis);
     const spec = isRecord(exported) && summary.spec !== undefined ? exported["spec"] : undefined;
     plugin = { spec };
@@ -205,88 +206,41 @@ function cancel(call: number, reason: string): void {
   }
 }
 
-function handleResponse(id: number, message: Record<string, unknown>): void {
+function handleResponse({ id, result, error }: HostResponse): void {
   const pending = waiting.get(id);
   if (pending === undefined) return;
   waiting.delete(id);
-  const { error } = message;
-  pending.resolve(isRecord(error) ? rejectWithStack(error) : message["result"]);
+  pending.resolve(error === undefined ? result : rejectWithStack(error));
 }
 
 /** Decodes a WireError of the plugin host. */
-function hostError(error: Readonly<Record<string, unknown>>): AgentError {
-  const { code, systemCode, denied } = isRecord(error["data"]) ? error["data"] : {};
-  const failure = new AgentError("generic", String(error["message"]), {
-    systemCode: typeof systemCode === "string" ? systemCode : undefined,
-    denied: denied === true,
-  });
-  return typeof code === "string" ? Object.assign(failure, { code }) : failure;
+function hostError({ message, data }: WireError): AgentError {
+  const failure = new AgentError("generic", message, { systemCode: data?.systemCode, denied: data?.denied === true });
+  return data === undefined ? failure : Object.assign(failure, { code: data.code });
 }
 
 /**
  * Gives the host's error the plugin's `await` in its stack trace. V8 adds that only to errors created in a function
  * that the plugin already awaits, so this waits until the request's promise follows this one.
  */
-async function rejectWithStack(error: Record<string, unknown>): Promise<never> {
+async function rejectWithStack(error: WireError): Promise<never> {
   await undefined;
   await undefined;
   throw hostError(error);
 }
 
-function handleNotification(method: unknown, params: Record<string, unknown>): void {
-  if (method === "cancel") {
-    cancel(Number(params["call"]), String(params["reason"]));
-    return;
-  }
-  if (method === "ping") {
-    send({ method: "pong", params: { serial: params["serial"] } });
-    return;
-  }
-  if (method === "received") {
-    const bytes = fromBase64(params["bytes"]);
-    sockets.get(Number(params["socket"]))?.receive(bytes, String(params["address"]), Number(params["port"]));
-  }
-}
-
-/** The host's messages are trusted. */
 function onLine(line: string): void {
-  const message: Record<string, unknown> = JSON.parse(line);
-  const { id, method } = message;
-  if (method === undefined) {
-    handleResponse(Number(id), message);
-    return;
+  // The host's messages are trusted.
+  const message: HostMessage = JSON.parse(line);
+  if (!("method" in message)) handleResponse(message);
+  else if (message.method === "load") void load(message.id, message.params);
+  else if (message.method === "call") void performCall(message.id, message.params);
+  else if (message.method === "cancel") cancel(message.params.call, message.params.reason);
+  else if (message.method === "ping") send({ method: "pong", params: message.params });
+  else {
+    const { socket, bytes, address, port } = message.params;
+    sockets.get(socket)?.receive(fromBase64(bytes), address, port);
   }
-  if (typeof id !== "number") {
-    handleNotification(method, isRecord(message["params"]) ? message["params"] : {});
-    return;
-  }
-  if (method === "load") void load(id, loadRequest(message["params"]));
-  else void performCall(id, callRequest(message["params"]));
-}
-
-function loadRequest(params: unknown): LoadRequest {
-  const given = isRecord(params) ? params : {};
-  return {
-    name: String(given["name"]),
-    source: String(given["source"]),
-    debugComments: String(given["debugComments"] ?? ""),
-    kinds: Array.isArray(given["kinds"]) ? given["kinds"].map(String) : [],
-    apis: Array.isArray(given["apis"]) ? given["apis"].map(Number) : [],
-  };
-}
-
-function callRequest(params: unknown): CallRequest {
-  const given = isRecord(params) ? params : {};
-  return {
-    member: String(given["member"]),
-    arguments: Array.isArray(given["arguments"]) ? given["arguments"] : [],
-    contextAt: Number(given["contextAt"]),
-    params: isRecord(given["params"]) ? given["params"] : {},
-    node: String(given["node"]),
-    resource: String(given["resource"]),
-    announce: given["announce"] === true,
-    ...(typeof given["remainingMs"] === "number" ? { remainingMs: given["remainingMs"] } : {}),
-  };
 }
 
 /** Logs errors that no call has caught. Exiting would fail every other call. */
