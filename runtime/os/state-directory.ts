@@ -3,6 +3,7 @@
 
 import { existsSync, linkSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import type { ProcessIdentity } from "../../sdk/mod.ts";
 import type { Incarnation } from "../kernel/membership/view.ts";
 import { writeFileAtomic } from "./atomic-file.ts";
 import { type ErrorCode, errorText, SystoleError, systemCode } from "./errors.ts";
@@ -98,13 +99,6 @@ function refuseOtherStack(path: string): void {
   }
 }
 
-/** The identity of the process that holds the lock. */
-interface Holder {
-  readonly pid: number;
-  readonly startTicks: number;
-  readonly bootId: string;
-}
-
 function takeLock(path: string): string {
   const file = join(path, LOCK_FILE);
   const own = `${process.pid} ${processFacts(process.pid)?.startTicks ?? 0} ${bootId() ?? "unknown"}\n`;
@@ -127,7 +121,7 @@ function takeLock(path: string): string {
   );
 }
 
-function alreadyRunning(path: string, holder: Holder): SystoleError {
+function alreadyRunning(path: string, holder: ProcessIdentity): SystoleError {
   return new SystoleError(
     "already-running",
     `A node runs already in ${path}: process ${holder.pid}, started ${startedWhen(holder)}. Stop it first ("systole stop" or "kill ${holder.pid}"), or give this one its own "stateDirectory".`,
@@ -137,13 +131,13 @@ function alreadyRunning(path: string, holder: Holder): SystoleError {
 /** Clock ticks a second in /proc, equal on every Linux: sysconf(_SC_CLK_TCK). */
 const TICKS_PER_SECOND = 100;
 
-function startedWhen({ startTicks }: Holder): string {
+function startedWhen({ startTicks }: ProcessIdentity): string {
   const uptimeSeconds = Number(readOr("/proc/uptime", "").split(" ")[0] ?? "NaN");
   const epochMs = Date.now() - (uptimeSeconds - startTicks / TICKS_PER_SECOND) * 1000;
   return Number.isFinite(epochMs) ? new Date(epochMs).toISOString() : "at an unknown time";
 }
 
-function parseHolder(text: string): Holder | undefined {
+function parseHolder(text: string): ProcessIdentity | undefined {
   const [pid = "", startTicks = "", boot = ""] = text.trim().split(" ");
   if (!/^\d+$/.test(pid) || !/^\d+$/.test(startTicks)) return undefined;
   return { pid: Number(pid), startTicks: Number(startTicks), bootId: boot };

@@ -50,7 +50,7 @@ import type { AgreedPlugins } from "./trust/agreed.ts";
 import { OwnPlugins } from "./trust/own-plugins.ts";
 import { Probes } from "./trust/probes.ts";
 import { openAgreed, withAgreed } from "./trust/with-agreed.ts";
-import type { PluginHost, PluginHostOptions } from "./types.ts";
+import type { NodeAccess, PluginHost, PluginHostOptions } from "./types.ts";
 
 /** How long `close` waits for plugins to notice that their calls are over. */
 const CLOSE_GRACE_MS = 200;
@@ -95,24 +95,9 @@ function lookupIn(plugins: Pick<PluginPool, "load">): Lookup {
   };
 }
 
-export type InstanceDepsOptions = Pick<
-  PluginHostOptions,
-  | "nodeName"
-  | "childEnvironment"
-  | "log"
-  | "onEvent"
-  | "onAttribute"
-  | "cluster"
-  | "readSecret"
-  | "audit"
-  | "replaceRecord"
-  | "onRecheck"
-  | "onDiagnosis"
->;
-
 /** Opens the dependencies that all plugin instances of a node share. */
 export function openInstanceDeps(
-  options: InstanceDepsOptions,
+  options: NodeAccess & Pick<PluginHostOptions, "audit">,
   directory: string,
   states: StateStore = openStateStore(join(directory, "state")),
 ) {
@@ -214,18 +199,8 @@ async function hintFor(reference: string, plugins: Pick<PluginPool, "all">): Pro
 }
 
 function openPool(options: PluginHostOptions, directory: string, residency: Residency): PluginPool {
-  const { plugins, trustedPlugins, pluginsBase, sandbox: policy, apis, log, onEvent } = options;
-  return openPluginPool({
-    plugins,
-    pluginsBase,
-    bundleFolder: join(directory, "bundles"),
-    directory: join(directory, "empty"),
-    policy,
-    residency,
-    ...given({ apis, trustedPlugins }),
-    log,
-    onEvent,
-  });
+  const directories = { bundleFolder: join(directory, "bundles"), directory: join(directory, "empty") };
+  return openPluginPool({ ...options, ...directories, policy: options.sandbox, residency });
 }
 
 function openDropIns(options: PluginHostOptions, dropInPath: string, pool: PluginPool, agreed: AgreedPlugins): DropIns {
@@ -240,17 +215,13 @@ function withDropIns(status: PluginsStatus, dropIns: DropIn[]): PluginsStatus {
   return dropIns.length === 0 ? status : { ...status, dropIns };
 }
 
-/** Creates the recorder for `systole dev`, and copies the log to it. */
-function withRecorder(options: PluginHostOptions): {
-  readonly options: PluginHostOptions;
-  readonly watch: CallRecorder;
-} {
-  const recorder = new CallRecorder();
+/** Copies the log to the recorder for `systole dev`. */
+function withRecordedLog(options: PluginHostOptions, recorder: CallRecorder): PluginHostOptions {
   const log: PluginHostOptions["log"] = (line) => {
     recorder.log(line);
     options.log(line);
   };
-  return { options: { ...options, log }, watch: recorder };
+  return { ...options, log };
 }
 
 function openReports({ cluster, nodeName, onAttribute }: PluginHostOptions): ReportPublisher {
@@ -269,7 +240,8 @@ function withTracing(deps: InstanceDeps, recorder: CallRecorder, reports: Report
 
 /** Evaluates the configured plugins in the background, and reports their problems as events. */
 export function createPluginHost(settings: PluginHostOptions): PluginHost {
-  const { options, watch: recorder } = withRecorder(settings);
+  const recorder = new CallRecorder();
+  const options = withRecordedLog(settings, recorder);
   const directory = join(options.stateDirectory, "plugins");
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const { onEvent } = options;
@@ -280,13 +252,8 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const residency: Residency = new Residency(options.timers ?? realTimers, (agent) => agents.hasResources(agent));
   const pool = openPool(options, directory, residency);
   const closing = new AbortController();
-  const enqueueForBmc: Bmcs["enqueue"] = (call, plan) => devices.bmcs.enqueue(call, plan);
-  const probes = new Probes({
-    deps: untracedDeps,
-    enqueue: enqueueForBmc,
-    arbiter: options.arbiter,
-    signal: closing.signal,
-  });
+  const enqueue: Bmcs["enqueue"] = (call, plan) => devices.bmcs.enqueue(call, plan);
+  const probes = new Probes({ deps: untracedDeps, enqueue, arbiter: options.arbiter, signal: closing.signal });
   const agreed = openAgreed(options, pool, probes);
   const plugins = withAgreed(pool, agreed);
   const dropIns = openDropIns(options, directory, pool, agreed);
@@ -312,7 +279,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     onEvent({ kind: "plugin", code: "plugin-hangs", text, severity: "warning", resource }),
   );
 
-  plugins.configured().then((found) => reportProblems(found, onEvent));
+  pool.configured().then((found) => reportProblems(found, onEvent));
 
   return {
     call(kind, call, options) {

@@ -15,15 +15,15 @@ import type { CapabilityCall } from "./capabilities/call-trace.ts";
 import type { HostContext } from "./capabilities/context.ts";
 import type { PluginSource } from "./catalogue/loader.ts";
 import type { Manifest } from "./catalogue/manifest.ts";
-import { type InstanceDepsOptions, openInstanceDeps } from "./host.ts";
+import { openInstanceDeps } from "./host.ts";
 import type { Debugging } from "./sandbox/debugging.ts";
 import { openPluginPool, type RunningPlugin } from "./sandbox/plugin-pool.ts";
-import type { PreflightCall } from "./types.ts";
+import type { NodeAccess, PreflightCall } from "./types.ts";
 
 /** How long `close` waits for the agent to notice that its call is over. */
 const CLOSE_GRACE_MS = 200;
 
-export interface StandaloneAgentOptions extends Omit<InstanceDepsOptions, "audit" | "childEnvironment"> {
+export interface StandaloneAgentOptions extends Omit<NodeAccess, "childEnvironment"> {
   /** Holds the start records. */
   readonly stateDirectory: string;
   readonly onCapabilityCall: (request: CapabilityCall) => void;

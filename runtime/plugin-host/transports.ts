@@ -13,12 +13,9 @@ import type { OpenedTransport, OpenTransportOptions } from "./types.ts";
 export function transportLoader(
   options: Pick<OpenTransportOptions, "plugins" | "trustedPlugins" | "pluginsBase" | "stateDirectory">,
 ): Loader {
-  const { plugins, trustedPlugins = [], pluginsBase, stateDirectory } = options;
   return createLoader({
-    plugins,
-    trustedPlugins,
-    pluginsBase,
-    bundleFolder: join(stateDirectory, "plugins", "bundles"),
+    ...options,
+    bundleFolder: join(options.stateDirectory, "plugins", "bundles"),
     // Loaded lazily: a node without custom transports needs no sandbox code in this thread.
     evaluate: async (source) => (await import("./sandbox/describe.ts")).describeInSandbox(source),
   });

@@ -93,8 +93,34 @@ export interface ClusterView extends ClusterReader {
   record?(resource: string): string | undefined;
 }
 
-export interface PluginHostOptions {
+/** What the instances of plugins need from their node. */
+export interface NodeAccess {
   readonly nodeName: string;
+  /** Variables for every child process besides SYSTOLE_NODE, such as SYSTOLE_POWER_DOMAIN. */
+  readonly childEnvironment: Readonly<Record<string, string>>;
+  readonly log: (line: PluginLogLine) => void;
+  readonly onEvent: (event: PluginEvent) => void;
+  /** Sets a node attribute, such as the promotion score `master-RESOURCE`. Null deletes it. */
+  readonly onAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
+  /** Without it, `secret:cluster:NAME` cannot be resolved. */
+  readonly readSecret?: ReadSecret | undefined;
+  /** Without it, `ctx.cluster` is refused. */
+  readonly cluster?: ClusterReader;
+  /**
+   * Compare and swap of a resource's record; `resource` is the instance's id (`db:0`). When it resolves,
+   * `cluster.record` is up to date. Rejects, with a sentence, without quorum and when the outcome is unknown.
+   */
+  readonly replaceRecord?: (resource: string, expected: string | undefined, value: string) => Promise<boolean>;
+  /** Shortly before a resource agent's call times out: what is known about its service. */
+  readonly onDiagnosis?: (callId: number, text: string) => void;
+  /**
+   * Requests the instance's next recurring monitor after this time (at least 100 ms, except for an event), unless it is
+   * due earlier.
+   */
+  readonly onRecheck?: (resource: string, afterMs: number, isEvent?: boolean) => void;
+}
+
+export interface PluginHostOptions extends NodeAccess {
   /** The plugin host writes below `plugins/` in it. */
   readonly stateDirectory: string;
   /** Additional plugins: paths (`./my-agent.ts`, or absolute) or npm package names. */
@@ -118,8 +144,6 @@ export interface PluginHostOptions {
   readonly arbiter?: ArbiterSetting;
   /** Systole's version, for alert programs. */
   readonly version?: string;
-  /** Variables for every child process besides SYSTOLE_NODE, such as SYSTOLE_POWER_DOMAIN. */
-  readonly childEnvironment: Readonly<Record<string, string>>;
   readonly sandbox: SandboxPolicy;
   /** Supported plugin API versions. Default: this release's. */
   readonly apis?: readonly number[];
@@ -128,48 +152,20 @@ export interface PluginHostOptions {
   readonly signatures?: SignatureRules;
   /** Fetches a bundle from another node. */
   readonly fetchBundle?: (sha512: string) => Promise<FetchedBundle>;
-  readonly log: (line: PluginLogLine) => void;
-  readonly onEvent: (event: PluginEvent) => void;
-  /** Sets a node attribute, such as the promotion score `master-RESOURCE`. Null deletes it. */
-  readonly onAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
-  /** Without it, `secret:cluster:NAME` cannot be resolved. */
-  readonly readSecret?: ReadSecret | undefined;
   /**
    * Translates the parameters of an OCF agent just before it runs, for the containers of bundles. A rejection fails the
    * call.
    */
   readonly ocfParameters?: (call: AgentCall) => Promise<AgentCall["parameters"]>;
-  /** Without it, `ctx.cluster` is refused. */
-  readonly cluster?: ClusterReader;
-  /**
-   * Compare and swap of a resource's record; `resource` is the instance's id (`db:0`). When it resolves,
-   * `cluster.record` is up to date. Rejects, with a sentence, without quorum and when the outcome is unknown.
-   */
-  readonly replaceRecord?: (resource: string, expected: string | undefined, value: string) => Promise<boolean>;
-  /** Shortly before a resource agent's call times out: what is known about its service. */
-  readonly onDiagnosis?: (callId: number, text: string) => void;
-  /**
-   * Requests the instance's next recurring monitor after this time (at least 100 ms, except for an event), unless it is
-   * due earlier.
-   */
-  readonly onRecheck?: (resource: string, afterMs: number, isEvent?: boolean) => void;
   /** For the exit of idle agents. Default: the real ones. */
   readonly timers?: Pick<Timers, "after" | "nowMs">;
 }
 
-/** The process state of a plugin in use. */
-export interface UsedPlugin {
-  /** `ocf:systole:dummy`, `stonith:systole:dummy`. */
-  readonly plugin: string;
-  /**
-   * running: it takes calls, also if its process has exited for being idle; starting: for the first time or again;
-   * refused: it cannot be used, see `problem`.
-   */
-  readonly state: "running" | "starting" | "refused";
-  readonly problem?: string;
-  /** Of a resource agent: the meta attributes that its clones need. */
-  readonly cloneMeta?: Readonly<Record<string, string>>;
-}
+/**
+ * The process state of a plugin in use. running: it takes calls, also if its process has exited for being idle;
+ * starting: for the first time or again; refused: it cannot be used, see `problem`.
+ */
+export type UsedPlugin = PluginsStatus["used"][number];
 
 /** A running call, or an aborted one whose plugin has not returned. */
 export interface CallInFlight {

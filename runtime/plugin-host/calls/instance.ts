@@ -22,20 +22,13 @@ import { readParameters } from "../catalogue/parameters.ts";
 import { redact } from "../catalogue/redact.ts";
 import { type ResolvedParameters, resolveSecrets } from "../catalogue/secret-references.ts";
 import type { PluginError } from "../plugin-error.ts";
-import type { ClusterReader, PluginEvent, PluginHostOptions, PluginLogLine } from "../types.ts";
+import type { NodeAccess, PluginLogLine } from "../types.ts";
 
 /** Dependencies that all instances of a node share. */
-export interface InstanceDeps
-  extends Pick<PluginHostOptions, "readSecret" | "replaceRecord" | "onRecheck" | "onDiagnosis"> {
-  readonly nodeName: string;
+export interface InstanceDeps extends NodeAccess {
   readonly states: StateStore;
-  readonly daemons: Daemons;
+  readonly daemons: Pick<Daemons, "of" | "has" | "describe">;
   readonly limits: Limits;
-  readonly childEnvironment: Readonly<Record<string, string>>;
-  readonly log: (line: PluginLogLine) => void;
-  readonly onEvent: (event: PluginEvent) => void;
-  readonly onAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
-  readonly cluster?: ClusterReader;
   /** Receives an instance's report after each monitor. Undefined withdraws it. */
   readonly onReport?: (resource: string, report: Report | undefined) => void;
   /** Receives each capability call with its result. */

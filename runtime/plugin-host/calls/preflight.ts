@@ -2,7 +2,6 @@
 //
 // It bypasses the executor and the start records. So it leaves no history, and no operation ever waits for it.
 
-import { posix } from "node:path";
 import { AgentError, isAgentError, type PreflightResult } from "../../../sdk/mod.ts";
 import { parsePreflightResult } from "../../../sdk/preflight-result.ts";
 import { oneLine } from "../../model/one-line.ts";
@@ -11,9 +10,9 @@ import { parseMilliseconds } from "../../model/values/duration.ts";
 import { capitalized } from "../../model/values/wording.ts";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
-import { fileCall } from "../../os/files/resource-files.ts";
 import { isNative } from "../../services/executor/ocf.ts";
 import { agentName } from "../../services/start-records/records.ts";
+import { followTrustedLinks } from "../capabilities/files/links.ts";
 import { readOnlyContext } from "../capabilities/read-only.ts";
 import { readParameters } from "../catalogue/parameters.ts";
 import { redact } from "../catalogue/redact.ts";
@@ -27,8 +26,6 @@ import type { AgentSource } from "./plugin-agents.ts";
 
 /** As for an operation without a timeout. A check that takes longer gives "unknown", which harms nothing. */
 const TIMEOUT_MS = 20_000;
-/** As many as Linux follows. */
-const MAX_LINKS = 40;
 /** Bounds the work for one resource. */
 const MAX_PATHS = 16;
 const ABSOLUTE_PATH = /(?<![\w./:-])\/[^\s"',:;]+/g;
@@ -65,30 +62,13 @@ function withText(result: PreflightResult, change: (text: string) => string): Pr
   return "unknown" in result ? { unknown: change(result.unknown) } : { ...result, notReady: change(result.notReady) };
 }
 
-/** Unlike realpath(3), it follows a link whose target is missing, as that on a file system that is not mounted is. */
-async function withoutLinks(path: string): Promise<string> {
-  const rest = path.split("/");
-  let resolved = "/";
-  for (let links = 0; rest.length > 0 && links < MAX_LINKS; ) {
-    const next = posix.join(resolved, rest.shift() ?? "");
-    const target = next === resolved ? undefined : await fileCall("readlink", next).catch(() => undefined);
-    if (target === undefined) resolved = next;
-    else {
-      links += 1;
-      rest.unshift(...target.split("/"));
-      if (target.startsWith("/")) resolved = "/";
-    }
-  }
-  return resolved;
-}
-
 async function pathsOf(result: PreflightResult, { parameters }: PreflightCall): Promise<string[]> {
   const inParameters = Object.values(parameters).flatMap((value) => value.match(ABSOLUTE_PATH) ?? []);
   const missing = result !== "ready" && "notReady" in result && result.path !== undefined ? [result.path] : [];
   const written = (result === "ready" ? inParameters : missing).slice(0, MAX_PATHS);
 
   const paths = new Set(written);
-  for (const path of written) paths.add(await withoutLinks(path));
+  for (const path of written) paths.add(await followTrustedLinks(path, () => true).catch(() => path));
   return [...paths];
 }
 

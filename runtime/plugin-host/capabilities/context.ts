@@ -98,7 +98,7 @@ export interface ContextParts extends Pick<PluginHostOptions, "replaceRecord" | 
   readonly log: Log;
   readonly redact: (text: string) => string;
   readonly state: InstanceState;
-  readonly daemons: Daemons;
+  readonly daemons: Pick<Daemons, "of">;
   readonly limits: InstanceLimits;
   readonly childEnvironment: Readonly<Record<string, string>>;
   /** The resource, if the plugin is a resource agent. */

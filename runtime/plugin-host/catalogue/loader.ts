@@ -55,7 +55,7 @@ export interface LoaderOptions {
   /** Paths or package names, relative to `pluginsBase`. */
   readonly plugins: readonly string[];
   /** Likewise; these get full trust if they ask for it. */
-  readonly trustedPlugins?: readonly string[];
+  readonly trustedPlugins?: readonly string[] | undefined;
   readonly pluginsBase: string;
   readonly bundleFolder: string;
   readonly evaluate: Evaluate;

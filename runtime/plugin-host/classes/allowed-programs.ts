@@ -5,6 +5,7 @@ import { isAbsolute, sep } from "node:path";
 import { codeLoadingVariables } from "../../../sdk/grants/environment.ts";
 import { systemCode } from "../../os/errors.ts";
 import { fileCall } from "../../os/files/resource-files.ts";
+import { ANYBODY_MAY_EXECUTE } from "../../os/programs/find-program.ts";
 import { ResourceError } from "../plugin-error.ts";
 
 /** A program that the CIB names. */
@@ -23,7 +24,6 @@ export interface AllowedDirectories {
 }
 
 const ANYBODY_MAY_WRITE = 0o002;
-const ANYBODY_MAY_EXECUTE = 0o111;
 
 /** Resolves to the program's real path. Rejects with AgentError if it may not run. */
 export async function allowedProgram(

@@ -72,19 +72,13 @@ export class OcfAgents {
     const key = `${path} ${(await visibleFacts(path).catch(() => undefined))?.mtimeMs}`;
     let metadata = this.#cache.get(key);
     if (metadata === undefined) {
-      metadata = this.#readMetadata(path, root);
+      // An agent without metadata can still be called.
+      metadata = ocfMetadataText({ path, root }, this.#childEnvironment)
+        .then(readAgentMetadata)
+        .catch(() => undefined);
       this.#cache.set(key, metadata);
     }
     return await metadata;
-  }
-
-  async #readMetadata(path: string, root: string): Promise<AgentMetadata | undefined> {
-    try {
-      return readAgentMetadata(await ocfMetadataText({ path, root }, this.#childEnvironment));
-    } catch {
-      // An agent without metadata can still be called.
-      return undefined;
-    }
   }
 
   /** Resolves to the metadata, or to the reason why the agent cannot run. */

@@ -187,8 +187,9 @@ export class AgreedPlugins implements PluginTrust {
     this.#use(keyOf(kind, name));
     if (agreed.present === undefined && (await this.yields(agreed.locked))) return undefined;
     if (agreed.present?.pluginProcess === undefined) await agreed.work;
-    const running = runningOf(agreed.present);
-    if (running !== undefined) return running;
+    const { present } = agreed;
+    if (present?.pluginProcess !== undefined)
+      return { manifest: present.granted, pluginProcess: present.pluginProcess };
     throw (
       agreed.problem ??
       new PluginError("plugin-lock", `${displayName(agreed.locked)} does not run on ${this.#options.nodeName}.`)
@@ -301,15 +302,10 @@ export class AgreedPlugins implements PluginTrust {
     return this.#options.store.read(sha512);
   }
 
-  /** Resolves when reconciliation has finished or failed. */
-  async settled(): Promise<void> {
-    await Promise.all([...this.#plugins.values()].map(({ work }) => work));
-  }
-
   async close(): Promise<void> {
     this.#closed = true;
     for (const { retry } of this.#plugins.values()) clearTimeout(retry);
-    await this.settled();
+    await Promise.all([...this.#plugins.values()].map(({ work }) => work));
     await Promise.all([...this.#plugins.values()].map(({ present }) => present?.pluginProcess?.close()));
     await this.#drain.close();
   }
@@ -359,18 +355,9 @@ export class AgreedPlugins implements PluginTrust {
     if (!kept) this.#end(agreed);
 
     if (!news) return;
-    if (kept)
-      this.#emit(
-        "warning",
-        problem.code,
-        `${problem.message} The previous version (${versionLabel(locked.previous)}) stays in use.`,
-      );
-    else if (await this.yields(locked))
-      this.#emit(
-        "warning",
-        problem.code,
-        `${problem.message} The plugin from this node's configuration file stays in use.`,
-      );
+    const stays = (what: string) => this.#emit("warning", problem.code, `${problem.message} ${what} stays in use.`);
+    if (kept) stays(`The previous version (${versionLabel(locked.previous)})`);
+    else if (await this.yields(locked)) stays("The plugin from this node's configuration file");
     else this.#emit(isFetching(problem) ? "warning" : "error", problem.code, problem.message);
   }
 
@@ -499,12 +486,6 @@ export class AgreedPlugins implements PluginTrust {
   #emit(severity: PluginEvent["severity"], code: EventCode, text: string): void {
     this.#options.onEvent({ kind: "plugin", code, text, severity });
   }
-}
-
-function runningOf(present: ActiveVersion | undefined): RunningPlugin | undefined {
-  return present?.pluginProcess === undefined
-    ? undefined
-    : { manifest: present.granted, pluginProcess: present.pluginProcess };
 }
 
 /** Whether a retry may succeed without a change of the lock. */

@@ -46,19 +46,15 @@ export function checkManifestMatches(
   version: PluginVersion,
   manifest: Manifest,
 ): void {
-  const differs =
-    manifest.kind !== kind
-      ? `it is a ${manifest.kind}`
-      : manifest.name !== name
-        ? `its name is ${manifest.name}`
-        : manifest.api !== version.api
-          ? `it uses plugin API ${manifest.api}, and ${version.api} was agreed on`
-          : permissionChanges(version.permissions, describePermissions(manifest.permissions)).some(
-                ({ change }) => change !== "kept",
-              )
-            ? "it asks for other permissions than were agreed on"
-            : undefined;
-  if (differs !== undefined) throw new PluginError("plugin-lock", `${shown} is refused: ${differs}.`);
+  const refusal = (why: string) => new PluginError("plugin-lock", `${shown} is refused: ${why}.`);
+  if (manifest.kind !== kind) throw refusal(`it is a ${manifest.kind}`);
+  if (manifest.name !== name) throw refusal(`its name is ${manifest.name}`);
+  if (manifest.api !== version.api)
+    throw refusal(`it uses plugin API ${manifest.api}, and ${version.api} was agreed on`);
+
+  const changes = permissionChanges(version.permissions, describePermissions(manifest.permissions));
+  if (changes.some(({ change }) => change !== "kept"))
+    throw refusal("it asks for other permissions than were agreed on");
 }
 
 /** Adds the digest if the version number is unchanged. */

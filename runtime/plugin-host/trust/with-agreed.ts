@@ -33,12 +33,11 @@ export function openAgreed(options: PluginHostOptions, pool: PluginPool, probes:
 export function withAgreed(
   pool: PluginPool,
   agreed: AgreedPlugins,
-): Pick<PluginPool, "load" | "all" | "keepReady" | "configured" | "status"> {
+): Pick<PluginPool, "load" | "all" | "keepReady" | "status"> {
   return {
     load: async (kind, name, signal) =>
       (await agreed.load(kind, name, signal)) ?? (await pool.load(kind, name, signal)),
     keepReady: (used) => pool.keepReady(used.filter((one) => !agreed.has(one))),
-    configured: () => pool.configured(),
 
     status() {
       const { used, ...held } = pool.status();

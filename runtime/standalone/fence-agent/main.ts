@@ -230,15 +230,7 @@ function instanceDeps(nodeName: string, isVerbose: boolean): InstanceDeps {
   return {
     nodeName,
     states: { of: () => state, instances: () => [] },
-    daemons: {
-      of: noDaemon,
-      has: () => false,
-      describe: async () => undefined,
-      output: { read: async () => undefined, numberedInstances: async () => [] },
-      expireOutput: async () => undefined,
-      stopAll: async () => undefined,
-      close: () => undefined,
-    },
+    daemons: { of: noDaemon, has: () => false, describe: async () => undefined },
     limits: openLimits(() => undefined),
     childEnvironment: {},
     log: ({ text }) => void (isVerbose && process.stderr.write(`${text}\n`)),
@@ -248,8 +240,8 @@ function instanceDeps(nodeName: string, isVerbose: boolean): InstanceDeps {
 }
 
 function helpText(name: string, { summary }: Manifest, options: readonly AgentOption[]): string {
-  const lines = options.map(({ name: option, short, long, type, text }) => {
-    const written = `--${long ?? option.replaceAll("_", "-")}${type === "boolean" ? "" : " VALUE"}`;
+  const lines = options.map(({ name: option, short, type, text }) => {
+    const written = `--${option.replaceAll("_", "-")}${type === "boolean" ? "" : " VALUE"}`;
     return `  ${short === undefined ? "   " : `-${short},`} ${written.padEnd(32)} ${text}`;
   });
   const usage = `${name} --action=off|on|reboot|status|monitor|metadata ...`;

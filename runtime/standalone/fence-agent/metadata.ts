@@ -40,8 +40,8 @@ function parametersOf(option: AgentOption): string[] {
   return [parameter(name, ` obsoletes="${before}"`), parameter(before, ' deprecated="1"')];
 }
 
-function aboutOption({ name, short, long, type, choices, preset, text }: AgentOption): string {
-  const written = `--${long ?? name.replaceAll("_", "-")}${type === "boolean" ? "" : `=[${name}]`}`;
+function aboutOption({ name, short, type, choices, preset, text }: AgentOption): string {
+  const written = `--${name.replaceAll("_", "-")}${type === "boolean" ? "" : `=[${name}]`}`;
   const getopt = escapeXml(short === undefined ? written : `-${short}, ${written}`);
   const start = `      <content type="${choices === undefined ? type : "select"}"${preset === undefined ? "" : ` default="${escapeXml(preset)}"`}`;
   const values = choices?.map((choice) => `        <option value="${escapeXml(choice)}"/>\n`).join("");

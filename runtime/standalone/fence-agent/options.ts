@@ -10,8 +10,6 @@ export interface AgentOption {
   readonly before?: string;
   /** The letter of the short option. */
   readonly short?: string;
-  /** The long option, if it differs from the name. */
-  readonly long?: string;
   readonly type: "string" | "boolean" | "integer" | "second";
   readonly choices?: readonly string[];
   readonly preset?: string;
@@ -161,7 +159,7 @@ export function readArguments(args: readonly string[], options: readonly AgentOp
 }
 
 function longOption(shown: string, options: readonly AgentOption[]): AgentOption {
-  const called = ({ name, long }: AgentOption): string => `--${long ?? name.replaceAll("_", "-")}`;
+  const called = ({ name }: AgentOption): string => `--${name.replaceAll("_", "-")}`;
   const exact = options.find((option) => called(option) === shown);
   const similar = options.filter((option) => called(option).startsWith(shown));
   if (exact === undefined && similar.length > 1)

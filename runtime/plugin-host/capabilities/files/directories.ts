@@ -58,16 +58,10 @@ async function listEntries(grants: PathGrants, path: string): Promise<DirectoryE
     }
     return entries.sort((a, b) => (a.name < b.name ? -1 : 1));
   };
-  return await withHeldPath(
-    await holdPath(grants, { kind: "read", path, scope: "content" }, true),
-    (held) =>
-      unlessMissing(
-        "list",
-        path,
-        withPinnedFile(held, (name) => list(name, held.granted)),
-      ),
-    () => undefined,
-  );
+  const listHeld = (held: HeldPath) => withPinnedFile(held, (name) => list(name, held.granted));
+
+  const held = await holdPath(grants, { kind: "read", path, scope: "content" }, true);
+  return held && (await withHeldPath(held, () => unlessMissing("list", path, listHeld(held))));
 }
 
 export async function statPath(
@@ -84,11 +78,9 @@ export async function statPath(
     if (!isVisible(grants, granted, type)) grants.check({ kind: "read", path: granted });
     return { type, sizeBytes, mode, uid, gid, modifiedAtMs, details };
   };
-  return await withHeldPath(
-    await holdPath(grants, { kind: "read", path, scope: "visible" }, followLinks),
-    (held) => unlessMissing("examine", path, inspect(held)),
-    () => undefined,
-  );
+
+  const held = await holdPath(grants, { kind: "read", path, scope: "visible" }, followLinks);
+  return held && (await withHeldPath(held, () => unlessMissing("examine", path, inspect(held))));
 }
 
 /** The directories above a path that do not exist, from the top. */
@@ -128,18 +120,14 @@ export async function makeDirectory(
   };
 
   for (const one of [...parents, path]) {
-    await withHeldPath(
-      await holdPath(grants, { kind: "write", path: one }, true),
-      (held) => make(held).catch((error: unknown) => Promise.reject(fileError("make the directory", one, error))),
-      () => noDirectory("make the directory", one),
-    );
+    const held = (await holdPath(grants, { kind: "write", path: one }, true)) ?? noDirectory("make the directory", one);
+    const fail = (error: unknown) => Promise.reject(fileError("make the directory", one, error));
+    await withHeldPath(held, () => make(held).catch(fail));
   }
 }
 
-export async function removeDirectory(grants: PathGrants, path: string): Promise<void> {
-  await withHeldPath(
-    await holdPath(grants, { kind: "write", path }),
-    ({ file }) => unlessMissing("remove", path, fileCall("rmdir", file)),
-    () => undefined,
-  );
+/** A missing file or directory is no error. */
+export async function removePath(grants: PathGrants, path: string, call: "unlink" | "rmdir"): Promise<void> {
+  const held = await holdPath(grants, { kind: "write", path });
+  if (held !== undefined) await withHeldPath(held, ({ file }) => unlessMissing("remove", path, fileCall(call, file)));
 }

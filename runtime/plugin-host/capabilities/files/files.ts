@@ -10,7 +10,7 @@ import { findAccount, findGroupId } from "../../../os/programs/user.ts";
 import { setBounded } from "../../bounded-map.ts";
 import { PluginError } from "../../plugin-error.ts";
 import type { PathGrants } from "../grants.ts";
-import { listDirectory, makeDirectory, removeDirectory, statPath } from "./directories.ts";
+import { listDirectory, makeDirectory, removePath, statPath } from "./directories.ts";
 import { appendFile, checkReplaceable, flushFile, overwriteFile, replaceFile } from "./file-writes.ts";
 import {
   checkChangeable,
@@ -59,12 +59,10 @@ async function readHeld({ file }: HeldPath, path: string): Promise<Buffer | unde
 }
 
 async function readFile(grants: PathGrants, path: string): Promise<Buffer | undefined> {
-  const read = async (target: string, whole: boolean): Promise<Buffer | undefined> =>
-    withHeldPath(
-      await holdPath(grants, { kind: "read", path: target }, whole),
-      (held) => readHeld(held, path),
-      () => undefined,
-    );
+  const read = async (target: string, whole: boolean): Promise<Buffer | undefined> => {
+    const held = await holdPath(grants, { kind: "read", path: target }, whole);
+    return held && (await withHeldPath(held, () => readHeld(held, path)));
+  };
   try {
     return readInMemoryFile(grants, path) ?? (await read(path, false));
   } catch (error) {
@@ -82,9 +80,8 @@ async function withWritablePath(
   perform: (held: HeldPath) => Promise<void>,
 ): Promise<void> {
   try {
-    await withHeldPath(await holdPath(grants, { kind: "write", path }, whole), perform, () =>
-      noDirectory(action, path),
-    );
+    const held = (await holdPath(grants, { kind: "write", path }, whole)) ?? noDirectory(action, path);
+    await withHeldPath(held, perform);
   } catch (error) {
     throw error instanceof PluginError ? error : fileError(action, path, error);
   }
@@ -174,14 +171,6 @@ export function tooLarge(path: string): AgentError {
   });
 }
 
-async function removeFile(grants: PathGrants, path: string): Promise<void> {
-  const remove = ({ file }: HeldPath): Promise<void> =>
-    fileCall("unlink", file)
-      .catch(ifMissing)
-      .catch((error: unknown) => Promise.reject(fileError("remove", path, error)));
-  await withHeldPath(await holdPath(grants, { kind: "write", path }), remove, () => undefined);
-}
-
 /**
  * Regular files only: a directory would move files that are not granted, and a link could move to where links are
  * followed.
@@ -253,9 +242,9 @@ export function grantedFiles(grants: PathGrants): FileReader & Required<FileWrit
     stat: (path, options) => statPath(grants, path, options?.followLinks ?? true),
     writeText: (path, text, options) => writeFile(grants, allSeries, path, Buffer.from(text), options),
     writeBytes: (path, bytes, options) => writeFile(grants, allSeries, path, bytes, options),
-    remove: (path) => removeFile(grants, path),
+    remove: (path) => removePath(grants, path, "unlink"),
     makeDirectory: (path, options) => makeDirectory(grants, path, options),
-    removeDirectory: (path) => removeDirectory(grants, path),
+    removeDirectory: (path) => removePath(grants, path, "rmdir"),
     rename: (from, to) => renameFile(grants, from, to),
     chmod: (path, mode) => changeMode(grants, path, mode),
     chown: (path, owner) => changeOwner(grants, path, owner),

@@ -10,14 +10,17 @@ export function isTrusted(uid: number): boolean {
   return uid === 0 || uid === process.geteuid?.();
 }
 
-/** A missing component, or another user's link, stays as written. */
-export async function followTrustedLinks(path: string): Promise<string> {
+/**
+ * A missing component, or a link whose owner `trusts` refuses, stays as written. Unlike realpath(3), it follows a link
+ * whose target is missing, as that on a file system that is not mounted is.
+ */
+export async function followTrustedLinks(path: string, trusts = isTrusted): Promise<string> {
   const parts = path.split("/");
   let reached = "/";
   for (let links = 0; parts.length > 0; ) {
     const next = join(reached, parts.shift() ?? "");
     const facts = await fileCall("lstat", next).catch(() => undefined);
-    if (facts?.type !== "symlink" || !isTrusted(facts.uid) || links >= MAX_LINKS) {
+    if (facts?.type !== "symlink" || !trusts(facts.uid) || links >= MAX_LINKS) {
       reached = next;
       continue;
     }

@@ -132,13 +132,8 @@ export async function holdPath(grants: PathGrants, request: PathRequest, whole =
   }
 }
 
-/** Runs `perform` and releases the directory. `missing` gives the result if the directory does not exist. */
-export async function withHeldPath<Result>(
-  held: HeldPath | undefined,
-  perform: (held: HeldPath) => Promise<Result>,
-  missing: () => Result,
-): Promise<Result> {
-  if (held === undefined) return missing();
+/** Runs `perform` and releases the directory. */
+export async function withHeldPath<Result>(held: HeldPath, perform: (held: HeldPath) => Promise<Result>) {
   try {
     return await perform(held);
   } finally {
@@ -171,30 +166,25 @@ export async function throughLink<Result>(
   } catch (error) {
     if (!(error instanceof AgentError) || error.systemCode !== "ELOOP") throw error;
     const held = await holdPath(grants, request, true);
-    const target = await withHeldPath(
-      held,
-      (link) => linkTarget(grants, request, link),
-      () => request.path,
-    );
-    return await perform(target);
+    const target = held && (await withHeldPath(held, (link) => linkTarget(grants, request, link)));
+    return await perform(target ?? request.path);
   }
 }
 
 /** Checks a path that other code will open, as written and as resolved. Returns the resolved path. */
 export async function checkPath(grants: PathGrants, kind: "read" | "write", path: string): Promise<string> {
-  return await withHeldPath(
-    await holdPath(grants, { kind, path }),
-    async (held) => {
-      const target = await targetOf(held).catch((error: unknown) => {
-        throw fileError(kind, path, error);
-      });
-      const plain = normalizePath(path);
-      if (target !== plain && target !== (await intendedPath(grants, { kind, path: plain }, true)))
-        grants.check({ kind, path: target });
-      return target;
-    },
-    () => path,
-  );
+  const held = await holdPath(grants, { kind, path });
+  if (held === undefined) return path;
+
+  return await withHeldPath(held, async () => {
+    const target = await targetOf(held).catch((error: unknown) => {
+      throw fileError(kind, path, error);
+    });
+    const plain = normalizePath(path);
+    if (target !== plain && target !== (await intendedPath(grants, { kind, path: plain }, true)))
+      grants.check({ kind, path: target });
+    return target;
+  });
 }
 
 /** The file need not exist yet, but a dangling link is an error. */

@@ -10,10 +10,8 @@ interface CipherSpec {
   readonly algorithm: string;
   readonly keyBytes: number;
   readonly ivBytes: number;
-  readonly key: (key: Uint8Array) => Uint8Array;
+  readonly key?: (key: Uint8Array) => Uint8Array;
 }
-
-const same = (key: Uint8Array): Uint8Array => key;
 
 const CIPHERS: Readonly<Record<Cipher, CipherSpec>> = {
   // OpenSSL 3 has single DES only as a legacy cipher. Triple DES with one key is equivalent.
@@ -23,9 +21,9 @@ const CIPHERS: Readonly<Record<Cipher, CipherSpec>> = {
     ivBytes: 8,
     key: (key) => Buffer.concat([key, key, key]),
   },
-  "aes-128-cfb": { algorithm: "aes-128-cfb", keyBytes: 16, ivBytes: 16, key: same },
-  "aes-192-cfb": { algorithm: "aes-192-cfb", keyBytes: 24, ivBytes: 16, key: same },
-  "aes-256-cfb": { algorithm: "aes-256-cfb", keyBytes: 32, ivBytes: 16, key: same },
+  "aes-128-cfb": { algorithm: "aes-128-cfb", keyBytes: 16, ivBytes: 16 },
+  "aes-192-cfb": { algorithm: "aes-192-cfb", keyBytes: 24, ivBytes: 16 },
+  "aes-256-cfb": { algorithm: "aes-256-cfb", keyBytes: 32, ivBytes: 16 },
 };
 
 type Perform = HostCrypto["encrypt"];
@@ -36,7 +34,7 @@ function cipherFunction(make: typeof createCipheriv | typeof createDecipheriv): 
     if (key.length !== keyBytes || iv.length !== ivBytes)
       throw new AgentError("generic", `${cipher} takes a key of ${keyBytes} and an iv of ${ivBytes} bytes.`);
     try {
-      const one = make(algorithm, asWanted(key), iv);
+      const one = make(algorithm, asWanted?.(key) ?? key, iv);
       // SNMP does its own padding.
       one.setAutoPadding(false);
       return new Uint8Array(Buffer.concat([one.update(bytes), one.final()]));

@@ -55,19 +55,17 @@ export async function dialTcp(
 
 /** Checks the path, and connects to the very socket that was checked. Rejects with the system's error, or a denial. */
 export async function dialUnix(grants: PathGrants, path: string, signal: AbortSignal): Promise<Socket> {
-  return await withHeldPath(
-    await holdPath(grants, { kind: "unix", path }, true),
-    (held) =>
-      withPinnedFile(held, async (name, status) => {
-        if (await isReservedSocket(status))
-          throw new AgentError(
-            "privileges",
-            `${path} is the control socket of a node. No permission opens it to a plugin.`,
-            { denied: true },
-          );
-        return await (isForeignSocket(name) ? connectForeign(name, signal) : dial({ path: name }, signal));
-      }),
-    () => noDirectory("connect to", path),
+  const held = (await holdPath(grants, { kind: "unix", path }, true)) ?? noDirectory("connect to", path);
+  return await withHeldPath(held, () =>
+    withPinnedFile(held, async (name, status) => {
+      if (await isReservedSocket(status))
+        throw new AgentError(
+          "privileges",
+          `${path} is the control socket of a node. No permission opens it to a plugin.`,
+          { denied: true },
+        );
+      return await (isForeignSocket(name) ? connectForeign(name, signal) : dial({ path: name }, signal));
+    }),
   );
 }
 

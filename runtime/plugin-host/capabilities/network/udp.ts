@@ -35,29 +35,14 @@ function bindSocket(socket: Socket, address: string, port: number): Promise<void
 function bindError(address: string, port: number, cause: unknown): AgentError {
   const code = systemCode(cause);
   const where = `UDP ${address}:${port}`;
-  const options = { cause, systemCode: code || undefined };
-  switch (code) {
-    case "EADDRINUSE":
-      return new AgentError(
-        "generic",
-        `${where} is used by another program (EADDRINUSE): stop it (\`ss -ulpn\` shows it), or configure another port.`,
-        options,
-      );
-    case "EADDRNOTAVAIL":
-      return new AgentError(
-        "generic",
-        `${where}: this machine does not have that address (EADDRNOTAVAIL): correct it, or configure the interface first.`,
-        options,
-      );
-    case "EACCES":
-      return new AgentError(
-        "privileges",
-        `${where} may not be bound by this user (EACCES): choose a port above 1023.`,
-        options,
-      );
-    default:
-      return new AgentError("generic", `${where} cannot be bound (${code || String(cause)}).`, options);
-  }
+  const explanations: Readonly<Record<string, string>> = {
+    EADDRINUSE: `${where} is used by another program (EADDRINUSE): stop it (\`ss -ulpn\` shows it), or configure another port.`,
+    EADDRNOTAVAIL: `${where}: this machine does not have that address (EADDRNOTAVAIL): correct it, or configure the interface first.`,
+    EACCES: `${where} may not be bound by this user (EACCES): choose a port above 1023.`,
+  };
+
+  const text = explanations[code] ?? `${where} cannot be bound (${code || String(cause)}).`;
+  return new AgentError(code === "EACCES" ? "privileges" : "generic", text, { cause, systemCode: code || undefined });
 }
 
 /** `warn` receives socket errors. */

@@ -64,9 +64,3 @@ export async function secretOf(values: OptionValues, name: string, script: strin
 
 /** A password script must leave most of the caller's default of 60 s to the fence. */
 const SCRIPT_TIMEOUT_MS = 10_000;
-
-export function present(parameters: Readonly<Record<string, string | undefined>>): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(parameters).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
-  );
-}

@@ -1,8 +1,9 @@
 // Adapts the options of fence_apc_snmp to the device `pdu`.
 
+import { given } from "../../../kernel/objects.ts";
 import type { AgentAdapter } from "../adapter.ts";
 import { PLUG, unused } from "../options.ts";
-import { accessOptions, present, resolvedAddress, secretOf } from "./address.ts";
+import { accessOptions, resolvedAddress, secretOf } from "./address.ts";
 
 const LEVELS = ["noAuthNoPriv", "authNoPriv", "authPriv"] as const;
 
@@ -48,13 +49,13 @@ export const apcSnmp: AgentAdapter = {
 
     const version = values.text("snmp_version")?.toLowerCase();
     if (version !== "3")
-      return { parameters: present({ ...reach, version, community: values.text("community") }), targets };
+      return { parameters: given({ ...reach, version, community: values.text("community") }), targets };
 
     const level = values.text("snmp_sec_level")?.toLowerCase();
     const isOpen = level === "noauthnopriv";
     // The default of net-snmp.
     const hash = values.text("snmp_auth_prot")?.toLowerCase() ?? "md5";
-    const parameters = present({
+    const parameters = given({
       ...reach,
       username: values.text("username"),
       password: isOpen ? undefined : await secretOf(values, "password", "password_script"),

@@ -2,9 +2,10 @@
 // unprotected.
 
 import { AgentError } from "../../../../sdk/mod.ts";
+import { given } from "../../../kernel/objects.ts";
 import type { AgentAdapter } from "../adapter.ts";
 import { PLUG, unused } from "../options.ts";
-import { accessOptions, PORT_AS_IP, present, resolvedAddress, secretOf } from "./address.ts";
+import { accessOptions, PORT_AS_IP, resolvedAddress, secretOf } from "./address.ts";
 
 const PRIVILEGES = ["callback", "user", "operator", "administrator"] as const;
 
@@ -55,7 +56,7 @@ export const ipmilan: AgentAdapter = {
     const address = await resolvedAddress(values, access);
     const privilege = values.text("privlvl")?.toLowerCase();
     const key = values.text("hexadecimal_kg");
-    const parameters = present({
+    const parameters = given({
       addresses: address,
       port: values.text("ipport"),
       username: values.text("username") ?? "",

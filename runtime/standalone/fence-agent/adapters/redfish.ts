@@ -3,9 +3,10 @@
 import { X509Certificate } from "node:crypto";
 import { connect } from "node:tls";
 import { AgentError } from "../../../../sdk/mod.ts";
+import { given } from "../../../kernel/objects.ts";
 import type { AgentAdapter } from "../adapter.ts";
 import { type OptionValues, PLUG, unused } from "../options.ts";
-import { accessOptions, addressOf, PORT_AS_IP, present, secretOf } from "./address.ts";
+import { accessOptions, addressOf, PORT_AS_IP, secretOf } from "./address.ts";
 
 /** Idle timeout of the TLS handshake. A BMC that is down must leave time for the next fence device. */
 const HANDSHAKE_TIMEOUT_MS = 5_000;
@@ -41,7 +42,7 @@ export const redfish: AgentAdapter = {
       .text("systems_uri")
       ?.split("/")
       .findLast((part) => part !== "");
-    const parameters = present({
+    const parameters = given({
       addresses: address,
       port: values.text("ipport"),
       username: values.text("username"),
