@@ -68,7 +68,7 @@ export class KeyedQueues<Key> {
 }
 
 /** `Promise.withResolvers`, which Node.js 20 lacks, without `reject`. */
-export function withResolvers<Value = void>() {
+export function withResolvers<Value = void>(): { readonly promise: Promise<Value>; resolve(value: Value): void } {
   let resolve: (value: Value) => void = () => undefined;
   const promise = new Promise<Value>((settle) => {
     resolve = settle;

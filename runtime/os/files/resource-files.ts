@@ -110,9 +110,10 @@ function ifInvisible(error: unknown): undefined {
 
 /** Like `visibleFacts`, and undefined for a foreign path too. */
 export function ownFacts(path: string): FileFacts | undefined {
-  if (isForeign(path)) return undefined;
-  const stats = tryOrUndefined(() => statSync(path, { bigint: true, throwIfNoEntry: false }));
-  return stats && factsOf(stats);
+  return tryOrUndefined(() => {
+    const stats = isForeign(path) ? undefined : statSync(path, { bigint: true, throwIfNoEntry: false });
+    return stats && factsOf(stats);
+  });
 }
 
 /** The start of a file; undefined if it is foreign or unreadable. */
@@ -137,6 +138,7 @@ export function readOwnFile(path: string, maxBytes: number): Buffer | undefined 
 
 /** Undefined if the file is foreign or cannot be watched. */
 export function watchOwnFile(path: string, onChange: () => void): FSWatcher | undefined {
-  if (isForeign(path)) return undefined;
-  return tryOrUndefined(() => watch(path, { persistent: false }, onChange).on("error", onChange));
+  return tryOrUndefined(() =>
+    isForeign(path) ? undefined : watch(path, { persistent: false }, onChange).on("error", onChange),
+  );
 }

@@ -80,7 +80,7 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
 
   test("an exit is described unless the agent's reason has this very exit", async () => {
     const node = open();
-    const daemon = node.of("crash", never);
+    const daemon = node.of("crash", never, (text) => text);
     const leader = await daemon.start("sh", ["-c", "echo last words; exit 3"]);
     await eventually(async () => (await daemon.adopt()).ended?.includes("exit code 3") === true, "it has ended");
     const { ended = "" } = await daemon.adopt();

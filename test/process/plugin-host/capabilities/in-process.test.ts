@@ -22,10 +22,6 @@ function open(permissions: Permissions, signal: AbortSignal) {
     state: { get: () => undefined, set: quiet, remove: quiet },
     daemons: {
       of: () => assert.fail(),
-      has: () => false,
-      stopAll: async () => undefined,
-      expireOutput: async () => {},
-      close: quiet,
     },
     limits: openLimits(quiet).of("comms/x", "r"),
     onAttribute: quiet,

@@ -39,10 +39,6 @@ async function effectiveStop(options: DaemonStop, endsMs: number | undefined) {
       state: { get: () => undefined, set: quiet, remove: quiet },
       daemons: {
         of: () => daemon,
-        has: () => true,
-        stopAll: async () => undefined,
-        expireOutput: async () => {},
-        close: quiet,
       },
       limits: openLimits(quiet).of("agents/x", "r"),
       onAttribute: quiet,
