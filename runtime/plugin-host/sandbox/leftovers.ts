@@ -1,14 +1,16 @@
 // Kills guests that a crashed node left behind. Usually they exit with their input or their parent, but not in an
 // endless loop without a parent-death signal.
 
-import { realpathSync } from "node:fs";
-import { allPids, procLink, procText, trySignal } from "../../os/processes/proc.ts";
+import { readFileSync, realpathSync } from "node:fs";
+import { tryOrUndefined } from "../../os/best-effort.ts";
+import { allPids, procLink, trySignal } from "../../os/processes/proc.ts";
 
 /** Occurs in every guest's command line: see program.ts. */
 const MARK = "--max-old-space-size=";
 
 function isGuestIn(directory: string, pid: number): boolean {
-  return procLink(`${pid}/cwd`) === directory && procText(`${pid}/cmdline`)?.includes(MARK) === true;
+  if (procLink(`${pid}/cwd`) !== directory) return false;
+  return tryOrUndefined(() => readFileSync(`/proc/${pid}/cmdline`, "latin1"))?.includes(MARK) === true;
 }
 
 /**
