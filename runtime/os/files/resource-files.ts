@@ -3,7 +3,8 @@
 // docs/internals/hung-file-systems.md.
 
 import { closeSync, constants, type FSWatcher, openSync, readSync, statSync, watch } from "node:fs";
-import { concurrencyLimit } from "../concurrency.ts";
+import { tryOrUndefined } from "../best-effort.ts";
+import { concurrencyLimit, KeyedQueues } from "../concurrency.ts";
 import { systemCode } from "../errors.ts";
 import { type Arguments, type Call, type CallName, callHere, type FileFacts, factsOf, type Results } from "./calls.ts";
 import type { MountId, Mounts } from "./mounts.ts";
@@ -33,7 +34,7 @@ interface Isolation {
 let isolation: Isolation | undefined;
 const scratch = Buffer.alloc(64 * 1024);
 const ownTurn = concurrencyLimit(OWN_CALLS);
-const lanes = new Map<MountId, { readonly turn: typeof ownTurn; calls: number }>();
+const lanes = new KeyedQueues<MountId>(CALLS_PER_MOUNT);
 
 /** For a node. In other processes, every file system counts as their own. */
 export function isolateForeignFiles(wanted: Isolation): void {
@@ -54,18 +55,10 @@ async function callOn<Name extends CallName>(
   if (mount === undefined || isolation === undefined) return await ownTurn(() => callHere(name, args));
   const { callHelper } = isolation;
 
-  const lane = lanes.get(mount) ?? { turn: concurrencyLimit(CALLS_PER_MOUNT), calls: 0 };
-  if (lane.calls >= MAX_WAITING_CALLS && name !== "close")
+  if (lanes.size(mount) >= MAX_WAITING_CALLS && name !== "close")
     throw Object.assign(new Error("its file system does not respond"), { code: "EAGAIN" });
 
-  lanes.set(mount, lane);
-  lane.calls += 1;
-  try {
-    return await lane.turn(() => callHelper(name, args));
-  } finally {
-    lane.calls -= 1;
-    if (lane.calls === 0) lanes.delete(mount);
-  }
+  return await lanes.run(mount, () => callHelper(name, args));
 }
 
 /** Rejects with the system's error. Never settles while the file system hangs. */
@@ -117,12 +110,10 @@ function ifInvisible(error: unknown): undefined {
 
 /** Like `visibleFacts`, and undefined for a foreign path too. */
 export function ownFacts(path: string): FileFacts | undefined {
-  try {
+  return tryOrUndefined(() => {
     const stats = isForeign(path) ? undefined : statSync(path, { bigint: true, throwIfNoEntry: false });
     return stats && factsOf(stats);
-  } catch {
-    return undefined;
-  }
+  });
 }
 
 /** The start of a file; undefined if it is foreign or unreadable. */
@@ -147,9 +138,7 @@ export function readOwnFile(path: string, maxBytes: number): Buffer | undefined 
 
 /** Undefined if the file is foreign or cannot be watched. */
 export function watchOwnFile(path: string, onChange: () => void): FSWatcher | undefined {
-  try {
-    return isForeign(path) ? undefined : watch(path, { persistent: false }, onChange).on("error", onChange);
-  } catch {
-    return undefined;
-  }
+  return tryOrUndefined(() =>
+    isForeign(path) ? undefined : watch(path, { persistent: false }, onChange).on("error", onChange),
+  );
 }

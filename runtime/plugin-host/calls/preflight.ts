@@ -2,22 +2,22 @@
 //
 // It bypasses the executor and the start records. So it leaves no history, and no operation ever waits for it.
 
-import { posix } from "node:path";
 import { AgentError, isAgentError, type PreflightResult } from "../../../sdk/mod.ts";
 import { parsePreflightResult } from "../../../sdk/preflight-result.ts";
 import { oneLine } from "../../model/one-line.ts";
 import type { PreflightFinding } from "../../model/preflight/suppliers.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
+import { capitalized } from "../../model/values/wording.ts";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
-import { fileCall } from "../../os/files/resource-files.ts";
 import { isNative } from "../../services/executor/ocf.ts";
 import { agentName } from "../../services/start-records/records.ts";
+import { followTrustedLinks } from "../capabilities/files/links.ts";
 import { readOnlyContext } from "../capabilities/read-only.ts";
 import { readParameters } from "../catalogue/parameters.ts";
 import { redact } from "../catalogue/redact.ts";
 import { type ResolvedParameters, ResourceSecrets } from "../catalogue/secret-references.ts";
-import { PluginError } from "../plugin-error.ts";
+import { PluginError, ResourceError } from "../plugin-error.ts";
 import { GuestFailure } from "../sandbox/session.ts";
 import type { PreflightCall } from "../types.ts";
 import { exclusiveRefusal } from "./agent-verbs.ts";
@@ -26,8 +26,6 @@ import type { AgentSource } from "./plugin-agents.ts";
 
 /** As for an operation without a timeout. A check that takes longer gives "unknown", which harms nothing. */
 const TIMEOUT_MS = 20_000;
-/** As many as Linux follows. */
-const MAX_LINKS = 40;
 /** Bounds the work for one resource. */
 const MAX_PATHS = 16;
 const ABSOLUTE_PATH = /(?<![\w./:-])\/[^\s"',:;]+/g;
@@ -52,7 +50,7 @@ function resultOfCode(code: string, text: string): PreflightResult {
 
 /** A denial during the check says nothing about the start, which may not need that permission. */
 function resultOfError(error: unknown, wasDenied = false): PreflightResult {
-  const text = errorText(error);
+  const text = error instanceof ResourceError ? error.problem : errorText(error);
   if (error instanceof PluginError && !error.isTransient) return { notReady: text, cause: "local" };
 
   const hasCode = error instanceof GuestFailure || isAgentError(error);
@@ -64,30 +62,13 @@ function withText(result: PreflightResult, change: (text: string) => string): Pr
   return "unknown" in result ? { unknown: change(result.unknown) } : { ...result, notReady: change(result.notReady) };
 }
 
-/** Unlike realpath(3), it follows a link whose target is missing, as that on a file system that is not mounted is. */
-async function withoutLinks(path: string): Promise<string> {
-  const rest = path.split("/");
-  let resolved = "/";
-  for (let links = 0; rest.length > 0 && links < MAX_LINKS; ) {
-    const next = posix.join(resolved, rest.shift() ?? "");
-    const target = next === resolved ? undefined : await fileCall("readlink", next).catch(() => undefined);
-    if (target === undefined) resolved = next;
-    else {
-      links += 1;
-      rest.unshift(...target.split("/"));
-      if (target.startsWith("/")) resolved = "/";
-    }
-  }
-  return resolved;
-}
-
 async function pathsOf(result: PreflightResult, { parameters }: PreflightCall): Promise<string[]> {
   const inParameters = Object.values(parameters).flatMap((value) => value.match(ABSOLUTE_PATH) ?? []);
   const missing = result !== "ready" && "notReady" in result && result.path !== undefined ? [result.path] : [];
   const written = (result === "ready" ? inParameters : missing).slice(0, MAX_PATHS);
 
   const paths = new Set(written);
-  for (const path of written) paths.add(await withoutLinks(path));
+  for (const path of written) paths.add(await followTrustedLinks(path, () => true).catch(() => path));
   return [...paths];
 }
 
@@ -109,10 +90,8 @@ export class PreflightCalls {
 
   /** Never rejects, and resolves by the deadline or when `closing` fires. */
   async check(call: PreflightCall, closing?: AbortSignal): Promise<PreflightFinding> {
-    const { id } = call.resource;
-    const withoutId = (text: string): string => oneLine(text.startsWith(`${id}: `) ? text.slice(id.length + 2) : text);
     const find = async (signal: AbortSignal): Promise<PreflightFinding> => {
-      const result = withText(await this.#resultOf(call, signal), withoutId);
+      const result = withText(await this.#resultOf(call, signal), oneLine);
       return { result, paths: await pathsOf(result, call) };
     };
 
@@ -136,7 +115,7 @@ export class PreflightCalls {
     const secrets = new ResourceSecrets(this.#deps.readSecret);
     const { missing, missingFile: path, ...resolved } = await secrets.resolve(resource.id, parameters);
     if (missing !== undefined) {
-      const notReady = missing.replace(/^the/, "The");
+      const notReady = capitalized(missing);
       return path === undefined ? { notReady, cause: "local" } : { notReady, cause: "file", path };
     }
 

@@ -17,23 +17,19 @@ import {
   type DaemonOptions,
   type DaemonState,
   type DaemonStop,
-  type ExitStatus,
   type ProcessIdentity,
 } from "../../../sdk/mod.ts";
+import { STOP_SIGNALS } from "../../../sdk/parameters.ts";
 import { quotedOutput } from "../../../sdk/quoted-output.ts";
 import { backoff } from "../../kernel/backoff.ts";
 import { given } from "../../kernel/objects.ts";
 import { plainText } from "../../model/one-line.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
+import { resultWithin } from "../../os/deadline.ts";
 import { bootId, lives, signalProcess } from "../../os/processes/find.ts";
 import { freeMark, markProcess, newMark } from "../../os/processes/marks.ts";
-import {
-  findLeftBehind,
-  findService,
-  registerService,
-  type ServiceTags,
-  TOKEN_NAME,
-} from "../../os/processes/service-search.ts";
+import { trySignal } from "../../os/processes/proc.ts";
+import { findLeftBehind, findService, registerService, TOKEN_NAME } from "../../os/processes/service-search.ts";
 import type { Child } from "../../os/programs/child.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { startChild } from "../../os/programs/run.ts";
@@ -102,9 +98,9 @@ export interface Daemons {
   has(instance: string): boolean;
   /**
    * For the report of a failure: how the daemon has ended, or what a running one has printed last. Undefined if there
-   * is nothing to tell.
+   * is nothing to tell, or if the agent has passed this exit on in its `reason`.
    */
-  describe(instance: string): Promise<string | undefined>;
+  describe(instance: string, reason?: string): Promise<string | undefined>;
   readonly output: DaemonOutput;
   stopAll(signal: AbortSignal): Promise<void>;
   /** Deletes the old output of instances that are not configured and have no daemon. */
@@ -151,10 +147,6 @@ function readRecord(state: InstanceState): DaemonRecord | Intention | undefined 
   return read;
 }
 
-function signsOf({ token, mark }: DaemonRecord | Intention): ServiceTags {
-  return { token, mark };
-}
-
 /** The daemon that was started and not stopped. If only the intent was recorded, all processes are searched. */
 async function knownDaemon(state: InstanceState): Promise<DaemonRecord | undefined> {
   while (launches.has(state)) await launches.get(state);
@@ -162,7 +154,7 @@ async function knownDaemon(state: InstanceState): Promise<DaemonRecord | undefin
   if (written === undefined) return undefined;
   if ("identity" in written) return written.mark === undefined ? await withMark(state, written) : written;
   const { bootId: boot, ...members } = written;
-  const identity = boot === bootId() ? await findService(signsOf(written)) : undefined;
+  const identity = boot === bootId() ? await findService(written) : undefined;
   // Another call has changed the record during the search.
   if (readRecord(state) !== written) return await knownDaemon(state);
   // It never started, or has exited without descendants.
@@ -180,17 +172,10 @@ async function knownDaemon(state: InstanceState): Promise<DaemonRecord | undefin
 async function withMark(state: InstanceState, known: DaemonRecord): Promise<DaemonRecord> {
   const mark = lives(known.identity) ? newMark() : undefined;
   if (mark === undefined) return known;
-  for (const { pid } of await findLeftBehind(known.identity, signsOf(known))) markProcess(pid, mark);
+  for (const { pid } of await findLeftBehind(known.identity, known)) markProcess(pid, mark);
   const marked = { ...known, mark };
   state.set(RECORD_KEY, JSON.stringify(marked));
   return marked;
-}
-
-function exitStatusOf({ exited }: Pick<Child, "exited">): Promise<ExitStatus | undefined> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(() => resolve(undefined), EXIT_EVENT_DELAY_MS);
-    void exited.then(resolve).then(() => clearTimeout(timer));
-  });
 }
 
 function logFileOf(known: DaemonRecord | Intention, instance: string, { outputFolder }: DaemonDeps): LogFile {
@@ -203,27 +188,32 @@ function lastOutputOf(record: DaemonRecord, instance: string, deps: DaemonDeps):
   return lastOutput(logFileOf(record, instance, deps), record.outputStart ?? 0, QUOTE_TIMEOUT_MS);
 }
 
+/** `exit` tells how the daemon has ended, and `ended` adds its last output. */
 async function formatExit(
   record: DaemonRecord,
   instance: string,
   deps: DaemonDeps,
   exits: Exits,
   redact: Redact,
-): Promise<string> {
+): Promise<{ readonly exit: string; readonly ended: string }> {
   const reading = lastWords.get(record) ?? lastOutputOf(record, instance, deps);
   lastWords.set(record, reading);
   const child = exits.get(instance);
-  const status = child?.pid === record.identity.pid ? await exitStatusOf(child) : undefined;
+  const status = child?.pid === record.identity.pid ? await resultWithin(EXIT_EVENT_DELAY_MS, child.exited) : undefined;
 
   const code = status === undefined ? "an unknown exit status" : `exit code ${status.code}`;
   const how = status?.signal === undefined ? `with ${code}` : `by ${status.signal}`;
-  return plainText(`${record.program} (pid ${record.identity.pid}) ended ${how}${quotedOutput(redact(await reading))}`);
+  const exit = plainText(`${record.program} (pid ${record.identity.pid}) ended ${how}`);
+  return { exit, ended: exit + plainText(quotedOutput(redact(await reading))) };
 }
 
-async function describe(instance: string, deps: DaemonDeps, exits: Exits, redact: Redact): Promise<string | undefined> {
+async function describe(instance: string, deps: DaemonDeps, exits: Exits, redact: Redact, reason: string) {
   const record = readRecord(deps.states.of(instance));
   if (record === undefined || !("identity" in record) || record.identity.bootId !== bootId()) return undefined;
-  if (!lives(record.identity)) return await formatExit(record, instance, deps, exits, redact);
+  if (!lives(record.identity)) {
+    const { exit, ended } = await formatExit(record, instance, deps, exits, redact);
+    return reason.includes(redact(exit)) ? undefined : ended;
+  }
 
   const quote = quotedOutput(redact(await lastOutputOf(record, instance, deps)));
   return quote === "" ? undefined : plainText(`${record.program} (pid ${record.identity.pid}) is running${quote}`);
@@ -246,8 +236,8 @@ async function adopt(instance: string, deps: DaemonDeps, exits: Exits, redact: R
     return { leftBehind: [], ended: `${record.program} ended with the restart of the machine` };
   }
   if (lives(record.identity)) return { identity: record.identity, leftBehind: [] };
-  const left = await findLeftBehind(record.identity, signsOf(record));
-  const ended = await formatExit(record, instance, deps, exits, redact);
+  const left = await findLeftBehind(record.identity, record);
+  const { ended } = await formatExit(record, instance, deps, exits, redact);
   const output = redact((await lastWords.get(record)) ?? "");
   return { leftBehind: left.map(({ pid }) => pid), ended, ...(output === "" ? {} : { output }) };
 }
@@ -318,12 +308,8 @@ async function launch(
 function signalDaemon(record: DaemonRecord, left: readonly ProcessIdentity[], signal: NodeJS.Signals): void {
   for (const identity of left) signalProcess(identity, signal);
   if (!lives(record.identity)) return;
-  try {
-    process.kill(-record.identity.pid, signal);
-  } catch {
-    // The program has left its process group.
-    signalProcess(record.identity, signal);
-  }
+  // The program may have left its process group.
+  if (!trySignal(-record.identity.pid, signal)) signalProcess(record.identity, signal);
 }
 
 async function stopDaemon(
@@ -336,7 +322,7 @@ async function stopDaemon(
   const remaining = async (): Promise<{ leaderLives: boolean; left: ProcessIdentity[] }> =>
     lives(record.identity)
       ? { leaderLives: true, left: [] }
-      : { leaderLives: false, left: await findLeftBehind(record.identity, signsOf(record)) };
+      : { leaderLives: false, left: await findLeftBehind(record.identity, record) };
 
   const signal = readSignal(options.signal ?? "SIGTERM");
   const isGraceOver = await beginGracePeriod(
@@ -366,12 +352,10 @@ async function stopDaemon(
   }
 }
 
-const SIGNALS = ["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGWINCH", "SIGKILL"] as const;
-
 function readSignal(name: string): NodeJS.Signals {
-  const found = SIGNALS.find((signal) => signal === name || signal === `SIG${name}`);
+  const found = STOP_SIGNALS.find((signal) => signal === name || signal === `SIG${name}`);
   if (found === undefined)
-    throw new AgentError("not-configured", `${name} is not a stop signal; use one of ${SIGNALS.join(", ")}.`);
+    throw new AgentError("not-configured", `${name} is not a stop signal; use one of ${STOP_SIGNALS.join(", ")}.`);
   return found;
 }
 
@@ -465,9 +449,9 @@ export function openDaemons(deps: DaemonDeps): Daemons {
       };
     },
     has,
-    async describe(instance) {
+    async describe(instance, reason = "") {
       const redact = redactors.get(instance);
-      return redact && (await describe(instance, deps, exits, redact));
+      return redact && (await describe(instance, deps, exits, redact, reason));
     },
     output: {
       read: (instance, request) => readOutput(instance, request, deps),

@@ -9,6 +9,7 @@ import { didYouMean } from "../../model/nearest.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { fileCall, firstFile, visibleFacts } from "../../os/files/resource-files.ts";
 import { type RunContext, runCommand } from "../../os/programs/run.ts";
+import { ResourceError } from "../plugin-error.ts";
 import { allowedProgram } from "./allowed-programs.ts";
 import { REMOTE_METADATA } from "./remote-agent.ts";
 
@@ -56,9 +57,9 @@ export class OcfAgents {
       const name = `ocf:${provider}:${type}`;
       const types = (await Promise.all(directories.map(entries))).flat().sort();
       const hint = didYouMean(type, types) || " Install the package that has it.";
-      const begin = subject === name ? `The agent ${name}` : `${subject}: the agent ${name}`;
-      const reason = `${begin} is not installed on this node.${hint} ${text}`;
-      throw new AgentError("not-installed", reason);
+      const missing = `agent ${name} is not installed on this node.${hint} ${text}`;
+      if (subject === name) throw new AgentError("not-installed", `The ${missing}`);
+      throw new ResourceError("not-installed", subject, `the ${missing}`);
     }
     await allowedProgram({ subject, path, settings: {} }, { directories: this.#directories, text });
     // Links are not resolved: an agent can have several names.
@@ -71,19 +72,13 @@ export class OcfAgents {
     const key = `${path} ${(await visibleFacts(path).catch(() => undefined))?.mtimeMs}`;
     let metadata = this.#cache.get(key);
     if (metadata === undefined) {
-      metadata = this.#readMetadata(path, root);
+      // An agent without metadata can still be called.
+      metadata = ocfMetadataText({ path, root }, this.#childEnvironment)
+        .then(readAgentMetadata)
+        .catch(() => undefined);
       this.#cache.set(key, metadata);
     }
     return await metadata;
-  }
-
-  async #readMetadata(path: string, root: string): Promise<AgentMetadata | undefined> {
-    try {
-      return readAgentMetadata(await ocfMetadataText({ path, root }, this.#childEnvironment));
-    } catch {
-      // An agent without metadata can still be called.
-      return undefined;
-    }
   }
 
   /** Resolves to the metadata, or to the reason why the agent cannot run. */
