@@ -132,12 +132,18 @@ export function warnOfVeto(io: CliIo, flags: ChangeOptions, veto: SystoleError |
   if (veto !== undefined) io.err(`This change would be refused: ${formatVeto(flags, veto)}\n`);
 }
 
+/** The --json member that says why the previewed change would be refused. The preview itself has succeeded. */
+export function refusalData({ denial, veto }: Pick<Preview, "denial" | "veto">) {
+  if (denial !== undefined) return { refusal: { code: "not-allowed", message: denial } };
+  return veto && { refusal: { code: veto.code, message: veto.message } };
+}
+
 export async function renderPreview(io: CliIo, preview: Preview) {
-  const { diff, before, actions, alreadyPlanned, interruptions } = preview;
+  const { diff, before, actions, alreadyPlanned, interruptions, isUnknown } = preview;
   const changes = describeChanges(diff, childNamed(before, "configuration"), renderOptions(io));
   return {
     lines: [...changes.lines, ...(await planLines(preview)), ...interruptions.map(formatInterruption)],
-    data: { changes: changes.plain, actions, alreadyPlanned, ...given({ isUnknown: preview.isUnknown }) },
+    data: { changes: changes.plain, actions, alreadyPlanned, ...given({ isUnknown }), ...refusalData(preview) },
   };
 }
 

@@ -19,7 +19,7 @@ import { dangersOf } from "./dangers.ts";
 import { deferredRestarts } from "./deferred-restarts.ts";
 import { estimateDowntime } from "./downtime.ts";
 import { withOptionWarnings } from "./ignored-options.ts";
-import { aclRefusal, aclWarnings } from "./permission.ts";
+import { aclRefusal, aclWarnings, denialWarnings } from "./permission.ts";
 import { checkRemoteNodes } from "./remote-nodes.ts";
 import { checkRemovals } from "./removals.ts";
 import type { Applied, ApplyOptions, Approval, Draft, Preview, PreviewOptions, ReviewedPreview } from "./types.ts";
@@ -110,17 +110,16 @@ export class Change {
     const plan = planChange(before, after);
     const interruptions = await estimateDowntime(this.#session, draft, plan.actions);
     const warnings = [...draft.warnings, ...reelectionWarnings(plan.actions), ...(await unreadyTargets(draft))];
-    const refusal = await aclRefusal(this.#session, draft);
-    if (refusal !== undefined) warnings.push(`This change would be refused: ${refusal}`);
+    const denial = await aclRefusal(this.#session, draft);
     const cautions = [...(draft.cautions ?? []), ...parameterNotes(before, after, plan.actions)];
     return {
       ...draft,
       ...plan,
-      warnings,
+      warnings: [...warnings, ...denialWarnings(denial)],
       cautions,
       diff: diffConfigurations(before, after),
       interruptions,
-      ...given({ veto }),
+      ...given({ veto, denial }),
     };
   }
 

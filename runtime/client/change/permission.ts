@@ -13,11 +13,18 @@ import type { Draft } from "./types.ts";
  * Undefined if they allow it. Only the node can tell, because the rules and what they protect may be hidden from the
  * client.
  */
-export async function aclRefusal(connection: Connection, { before, edits }: Draft): Promise<string | undefined> {
+export async function aclRefusal(
+  connection: Connection,
+  { before, edits }: Pick<Draft, "before" | "edits">,
+): Promise<string | undefined> {
   if (edits.length === 0 || (connection.hello.featureLevel ?? 0) < FEATURES.acls) return undefined;
   if (!isPartialView(before) && !isEnforced(before)) return undefined;
 
   return (await connection.call("acl-check", { edits }, { timeoutMs: QUERY_TIMEOUT_MS })).refusal;
+}
+
+export function denialWarnings(denial: string | undefined): string[] {
+  return denial === undefined ? [] : [`This change would be refused: ${denial}`];
 }
 
 export function aclWarnings(before: Element, after: Element): string[] {

@@ -93,6 +93,8 @@ export interface Preview extends Draft, Plan {
   readonly interruptions: readonly Interruption[];
   /** The error that `apply` would throw because of an agent's veto. */
   readonly veto?: SystoleError;
+  /** Why ACLs would refuse the change. `warnings` says so too. */
+  readonly denial?: string;
 }
 
 /** An outcome of a change that its author may not expect. */

@@ -11,8 +11,9 @@ import type { PlannedAction } from "../../services/scheduler/mod.ts";
 import { checkApplyOptions } from "../binding/check-arguments.ts";
 import { Change } from "../change/change.ts";
 import { estimateDowntime } from "../change/downtime.ts";
+import { aclRefusal } from "../change/permission.ts";
 import { planChange, settledCib } from "../change/plan.ts";
-import type { ApplyOptions, CibPair, PreviewOptions } from "../change/types.ts";
+import type { ApplyOptions, Draft, PreviewOptions } from "../change/types.ts";
 import { previewVeto } from "../change/veto.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import { queryCib, type Session } from "../session.ts";
@@ -41,6 +42,8 @@ export interface RollingPreview {
   readonly steps: readonly (RollingStep & { readonly actions: readonly PlannedAction[] })[];
   /** The first veto of a step, if that step began now. */
   readonly veto?: SystoleError;
+  /** Why ACLs would refuse a step. */
+  readonly denial?: string;
 }
 
 export interface RollingResult {
@@ -65,9 +68,12 @@ export function createRollingRestart(session: Session, id: string, ignoreFailedR
     async preview(options = {}) {
       const { steps } = await planSteps(session, id, ignoreFailedReload);
       let veto: SystoleError | undefined;
-      for (const { before, after } of steps.filter(({ isPredicted }) => !isPredicted))
+      let denial: string | undefined;
+      for (const { before, after, edits } of steps.filter(({ isPredicted }) => !isPredicted)) {
         veto ??= await previewVeto(session, before, after, options);
-      return { steps: steps.map(({ step, actions }) => ({ ...step, actions })), ...given({ veto }) };
+        denial ??= await aclRefusal(session, { before, edits });
+      }
+      return { steps: steps.map(({ step, actions }) => ({ ...step, actions })), ...given({ veto, denial }) };
     },
 
     async apply(options = {}) {
@@ -87,7 +93,7 @@ export function createRollingRestart(session: Session, id: string, ignoreFailedR
   return restart;
 }
 
-interface PlannedStep extends CibPair {
+interface PlannedStep extends Pick<Draft, "before" | "after" | "edits"> {
   readonly step: RollingStep;
   readonly actions: readonly PlannedAction[];
   /** It follows a switchover, so `before` is not the present state. */
@@ -115,9 +121,9 @@ async function planSteps(session: Session, id: string, ignoreFailedReload: boole
       steps.map(({ step }) => step),
       next,
     );
-    const { step, after } = prepareStep(now, subject, next);
+    const { step, edit, after } = prepareStep(now, subject, next);
     const { actions } = planChange(now.cib, after.cib);
-    steps.push({ step, actions, before: now.cib, after: after.cib, isPredicted: now.cib !== cib });
+    steps.push({ step, actions, edits: edit.edits, before: now.cib, after: after.cib, isPredicted: now.cib !== cib });
 
     if (step.kind === "restart") restarted.push(step.node);
     else now = snapshotOf(settledCib(after.cib));

@@ -15,13 +15,14 @@ import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { versionOf } from "../../../runtime/kernel/cib/version.ts";
 import { grantEdits } from "../../../runtime/model/acl/tag-role.ts";
+import { configSection } from "../../../runtime/model/cib/sections.ts";
 import { type MoveOptions, moveEdits } from "../../../runtime/model/edits/move.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { processContext } from "../../../runtime/pacemaker-tools/process-context.ts";
 import { isMethod } from "../../../runtime/protocol/control/request-line.ts";
 import { API } from "../../../runtime/protocol/control/schema.ts";
 import type { ClusterEvent } from "../../../runtime/services/messages.ts";
-import { FakeNode } from "../cli/fake-node.ts";
+import { FakeNode, systole } from "../cli/fake-node.ts";
 import { cibForAnn, role, sampleCib } from "../model/acl/sample.ts";
 import { BUNDLE, GUEST, member, R1, remote, remoteCib, resource } from "../model/status/remote-cibs.ts";
 
@@ -180,6 +181,50 @@ test("a deletion that would be refused stops nothing, and its preview says so", 
 
   const { session } = await sessionOfAnn(t, cibForAnn(...writer, 'deny reference="mail"'));
   assert.doesNotMatch((await (await deleteResources(session, "site")).preview()).warnings.join(), /refused/);
+});
+
+/** Runs command lines against a socket that takes every caller for ann. */
+async function commandsOfAnn(t: TestContext, cib: Element) {
+  const { node, session } = await sessionOfAnn(t, cib);
+  const handlers: ApiHandlers = { ...node.handlers(), "acl-check": (params) => session.call("acl-check", params) };
+  const path = `${node.socket}.ann`;
+  const server = await openApiServer({ ...serverOptions(node), path, handlers });
+  t.after(() => server.close());
+
+  const stdin = formatXml(cib).replace('id="site-n1"', 'id="site-home"');
+  return (line: string) => systole([...line.split(" "), "--socket", path], { stdin });
+}
+
+for (const line of ["resource stop site --plan", "cib apply - --plan"]) {
+  test(`"${line}" shows the plan, and whether ACLs would refuse the change`, async (t) => {
+    const asReader = await commandsOfAnn(t, cibForAnn('read xpath="/cib"'));
+    const { refusal, changes, changed } = JSON.parse((await asReader(`${line} --json`)).out);
+    assert.deepEqual([refusal?.code, changes.length > 0, changed], ["not-allowed", true, false]);
+
+    const { code, out } = await asReader(line);
+    assert.deepEqual([code, out.split(refusal.message).length - 1], [0, 1]);
+
+    const asWriter = await commandsOfAnn(t, cibForAnn('write xpath="/cib"'));
+    const allowed = JSON.parse((await asWriter(`${line} --json`)).out);
+    assert.deepEqual([allowed.ok, allowed.refusal], [true, undefined]);
+  });
+}
+
+test("the plan of a rolling restart says that ACLs would refuse it", async (t) => {
+  const clone = `<resources><clone id="dbs"><primitive id="db" ${AGENT}/></clone></resources>`;
+  const acls = formatXml(configSection(cibForAnn('read xpath="/cib"'), "acls") ?? assert.fail());
+  const cib =
+    parseXml(`<cib validate-with="pacemaker-3.9" admin_epoch="0" epoch="7" num_updates="3" have-quorum="1"><configuration>
+    <crm_config><cluster_property_set id="options"><nvpair id="acl" name="enable-acl" value="true"/>
+      <nvpair id="fencing" name="stonith-enabled" value="false"/></cluster_property_set></crm_config>
+    <nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes>${clone}<constraints/>${acls}</configuration>
+    <status>${nodeState(1, "start", "1")}${nodeState(2, "start", "1")}</status></cib>`);
+  const asReader = await commandsOfAnn(t, cib);
+
+  const { out } = await asReader("resource restart dbs --rolling --plan --json");
+  const { refusal, steps } = JSON.parse(out);
+  assert.deepEqual([refusal?.code, steps?.length], ["not-allowed", 2], out);
+  assert.ok((await asReader("resource restart dbs --rolling --plan")).out.includes(refusal.message));
 });
 
 test("the status is refused if it would show a resource without its history", async (t) => {

@@ -1,6 +1,7 @@
 // Output of --plan and --dry-run for the commands that replace the whole configuration.
 
 import type { Change } from "../../../client/change/change.ts";
+import { denialWarnings } from "../../../client/change/permission.ts";
 import type { CibPair } from "../../../client/change/types.ts";
 import { diffElements } from "../../../kernel/cib/diff.ts";
 import { childNamed } from "../../../kernel/cib/element.ts";
@@ -21,5 +22,6 @@ export async function printDryRun(io: CliIo, flags: ChangeOptions, change: Chang
   const { lines, data } = preview ? await renderPreview(io, preview) : { lines: diff.lines, data: {} };
   const report = { changes: diff.plain, warnings, ...data, interruptions: preview?.interruptions };
   const text = `Nothing was changed (${flags.plan ? "--plan" : "--dry-run"}).`;
-  printResult(io, flags, { ...report, changed: false, version: draft.version }, text, [...(warnings ?? []), ...lines]);
+  const shown = [...(warnings ?? []), ...denialWarnings(preview?.denial), ...lines];
+  printResult(io, flags, { ...report, changed: false, version: draft.version }, text, shown);
 }

@@ -1,11 +1,12 @@
 // Handler of `resource restart`: of whole resources, of the instances on one node, or rolling.
 
+import { denialWarnings } from "../../../client/change/permission.ts";
 import * as control from "../../../client/resources/control.ts";
 import type { RollingPreview } from "../../../client/resources/rolling-restart.ts";
 import { given } from "../../../kernel/objects.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import type { CliIo } from "../../io.ts";
-import { applyOptions, runChange, warnOfVeto, withVetoHint } from "../../run-change.ts";
+import { applyOptions, refusalData, runChange, warnOfVeto, withVetoHint } from "../../run-change.ts";
 import { selectionOf } from "../../selection.ts";
 import { printResult, withClient } from "../../session.ts";
 import type { ManyFlags } from "./handlers.ts";
@@ -44,9 +45,11 @@ function restartRolling(io: CliIo, flags: RestartFlags, id: string): Promise<voi
     const restart = await control.rollingRestart(session, id, given({ ignoreFailedReload: flags.ignoreFailedReload }));
 
     if (flags.plan) {
-      const { steps, veto } = await restart.preview(applyOptions(io, flags));
-      warnOfVeto(io, flags, veto);
-      return printResult(io, flags, { changed: false, steps }, "Nothing was changed (--plan).", await stepLines(steps));
+      const preview = await restart.preview(applyOptions(io, flags));
+      warnOfVeto(io, flags, preview.veto);
+      const data = { changed: false, steps: preview.steps, ...refusalData(preview) };
+      const lines = [...denialWarnings(preview.denial), ...(await stepLines(preview.steps))];
+      return printResult(io, flags, data, "Nothing was changed (--plan).", lines);
     }
 
     const result = await withVetoHint(flags, restart.apply(applyOptions(io, flags)));
