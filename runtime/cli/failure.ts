@@ -45,8 +45,11 @@ const EXIT_MEANINGS: Readonly<Record<keyof typeof EXIT, string>> = {
   config: "invalid configuration",
 };
 
-export function exitCodesText(): string {
+export function exitCodes(): { code: string; meaning: string }[] {
   const meanings = new Map(Object.entries(EXIT_MEANINGS));
-  const rows = Object.entries(EXIT).map(([name, code]) => `  ${`${code}`.padStart(2)}  ${meanings.get(name)}`);
-  return ["Exit codes:", ...rows].join("\n");
+  return Object.entries(EXIT).map(([name, code]) => ({ code: `${code}`, meaning: meanings.get(name) ?? "" }));
+}
+
+export function exitCodesText(): string {
+  return ["Exit codes:", ...exitCodes().map(({ code, meaning }) => `  ${code.padStart(2)}  ${meaning}`)].join("\n");
 }

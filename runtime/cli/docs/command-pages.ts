@@ -3,19 +3,14 @@
 
 import type { Argument, Command, Option } from "commander";
 import { ALIASES } from "../aliases.ts";
-import { exitCodesText } from "../failure.ts";
+import { exitCodes } from "../failure.ts";
 import { entry, section, text } from "./roff.ts";
 
 /** The text of each page, by name. `commands` must be fully loaded. */
 export function commandPages(program: Command, commands: readonly Command[]): ReadonlyMap<string, string> {
   const members = commands.map((command) => [`systole-${command.name()}`, command] as const);
   const overview = members.flatMap(([page, command]) => entry(`${page}(1)`, command.description(), ""));
-  const codes = exitCodesText()
-    .split("\n")
-    .flatMap((line) => {
-      const [, code = "", meaning = ""] = /^ +(\d+) {2}(.+)$/.exec(line) ?? [];
-      return code === "" ? [] : entry(code, meaning, "");
-    });
+  const codes = exitCodes().flatMap(({ code, meaning }) => entry(code, meaning, ""));
   const first = page("systole", program.description(), [
     ...section("SYNOPSIS", [text("systole COMMAND [options]")]),
     ...section("COMMANDS", overview),

@@ -4,6 +4,7 @@
 import { join } from "node:path";
 import Type from "typebox";
 import { Value } from "typebox/value";
+import { isRecord } from "../../kernel/objects.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { PluginSource } from "../../plugin-host/describing.ts";
 import type { Manifest } from "../../plugin-host/manifests.ts";
@@ -31,6 +32,8 @@ export class HostedAgent {
   readonly denials: string[] = [];
   /** The resources whose last monitor has reported a warning. */
   readonly degraded = new Set<string>();
+  /** A program was to run as another user or group, and the privileges for that were missing. */
+  wasIdentityRefused = false;
   interposer: Interposer | undefined;
   readonly source: PluginSource;
   #host: StandaloneAgent | undefined;
@@ -82,8 +85,11 @@ export class HostedAgent {
     });
   }
 
-  #note({ name, args, result }: CapabilityCall): void {
+  #note({ name, args, result, failure }: CapabilityCall): void {
     if (name === "daemon.start" && Value.Check(StartedDaemon, result)) this.daemons.add(result.pid);
     for (const word of args.flat()) if (typeof word === "string") this.words.add(word);
+
+    const namesIdentity = args.some((options) => isRecord(options) && (options["user"] ?? options["group"]));
+    if (failure?.denied && namesIdentity) this.wasIdentityRefused = true;
   }
 }

@@ -66,8 +66,9 @@ function unmetNeed({ agent, resource }: Bench, seen: string): string | undefined
 
   if ([...agent.words].some((word) => basename(word) === "systemctl")) return "systemd";
   if (device !== undefined) return `the device ${device}`;
+  // A message of mount(8).
   if (/loop device/.test(seen)) return "a loop device";
-  return /does not run as root/.test(seen) ? "root" : undefined;
+  return agent.wasIdentityRefused && agent.denials.length === 0 && process.getuid?.() !== 0 ? "root" : undefined;
 }
 
 class Verdicts {

@@ -1,13 +1,14 @@
-// The form of a simple constraint, and its conversion to and from the sentence of `systole constraint add`.
+// The form of a simple constraint, read from its element and written as the sentence of `systole constraint add`.
 
 import * as Type from "typebox";
 import { Check } from "typebox/value";
-import { sameElement, withAttributes } from "../../kernel/cib/element.ts";
+import { type Element, sameElement, withAttributes } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { constraintsOf } from "../../model/cib/sections.ts";
 import { constraintText } from "../../model/constraint-text.ts";
 import { constraintOf } from "../../model/edits/constraint-add.ts";
 import { closed } from "../../model/values/schema.ts";
+import { isPromotedRole } from "../../model/values/text.ts";
 import { refused } from "../../os/errors.ts";
 import type { Base } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
@@ -44,7 +45,29 @@ export function constraintWords(constraint: Constraint): string[] {
   return [...operand(subject, isSubjectPromoted), verb, ...operand(target, isTargetPromoted), ...options];
 }
 
-const SENTENCE = /^(promoted )?(\S+) (\S+) (promoted )?(\S+)(?: (\d+|INFINITY))?( symmetrical=false)?$/;
+/** The values that the form would show. They may be incomplete, and need not cover the whole element. */
+function formValues({ name, attributes }: Element): Partial<Record<keyof Constraint, unknown>> {
+  if (name === "rsc_order") {
+    const { first, then, "first-action": firstAction, "then-action": thenAction = firstAction } = attributes;
+    const roles = { isSubjectPromoted: firstAction === "promote", isTargetPromoted: thenAction === "promote" };
+    const symmetry = attributes["symmetrical"] === "false" && { isSymmetrical: false };
+    return { subject: first, verb: "before", target: then, ...roles, ...symmetry };
+  }
+
+  const { rsc, node, "with-rsc": partner, score = "INFINITY" } = attributes;
+  const operands = {
+    subject: rsc,
+    isSubjectPromoted: isPromotedRole(attributes["role"] ?? attributes["rsc-role"]),
+    target: node ?? partner,
+    isTargetPromoted: isPromotedRole(attributes["with-rsc-role"]),
+  };
+  const isNegative = score.startsWith("-");
+  const weight = score.replace(/^[+-]/, "");
+  if (name === "rsc_colocation")
+    return { ...operands, verb: isNegative ? "apart-from" : "with", ...(weight !== "INFINITY" && { score: weight }) };
+  if (score === "-INFINITY") return { ...operands, verb: "never-on" };
+  return { ...operands, verb: isNegative ? "avoids" : "prefers", score: weight };
+}
 
 /** @throws SystoleError `not-found` */
 export async function constraintForm(connection: Connection, id: string): Promise<ConstraintForm> {
@@ -53,17 +76,11 @@ export async function constraintForm(connection: Connection, id: string): Promis
   if (written === undefined) throw refused("not-found", `There is no constraint "${id}".`);
   const text = constraintText(written);
   const form = { base: { adminEpoch: version.adminEpoch, epoch: version.epoch }, text };
-  const [, subjectRole, subject, verb, targetRole, target, score, asymmetry] = SENTENCE.exec(text) ?? [];
-  const constraint = {
-    subject,
-    isSubjectPromoted: subjectRole !== undefined,
-    verb,
-    target,
-    isTargetPromoted: targetRole !== undefined,
-    ...given({ score, isSymmetrical: asymmetry === undefined ? undefined : false }),
-  };
-  const rebuilt = constraintOf(cib, text);
-  if (!Check(ConstraintSchema, constraint) || "refused" in rebuilt) return form;
+  const constraint = formValues(written);
+  if (!Check(ConstraintSchema, constraint)) return form;
+
+  const rebuilt = constraintOf(cib, constraintWords(constraint).join(" "));
+  if ("refused" in rebuilt) return form;
   // Otherwise the new sentence would lose an attribute, or add a second constraint.
   const { kind, score: weight } = written.attributes;
   const isPlainOrder = written.name === "rsc_order" && kind === undefined && weight === undefined;

@@ -83,9 +83,9 @@ export async function convertNodeFile(
     const { findings, gaps, content } = await importCorosync(survey.corosyncConf, request, local);
 
     // quorum.ts judges the quorum device.
-    const lost = findings.filter(
-      ({ verdict, text }) => verdict === "unsupported" && !/^(quorum\.)?device\b/.test(text),
-    );
+    const devices = parseCorosyncFile(survey.corosyncConf).openings.filter(({ path }) => path === "quorum.device");
+    const deviceLines = devices.map(({ line }) => line);
+    const lost = findings.filter(({ verdict, line = 0 }) => verdict === "unsupported" && !deviceLines.includes(line));
     draft.report(...lost.map(({ text, says }) => difference("corosync-setting", `corosync.conf, "${text}": ${says}`)));
     draft.report(...gaps.map((gap) => blocking("corosync-incomplete", `corosync.conf: ${gap}`)));
     if (gaps.length > 0) return undefined;
