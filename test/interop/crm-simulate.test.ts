@@ -10,7 +10,7 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { DemoCluster } from "../../runtime/cli/demo/cluster.ts";
 import { demoConfiguration } from "../../runtime/cli/demo/cluster-xml.ts";
-import { change, configurationOf, settledCoordinator, settledWeb } from "../../runtime/cli/demo/operator.ts";
+import { change, settledCoordinator, settledWeb } from "../../runtime/cli/demo/operator.ts";
 import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
 import type { Connection } from "../../runtime/client/connection.ts";
 import { formatXml, parseXml } from "../../runtime/formats/xml.ts";
@@ -76,7 +76,7 @@ test("crm_simulate finds nothing to do in an idle cluster, and after a failure p
   const power = join(cluster.directory, "power");
   mkdirSync(power);
   const device = (mode: string): Element => {
-    const text = demoConfiguration(configurationOf(cluster));
+    const text = demoConfiguration(cluster);
     const parameters = `<nvpair id="power-directory" name="directory" value="${power}"/><nvpair id="power-mode" name="mode" value="${mode}"/>`;
     return parseXml(
       text

@@ -1,19 +1,7 @@
 // The CIB configuration of the demo cluster.
 
 import { escapeXml } from "../../formats/xml.ts";
-
-/** The values that differ between runs. */
-export interface DemoSettings {
-  readonly nodes: readonly { readonly id: number; readonly name: string }[];
-  readonly webAddress: string;
-  readonly webPort: number;
-  /** The program that serves `web`, and the Node executable that runs it. */
-  readonly nodeProgram: string;
-  readonly webProgram: string;
-  /** The environment variable that marks every process of a node, with the value `PREFIX/NODE`. */
-  readonly powerMarker: string;
-  readonly powerPrefix: string;
-}
+import { type DemoCluster, POWER_MARKER } from "./cluster.ts";
 
 function attribute(owner: string, name: string, value: string): string {
   return `<nvpair id="${owner}-${name}" name="${name}" value="${escapeXml(value)}"/>`;
@@ -38,17 +26,16 @@ function dummy(id: string): string {
 }
 
 /** Fencing, a web server, a group on the promoted database, and two clones. */
-export function demoConfiguration(settings: DemoSettings): string {
-  const { nodes, webAddress, webPort } = settings;
+export function demoConfiguration({ directory, nodes, webAddress, webPort, webProgram }: DemoCluster): string {
   const url = `http://${webAddress}:${webPort}/`;
   const web = attributes("instance_attributes", "web-parameters", {
-    program: settings.nodeProgram,
-    arguments: `"${settings.webProgram}" ${webAddress} ${webPort}`,
+    program: process.execPath,
+    arguments: `"${webProgram}" ${webAddress} ${webPort}`,
     readyUrl: url,
   });
   const power = attributes("instance_attributes", "power-parameters", {
-    marker: settings.powerMarker,
-    value: `${settings.powerPrefix}/{node}`,
+    marker: POWER_MARKER,
+    value: `${directory}/{node}`,
     pcmk_host_list: nodes.map((node) => node.name).join(" "),
   });
 

@@ -23,7 +23,7 @@ import { given } from "../../kernel/objects.ts";
 import { createKeyFile } from "../../node/config/key.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { findProcesses, signalProcess } from "../../os/processes/find.ts";
-import { onTimeout, type WaitTimeout } from "./idle-timeout.ts";
+import { untilEvent, type WaitTimeout } from "./idle-timeout.ts";
 import type { LinkAddresses } from "./relay.ts";
 
 /** Marks every process of a node, with the value `DIRECTORY/NODE`. The simulated power switch kills by it. */
@@ -75,7 +75,6 @@ export class DemoCluster {
   readonly port: number;
   readonly webAddress = WEB_ADDRESS;
   readonly webPort: number;
-  readonly nodeProgram = process.execPath;
   readonly webProgram: string;
   readonly #program: string;
   readonly #children = new Map<string, ChildProcess>();
@@ -130,19 +129,10 @@ export class DemoCluster {
   }
 
   /** Resolves to true when the node's process has exited, and to false on timeout. */
-  exited(node: DemoNode, timeout: WaitTimeout): Promise<boolean> {
+  async exited(node: DemoNode, timeout: WaitTimeout): Promise<boolean> {
     const child = this.#children.get(node.name);
-    if (child === undefined || !this.isRunning(node)) return Promise.resolve(true);
-    return new Promise((resolve) => {
-      const cancel = onTimeout(timeout, () => finish(false));
-      const onExit = (): void => finish(true);
-      const finish = (value: boolean): void => {
-        cancel();
-        child.off("exit", onExit);
-        resolve(value);
-      };
-      child.on("exit", onExit);
-    });
+    if (child !== undefined) await untilEvent(child, "exit", () => !this.isRunning(node) || undefined, timeout);
+    return !this.isRunning(node);
   }
 
   /** A progress counter: the total size of the logs, which grows while the cluster is active. */
@@ -167,11 +157,9 @@ export class DemoCluster {
   /** Kills every process of the cluster and removes its directory. Idempotent. */
   async dispose(): Promise<void> {
     const deadline = performance.now() + KILL_TIMEOUT_MS;
-    for (
-      let left = await this.leftovers();
-      left.length > 0 && performance.now() < deadline;
-      left = await this.leftovers()
-    ) {
+    while (performance.now() < deadline) {
+      const left = await this.leftovers();
+      if (left.length === 0) break;
       for (const identity of left) signalProcess(identity, "SIGKILL");
     }
     rmSync(this.directory, { recursive: true, force: true });

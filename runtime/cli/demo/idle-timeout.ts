@@ -1,6 +1,8 @@
 // The demo's idle timeout: a wait fails only when the cluster stops making progress, because a busy machine is merely
 // slow.
 
+import type { EventEmitter } from "node:events";
+
 /** Idle time is counted in polls, so time in which this process gets no CPU does not count. */
 const POLL_INTERVAL_MS = 500;
 const IDLE_POLLS = 120;
@@ -34,4 +36,23 @@ export function onTimeout(timeout: WaitTimeout, end: () => void): () => void {
   // A wait that was abandoned, because the user quit, must not keep the process alive.
   timer.unref();
   return () => clearInterval(timer);
+}
+
+/** Resolves with the first defined result of `check`, now or after an `event`; with undefined on timeout. */
+export function untilEvent<T>(emitter: EventEmitter, event: string, check: () => T | undefined, timeout: WaitTimeout) {
+  return new Promise<T | undefined>((resolve) => {
+    const finish = (value: T | undefined): void => {
+      cancel();
+      emitter.off(event, listener);
+      resolve(value);
+    };
+    const listener = (): void => {
+      const value = check();
+      if (value !== undefined) finish(value);
+    };
+
+    const cancel = onTimeout(timeout, () => finish(undefined));
+    emitter.on(event, listener);
+    listener();
+  });
 }

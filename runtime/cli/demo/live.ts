@@ -2,7 +2,7 @@
 // prints events as lines.
 
 import { statusOfReport } from "../../client/status-of-report.ts";
-import { SystoleError } from "../../os/errors.ts";
+import { errorText, SystoleError } from "../../os/errors.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import type { DemoAction, DemoNodeState } from "../../web/contract.ts";
 import { startWeb } from "../../web/server.ts";
@@ -218,9 +218,7 @@ class Screen {
       if (client === undefined) note("No node answers, so web cannot be moved.");
       else {
         note(`You asked for web on ${node.name}.`);
-        placeWeb(client, node.name).catch((error: unknown) =>
-          note(error instanceof Error ? error.message : String(error)),
-        );
+        placeWeb(client, node.name).catch((error: unknown) => note(errorText(error)));
       }
     } else if (index < 0) {
       const name = /^[\p{L}\p{N}\p{P}\p{S}]$/u.test(key) ? `The key ${key}` : "That key";
@@ -277,14 +275,8 @@ class Screen {
     const answer = probe.last;
     const fresh = answer !== undefined && Date.now() - answer.answeredEpochMs < 5 * WEB_POLL_INTERVAL_MS;
     const web = fresh ? `answers from ${answer.node} (process ${answer.pid})` : "does not answer";
-    const off = listed(
-      "switched off",
-      nodes.filter((node) => node.process === "off"),
-    );
-    const cut = listed(
-      "cut off",
-      nodes.filter((node) => node.isCut),
-    );
+    const off = listed("switched off", nodes, (node) => node.process === "off");
+    const cut = listed("cut off", nodes, (node) => node.isCut);
     const footerLines = [
       `http://${cluster.webAddress}:${cluster.webPort}/ ${web}${off}${cut}`,
       ...this.#notes.slice(-2),
@@ -294,6 +286,7 @@ class Screen {
   }
 }
 
-function listed(label: string, nodes: readonly DemoNodeState[]): string {
-  return nodes.length === 0 ? "" : `   ${label}: ${nodes.map(({ name }) => name).join(", ")}`;
+function listed(label: string, nodes: readonly DemoNodeState[], matches: (node: DemoNodeState) => boolean): string {
+  const names = nodes.filter(matches).map(({ name }) => name);
+  return names.length === 0 ? "" : `   ${label}: ${names.join(", ")}`;
 }

@@ -3,6 +3,7 @@
 // failoverMs is measured from outside: from the signal to the first response of a process that started after it. The
 // other three figures come from the events of the surviving nodes.
 
+import { unlessAborted } from "../../os/deadline.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import { DemoCluster, type DemoNode, type DemoOptions } from "./cluster.ts";
@@ -25,41 +26,28 @@ export interface OnceResult {
   readonly error?: string;
 }
 
-/** Prints progress with the elapsed time. */
-class Timeline {
-  readonly #startedMs = performance.now();
-  readonly #write: (line: string) => void;
-
-  constructor(write: (line: string) => void) {
-    this.#write = write;
-  }
-
-  note(text: string): void {
-    const seconds = ((performance.now() - this.#startedMs) / 1000).toFixed(3).padStart(8);
-    this.#write(`${seconds} s  ${text}`);
-  }
+interface Demo {
+  readonly cluster: DemoCluster;
+  readonly watch: ClusterWatch;
+  /** Prints progress with the elapsed time. */
+  readonly note: (text: string) => void;
 }
 
 /** Reports an expected failure in the result instead of rejecting. */
 export async function runOnce(kill: Kill, options: DemoOptions, write: (line: string) => void): Promise<OnceResult> {
-  const timeline = new Timeline(write);
+  const startedMs = performance.now();
+  const note = (text: string) => write(`${((performance.now() - startedMs) / 1000).toFixed(3).padStart(8)} s  ${text}`);
   const cluster = await DemoCluster.create(options);
   const watch = new ClusterWatch(cluster.nodes);
 
   const interrupted = new AbortController();
-  const onSignal = (): void => interrupted.abort();
+  const interruption = "The demonstration was interrupted; everything it started is stopped.";
+  const onSignal = (): void => interrupted.abort(new SystoleError("stopping", interruption));
   process.once("SIGINT", onSignal);
   process.once("SIGTERM", onSignal);
 
   try {
-    const stopped = new Promise<never>((_, reject) => {
-      const error = new SystoleError(
-        "stopping",
-        "The demonstration was interrupted; everything it started is stopped.",
-      );
-      interrupted.signal.addEventListener("abort", () => reject(error));
-    });
-    return { ok: true, ...(await Promise.race([live(kill, cluster, watch, timeline), stopped])), kill };
+    return { ok: true, ...(await unlessAborted(live(kill, { cluster, watch, note }), interrupted.signal)), kill };
   } catch (error) {
     if (!(error instanceof SystoleError)) throw error;
     for (const node of cluster.nodes) write(`--- last lines of ${node.name}'s log\n${cluster.lastLog(node)}`);
@@ -74,12 +62,12 @@ export async function runOnce(kill: Kill, options: DemoOptions, write: (line: st
 
 type Figures = Required<Pick<OnceResult, "failoverMs" | "detectMs" | "fenceMs" | "startMs">>;
 
-async function live(kill: Kill, cluster: DemoCluster, watch: ClusterWatch, timeline: Timeline): Promise<Figures> {
-  await bringUp(cluster, watch, timeline);
-  const victim = await chooseVictim(kill, cluster, watch, timeline);
-  const figures = await failOver(kill, victim, cluster, watch, timeline);
-  await bringBack(victim, cluster, watch, timeline);
-  await stopCleanly(cluster, watch, timeline);
+async function live(kill: Kill, demo: Demo): Promise<Figures> {
+  await bringUp(demo);
+  const victim = await chooseVictim(kill, demo);
+  const figures = await failOver(kill, victim, demo);
+  await bringBack(victim, demo);
+  await stopCleanly(demo);
   return figures;
 }
 
@@ -90,44 +78,39 @@ async function orTimeout<T>(waiting: Promise<T | undefined>, failure: string): P
   return value;
 }
 
-async function bringUp(cluster: DemoCluster, watch: ClusterWatch, timeline: Timeline): Promise<void> {
+/** Waits until every resource runs, with all nodes online. */
+function settled({ cluster, watch }: Demo, failure = "The cluster did not settle.") {
+  const waiting = watch.waitFor((reports) => settledWeb(reports, cluster.nodes.length), cluster.progress);
+  return orTimeout(waiting, failure);
+}
+
+async function bringUp(demo: Demo): Promise<void> {
+  const { cluster, watch, note } = demo;
   for (const node of cluster.nodes) cluster.start(node);
-  timeline.note(`three nodes started: ${cluster.nodes.map((node) => node.name).join(", ")}`);
+  note(`three nodes started: ${cluster.nodes.map((node) => node.name).join(", ")}`);
   const all = cluster.nodes.length;
   const coordinator = await orTimeout(
     watch.waitFor((reports) => settledCoordinator(reports, all), cluster.progress),
     `The nodes did not form one quorate view, ${IDLE_TIMEOUT_TEXT}.`,
   );
-  timeline.note(`one view of all three, quorate; coordinator ${coordinator.node.name}`);
+  note(`one view of all three, quorate; coordinator ${coordinator.node.name}`);
   const client = watch.client(coordinator.node.name);
   if (client === undefined) throw new SystoleError("connection-lost", `${coordinator.node.name} does not answer.`);
   await configure(cluster, client);
-  timeline.note("configuration acknowledged by every node");
-  const { web } = await orTimeout(
-    watch.waitFor((reports) => settledWeb(reports, all), cluster.progress),
-    `Not every resource ran, ${IDLE_TIMEOUT_TEXT}.`,
-  );
-  timeline.note(`every resource runs; web on ${web} at http://${cluster.webAddress}:${cluster.webPort}/`);
+  note("configuration acknowledged by every node");
+  const { web } = await settled(demo, `Not every resource ran, ${IDLE_TIMEOUT_TEXT}.`);
+  note(`every resource runs; web on ${web} at http://${cluster.webAddress}:${cluster.webPort}/`);
 }
 
 /** The node that runs web; for `coordinator`, web is moved to the coordinator first. */
-async function chooseVictim(
-  kill: Kill,
-  cluster: DemoCluster,
-  watch: ClusterWatch,
-  timeline: Timeline,
-): Promise<DemoNode> {
+async function chooseVictim(kill: Kill, demo: Demo): Promise<DemoNode> {
+  const { cluster, watch, note } = demo;
   const all = cluster.nodes.length;
-  const failure = "The cluster did not settle.";
-  const before = await orTimeout(
-    watch.waitFor((reports) => settledWeb(reports, all), cluster.progress),
-    failure,
-  );
+  const before = await settled(demo);
 
   const coordinator = before.status.coordinator;
-  if (kill !== "coordinator" || coordinator === undefined || before.web === coordinator) {
-    return nodeNamed(cluster, kill === "coordinator" && coordinator !== undefined ? coordinator : before.web);
-  }
+  if (kill !== "coordinator" || coordinator === undefined || before.web === coordinator)
+    return nodeNamed(cluster, before.web);
 
   const client = watch.client(coordinator);
   if (client === undefined) throw new SystoleError("connection-lost", `${coordinator} does not answer.`);
@@ -138,22 +121,13 @@ async function chooseVictim(
   );
 
   await placeWeb(client, undefined);
-  timeline.note(`web moved to the coordinator ${coordinator}`);
-  await orTimeout(
-    watch.waitFor((reports) => settledWeb(reports, all), cluster.progress),
-    failure,
-  );
+  note(`web moved to the coordinator ${coordinator}`);
+  await settled(demo);
 
   return nodeNamed(cluster, coordinator);
 }
 
-async function failOver(
-  kill: Kill,
-  victim: DemoNode,
-  cluster: DemoCluster,
-  watch: ClusterWatch,
-  timeline: Timeline,
-): Promise<Figures> {
+async function failOver(kill: Kill, victim: DemoNode, { cluster, watch, note }: Demo): Promise<Figures> {
   const probe = new WebProbe(cluster.webAddress, cluster.webPort);
   try {
     await orTimeout(
@@ -164,14 +138,14 @@ async function failOver(
     const signal = kill === "stop" ? "SIGSTOP" : "SIGKILL";
     const killedEpochMs = Date.now();
     cluster.signal(victim, signal);
-    timeline.note(`${signal} to ${victim.name}`);
+    note(`${signal} to ${victim.name}`);
 
     const response = await orTimeout(
       probe.waitFor((one) => one.startedEpochMs >= killedEpochMs && one.node !== victim.name, cluster.progress),
       `web did not answer from another node, ${IDLE_TIMEOUT_TEXT}.`,
     );
     const failoverMs = response.answeredEpochMs - killedEpochMs;
-    timeline.note(`web answers from ${response.node} after ${failoverMs} ms`);
+    note(`web answers from ${response.node} after ${failoverMs} ms`);
 
     const after = (event: ClusterEvent): boolean => event.epochMs >= killedEpochMs && event.durationMs !== undefined;
     const duration = async (what: string, wanted: (event: ClusterEvent) => boolean): Promise<number> => {
@@ -179,7 +153,7 @@ async function failOver(
         watch.waitForEvent((one) => after(one) && wanted(one), cluster.progress),
         `No node reported ${what}.`,
       );
-      timeline.note(event.text);
+      note(event.text);
       return Math.round(event.durationMs ?? 0);
     };
 
@@ -197,25 +171,18 @@ async function failOver(
   }
 }
 
-async function bringBack(
-  victim: DemoNode,
-  cluster: DemoCluster,
-  watch: ClusterWatch,
-  timeline: Timeline,
-): Promise<void> {
+async function bringBack(victim: DemoNode, demo: Demo): Promise<void> {
+  const { cluster, note } = demo;
   if (!(await cluster.exited(victim, cluster.progress))) {
     throw new SystoleError("no-answer", `${victim.name} still runs although it was fenced.`);
   }
   cluster.start(victim);
-  timeline.note(`${victim.name} started again`);
-  const { web } = await orTimeout(
-    watch.waitFor((reports) => settledWeb(reports, cluster.nodes.length), cluster.progress),
-    `${victim.name} did not come back to a healthy cluster, ${IDLE_TIMEOUT_TEXT}.`,
-  );
-  timeline.note(`${victim.name} is back, every resource runs; web stays on ${web}`);
+  note(`${victim.name} started again`);
+  const { web } = await settled(demo, `${victim.name} did not come back to a healthy cluster, ${IDLE_TIMEOUT_TEXT}.`);
+  note(`${victim.name} is back, every resource runs; web stays on ${web}`);
 }
 
-async function stopCleanly(cluster: DemoCluster, watch: ClusterWatch, timeline: Timeline): Promise<void> {
+async function stopCleanly({ cluster, watch, note }: Demo): Promise<void> {
   watch.close();
   for (const node of cluster.nodes) cluster.signal(node, "SIGTERM");
   for (const node of cluster.nodes) {
@@ -229,5 +196,5 @@ async function stopCleanly(cluster: DemoCluster, watch: ClusterWatch, timeline: 
   const left = await cluster.leftovers();
   if (left.length > 0)
     throw new SystoleError("no-answer", `Processes were left behind: ${left.map((one) => one.pid).join(", ")}.`);
-  timeline.note("all nodes stopped cleanly, nothing left running");
+  note("all nodes stopped cleanly, nothing left running");
 }

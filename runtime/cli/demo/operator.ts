@@ -10,28 +10,16 @@ import { clearEdits, moveEdits } from "../../model/edits/move.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { changeParams } from "../../protocol/control/change-check.ts";
-import { type DemoCluster, type DemoNode, POWER_MARKER } from "./cluster.ts";
-import { type DemoSettings, demoConfiguration } from "./cluster-xml.ts";
+import type { DemoCluster, DemoNode } from "./cluster.ts";
+import { demoConfiguration } from "./cluster-xml.ts";
 import type { NodeReport } from "./watch.ts";
 
 /** A call fails by itself when its node exits; this covers a node that hangs. */
 const CHANGE_TIMEOUT_MS = 300_000;
 const WHO = "demo";
 
-export function configurationOf(cluster: DemoCluster): DemoSettings {
-  return {
-    nodes: cluster.nodes,
-    webAddress: cluster.webAddress,
-    webPort: cluster.webPort,
-    nodeProgram: cluster.nodeProgram,
-    webProgram: cluster.webProgram,
-    powerMarker: POWER_MARKER,
-    powerPrefix: cluster.directory,
-  };
-}
-
 export async function configure(cluster: DemoCluster, client: Connection): Promise<void> {
-  const element = parseXml(demoConfiguration(configurationOf(cluster)));
+  const element = parseXml(demoConfiguration(cluster));
   await change(client, [{ edit: "replace-configuration", element }], "give the demonstration its resources");
 }
 

@@ -1,8 +1,11 @@
 // An HTTP client that polls the demo's web server every 2 ms, on a new connection each time, and records which node
 // responded. It is independent of Systole.
 
+import { EventEmitter } from "node:events";
 import { request } from "node:http";
-import { onTimeout, type WaitTimeout } from "./idle-timeout.ts";
+import { isRecord } from "../../kernel/objects.ts";
+import { tryParseJson } from "../../model/values/text.ts";
+import { untilEvent, type WaitTimeout } from "./idle-timeout.ts";
 
 export const POLL_INTERVAL_MS = 2;
 /** Only for a server that hangs: the requests to a killed one fail at once. */
@@ -26,7 +29,7 @@ export class WebProbe {
   readonly #address: string;
   readonly #port: number;
   readonly #timer: NodeJS.Timeout;
-  readonly #waiters = new Set<(webResponse: WebResponse) => void>();
+  readonly #emitter = new EventEmitter();
 
   constructor(address: string, port: number, intervalMs = POLL_INTERVAL_MS) {
     this.#address = address;
@@ -36,18 +39,9 @@ export class WebProbe {
 
   /** The next response that `wanted` accepts; undefined on timeout. */
   waitFor(wanted: (webResponse: WebResponse) => boolean, timeout: WaitTimeout): Promise<WebResponse | undefined> {
-    return new Promise((resolve) => {
-      const end = (webResponse: WebResponse | undefined): void => {
-        cancel();
-        this.#waiters.delete(waiter);
-        resolve(webResponse);
-      };
-      const waiter = (webResponse: WebResponse): void => {
-        if (wanted(webResponse)) end(webResponse);
-      };
-      const cancel = onTimeout(timeout, () => end(undefined));
-      this.#waiters.add(waiter);
-    });
+    const earlier = this.last;
+    const check = () => (this.last !== undefined && this.last !== earlier && wanted(this.last) ? this.last : undefined);
+    return untilEvent(this.#emitter, "response", check, timeout);
   }
 
   close(): void {
@@ -89,20 +83,13 @@ export class WebProbe {
     const body = status === 200 ? parseBody(text) : undefined;
     if (body === undefined) return;
     this.last = { ...body, answeredEpochMs };
-    for (const waiter of [...this.#waiters]) waiter(this.last);
+    this.#emitter.emit("response");
   }
 }
 
 function parseBody(text: string): Omit<WebResponse, "answeredEpochMs"> | undefined {
-  let body: unknown;
-  try {
-    body = JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-  if (typeof body !== "object" || body === null) return undefined;
-  if (!("node" in body && "startedEpochMs" in body && "pid" in body)) return undefined;
-  const { node, startedEpochMs, pid } = body;
+  const body = tryParseJson(text);
+  const { node, startedEpochMs, pid } = isRecord(body) ? body : {};
   if (typeof node !== "string" || typeof startedEpochMs !== "number" || typeof pid !== "number") return undefined;
   return { node, startedEpochMs, pid };
 }

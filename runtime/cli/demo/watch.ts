@@ -1,12 +1,13 @@
 // Monitors the demo cluster through the control sockets of all nodes, and reconnects to a node that restarts.
 
+import { EventEmitter } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Connection, connectApi } from "../../client/connection.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import type { DemoNode } from "./cluster.ts";
-import { onTimeout, type WaitTimeout } from "./idle-timeout.ts";
+import { untilEvent, type WaitTimeout } from "./idle-timeout.ts";
 
 const CONNECT_INTERVAL_MS = 80;
 /** A frozen node stays silent until it is killed, and one on a busy machine is slow. */
@@ -103,20 +104,17 @@ class NodeWatch {
 
 export class ClusterWatch {
   readonly #nodes: readonly NodeWatch[];
-  readonly #listeners = new Set<() => void>();
+  readonly #emitter = new EventEmitter().setMaxListeners(0);
   readonly events: ClusterEvent[] = [];
-  readonly #onEvent: (event: ClusterEvent, node: DemoNode) => void;
 
-  constructor(nodes: readonly DemoNode[], onEvent: (event: ClusterEvent, node: DemoNode) => void = () => {}) {
-    this.#onEvent = onEvent;
-    this.#nodes = nodes.map(
-      (node) =>
-        new NodeWatch(
-          node,
-          () => this.#notify(),
-          (event) => this.#event(event, node),
-        ),
-    );
+  constructor(nodes: readonly DemoNode[], onEvent?: (event: ClusterEvent) => void) {
+    const changed = () => this.#emitter.emit("change");
+    const record = (event: ClusterEvent): void => {
+      this.events.push(event);
+      onEvent?.(event);
+      changed();
+    };
+    this.#nodes = nodes.map((node) => new NodeWatch(node, changed, record));
   }
 
   /** The latest status of each reachable node. */
@@ -129,49 +127,17 @@ export class ClusterWatch {
     return this.#nodes.find(({ node }) => node.name === name)?.client;
   }
 
-  /** Calls `listener` after every change. Returns a function that unsubscribes. */
-  listen(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
-  }
-
   /** Resolves with the first defined result of `wanted`, or with undefined on timeout. */
   waitFor<T>(wanted: (reports: readonly NodeReport[]) => T | undefined, timeout: WaitTimeout): Promise<T | undefined> {
-    return new Promise((resolve) => {
-      const finish = (value: T | undefined): void => {
-        cancel();
-        stop();
-        resolve(value);
-      };
-      const check = (): void => {
-        const value = wanted(this.reports());
-        if (value !== undefined) finish(value);
-      };
-      const cancel = onTimeout(timeout, () => finish(undefined));
-      const stop = this.listen(check);
-      check();
-    });
+    return untilEvent(this.#emitter, "change", () => wanted(this.reports()), timeout);
   }
 
   /** Resolves with the first past or future event that `wanted` accepts. */
-  async waitForEvent(
-    wanted: (event: ClusterEvent) => boolean,
-    timeout: WaitTimeout,
-  ): Promise<ClusterEvent | undefined> {
+  waitForEvent(wanted: (event: ClusterEvent) => boolean, timeout: WaitTimeout): Promise<ClusterEvent | undefined> {
     return this.waitFor(() => this.events.find(wanted), timeout);
   }
 
   close(): void {
     for (const node of this.#nodes) node.close();
-  }
-
-  #event(event: ClusterEvent, node: DemoNode): void {
-    this.events.push(event);
-    this.#onEvent(event, node);
-    this.#notify();
-  }
-
-  #notify(): void {
-    for (const listener of [...this.#listeners]) listener();
   }
 }
