@@ -1,8 +1,8 @@
 // Defines and parses --op, --add-op and --remove-op.
 
 import type { Command } from "commander";
+import { usage } from "../client/errors.ts";
 import { type OperationSpec, readOperations } from "../model/edits/operation-syntax.ts";
-import { SystoleError } from "../os/errors.ts";
 
 export interface OperationFlags {
   readonly op?: readonly string[];
@@ -28,6 +28,6 @@ export function withOperationChanges(command: Command): Command {
 
 export function operationSpecs(texts: readonly string[] = []): OperationSpec[] {
   const specs = readOperations(texts);
-  if ("refused" in specs) throw new SystoleError("usage", `${specs.refused} Nothing was changed.`);
+  if ("refused" in specs) throw usage(specs.refused);
   return specs;
 }

@@ -2,18 +2,27 @@
 
 import { INTERVAL } from "../model/validate/values.ts";
 import { parseIntervalMs } from "../model/values/duration.ts";
-import { SystoleError } from "../os/errors.ts";
+import { type ErrorCode, SystoleError } from "../os/errors.ts";
 
 /** Accumulates a repeatable option. */
 export const collect = (value: string, list: readonly string[] = []): readonly string[] => [...list, value];
 
-export function readPairs(option: string, pairs: readonly string[] = []): (readonly [name: string, value: string])[] {
-  return pairs.map((pair) => {
-    const at = pair.indexOf("=");
-    if (at > 0) return [pair.slice(0, at), pair.slice(at + 1)];
-    const text = `"${pair}" is not NAME=VALUE, so nothing was changed. Write ${option} name=value, or ${option} name= to delete it.`;
-    throw new SystoleError("usage", text);
-  });
+type Pair = readonly [name: string, value: string];
+
+function splitPair(pair: string, code: ErrorCode, problem: string): Pair {
+  const at = pair.indexOf("=");
+  if (at < 1) throw new SystoleError(code, problem);
+  return [pair.slice(0, at), pair.slice(at + 1)];
+}
+
+export function readPairs(option: string, pairs: readonly string[] = []): Pair[] {
+  const problem = `is not NAME=VALUE, so nothing was changed. Write ${option} name=value, or ${option} name= to delete it.`;
+  return pairs.map((pair) => splitPair(pair, "usage", `"${pair}" ${problem}`));
+}
+
+/** The parameters of an agent that runs without a cluster. */
+export function parseParameters(pairs: readonly string[], code: ErrorCode): Record<string, string> {
+  return Object.fromEntries(pairs.map((pair) => splitPair(pair, code, `Write parameters as NAME=VALUE, not ${pair}.`)));
 }
 
 /** False means no monitor, and undefined the default. */

@@ -1,8 +1,8 @@
 // The flags that select several resources.
 
+import { usage } from "../client/errors.ts";
 import { given } from "../kernel/objects.ts";
 import type { Selection } from "../model/edits/selection.ts";
-import { SystoleError } from "../os/errors.ts";
 import type { Definition } from "./definition.ts";
 
 export interface SelectionFlags {
@@ -24,9 +24,7 @@ export function withSelectionFlags(command: Definition, node = "only what runs o
 
 /** @throws SystoleError if nothing is selected */
 export function selectionOf(ids: readonly string[], { all, node, type, tag }: SelectionFlags): Partial<Selection> {
-  if (ids.length === 0 && !all && (node ?? type ?? tag) === undefined) {
-    const text = "Name a resource, or choose several with --all, --node, --type or --tag. Nothing was changed.";
-    throw new SystoleError("usage", text);
-  }
+  if (ids.length === 0 && !all && (node ?? type ?? tag) === undefined)
+    throw usage("Name a resource, or choose several with --all, --node, --type or --tag.");
   return given({ ids: ids.length === 0 ? undefined : ids, all, node, type, tag });
 }

@@ -4,6 +4,7 @@ import { given } from "../kernel/objects.ts";
 import { SystoleError } from "../os/errors.ts";
 import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
 import type { Connection } from "./connection.ts";
+import { ignoring } from "./errors.ts";
 import { DESCRIBE_TIMEOUT_MS } from "./timeouts.ts";
 
 /** The node responds shortly after the request's own timeout at the latest. */
@@ -26,13 +27,9 @@ export async function describeAgent(
   connection: Pick<AgentCaller, "call">,
   agent: string,
 ): Promise<AgentDescription | undefined> {
-  try {
-    const { plugins } = await connection.call("plugin-describe", { name: agent }, { timeoutMs: DESCRIBE_TIMEOUT_MS });
-    return plugins.find(({ problem }) => problem === undefined);
-  } catch (error) {
-    if (error instanceof SystoleError && (error.code === "not-found" || error.code === "no-answer")) return undefined;
-    throw error;
-  }
+  const request = connection.call("plugin-describe", { name: agent }, { timeoutMs: DESCRIBE_TIMEOUT_MS });
+  const response = await request.catch(ignoring("not-found", "no-answer"));
+  return response?.plugins.find(({ problem }) => problem === undefined);
 }
 
 /** A node that is too old or does not respond counts as a refusal, be it the instance's node or the connected one. */

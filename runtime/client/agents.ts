@@ -3,6 +3,7 @@
 import type { Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/objects.ts";
 import { parseAgentName, parseFenceAgentName } from "../model/agent-names.ts";
+import { agentOf } from "../model/cib/resources.ts";
 import type { CloneMeta } from "../model/clone-requirements.ts";
 import { didYouMean, nearest } from "../model/nearest.ts";
 import { referenceOf } from "../model/plugin-kinds.ts";
@@ -82,6 +83,11 @@ export async function findDevice(
   }
 }
 
+/** The agent or device of a configured primitive, also if it is not installed. */
+export function findAgentOf(connection: Connection, config: Element): Promise<Agent> {
+  return (config.attributes["class"] === "stonith" ? findDevice : findAgent)(connection, agentOf({ config }), true);
+}
+
 /** As opposed to a failure of the connection. */
 function isLookupFailure(error: unknown): boolean {
   return error instanceof SystoleError && error.category === "failed";
@@ -145,10 +151,4 @@ export function refusePromotion({ reference, verbs = [] }: Agent): void {
   if (verbs.length === 0 || verbs.includes("promote")) return;
   const text = `${reference} cannot be promoted. Nothing was changed. "clone" runs it on every node without promotion.`;
   throw refused("not-promotable", text);
-}
-
-/** `class:provider:type` */
-export function agentOf({ attributes }: Element): string {
-  const { class: kind, provider, type } = attributes;
-  return [kind, provider, type].filter((part) => part !== undefined).join(":");
 }

@@ -2,7 +2,8 @@
 
 import type { Element } from "../kernel/cib/element.ts";
 import { outermostResources, type Selection, selectResources } from "../model/edits/selection.ts";
-import { orThrow, SystoleError } from "../os/errors.ts";
+import { orThrow } from "../os/errors.ts";
+import { usage } from "./errors.ts";
 
 /** Names and values. In an update, an empty value deletes the name. */
 export type Pairs = Readonly<Record<string, string>> | readonly Pair[];
@@ -20,7 +21,7 @@ export function toSelection(selector: Selector): Selection {
   // An empty list, such as the result of a filter, must not leave the choice to the other criteria.
   const isEmptyList = typeof selector !== "string" && selector.ids?.length === 0;
   if (!isEmptyList && !isEmpty(selection)) return selection;
-  throw new SystoleError("usage", "No resource is selected. Nothing was changed.");
+  throw usage("No resource is selected.");
 }
 
 function isEmpty({ ids, all, node, type, tag }: Selection): boolean {

@@ -4,6 +4,7 @@ import { type Stats, statSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { isRecord } from "../kernel/objects.ts";
 import { FEATURE_LEVEL } from "../kernel/release.ts";
+import { tryParseJson } from "../model/values/text.ts";
 import { type ErrorCode, errorText, isErrorCode, SystoleError, systemCode } from "../os/errors.ts";
 import { groupName } from "../os/group-name.ts";
 import { LineReader, writeLine } from "../protocol/control/lines.ts";
@@ -135,7 +136,6 @@ function noResponseError(path: string, timeoutMs: number): SystoleError {
 }
 
 interface PendingRequest {
-  readonly method: ApiMethod;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: SystoleError) => void;
 }
@@ -161,8 +161,8 @@ class SocketConnection implements Connection {
     });
     socket.on("data", (bytes) => this.#receive(bytes));
     // Any socket error means that the node is gone.
-    socket.on("error", () => this.#lost());
-    socket.on("close", () => this.#lost());
+    const lost = () => this.#terminate(`The node at ${path} closed the connection: it stopped or crashed.`);
+    socket.on("error", lost).on("close", lost);
   }
 
   waitForHello(timeoutMs: number): Promise<Hello> {
@@ -216,7 +216,6 @@ class SocketConnection implements Connection {
         this.#pending.delete(id);
       };
       this.#pending.set(id, {
-        method,
         reject: (error) => {
           done();
           if (this.#mayBeTooOld(error, method)) this.#withUpgradeHint(error, method, params).then(reject, reject);
@@ -263,7 +262,6 @@ class SocketConnection implements Connection {
 
   close(): void {
     this.#terminate("The connection was closed here.");
-    this.#socket.destroy();
   }
 
   #receive(bytes: Buffer): void {
@@ -272,21 +270,13 @@ class SocketConnection implements Connection {
       this.#terminate(
         `The node sent a line of more than ${API_LIMITS.replyBytes} bytes, so the connection was closed.`,
       );
-      this.#socket.destroy();
       return;
     }
     for (const line of lines) this.#line(line);
   }
 
   #line(line: string): void {
-    let message: unknown;
-    try {
-      message = JSON.parse(line);
-    } catch {
-      this.#protocolError();
-      return;
-    }
-
+    const message = tryParseJson(line);
     if (isLine("reply", message)) {
       const request = this.#pending.get(message.id);
       if (message.id === REFUSAL_ID && "error" in message) this.#refused(message.error);
@@ -302,24 +292,15 @@ class SocketConnection implements Connection {
     } else if (this.hello.api === API_VERSION && isRecord(message) && "push" in message) {
       const known = knownPartOf("push", message);
       if (isLine("push", known)) for (const onPush of this.#subscribers) onPush(known);
-    } else this.#protocolError();
-  }
-
-  #protocolError(): void {
-    this.#terminate(
-      `The server at ${this.#path} does not implement Systole's control API. Name the node's socket with --socket.`,
-    );
-    this.#socket.destroy();
+    } else {
+      const text = `The server at ${this.#path} does not implement Systole's control API. Name the node's socket with --socket.`;
+      this.#terminate(text);
+    }
   }
 
   /** The node has rejected the connection as a whole. */
   #refused({ code, message }: { readonly code: string; readonly message: string }): void {
     this.#terminate(message, isErrorCode(code) ? code : "connection-lost");
-    this.#socket.destroy();
-  }
-
-  #lost(): void {
-    this.#terminate(`The node at ${this.#path} closed the connection: it stopped or crashed.`);
   }
 
   #terminate(cause: string, code: ErrorCode = "connection-lost"): void {
@@ -328,5 +309,6 @@ class SocketConnection implements Connection {
     for (const request of [...this.#pending.values()]) request.reject(this.#closeError);
     this.#pending.clear();
     this.#finish(cause);
+    this.#socket.destroy();
   }
 }

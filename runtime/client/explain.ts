@@ -9,8 +9,6 @@ import { isRemote } from "../model/status/kinds.ts";
 import { failedFences } from "../model/status/problems/nodes.ts";
 import type { ClusterStatus, ResourceStatus } from "../model/status/schema.ts";
 import { SystoleError } from "../os/errors.ts";
-import { md5Hex } from "../os/md5.ts";
-import { localZone } from "../os/time-zone.ts";
 import { explainReport, reportLines } from "../services/scheduler/explain.ts";
 import {
   type ExplainReport,
@@ -22,6 +20,7 @@ import {
 } from "../services/scheduler/mod.ts";
 import { requireWholeCib } from "./cib/whole.ts";
 import type { Connection } from "./connection.ts";
+import { scheduleOptionsAt } from "./schedule-options.ts";
 import { queryReport } from "./session.ts";
 import { statusOfReport } from "./status-of-report.ts";
 
@@ -47,7 +46,7 @@ export function reportOn(
   request: Omit<ReportRequest, keyof Planned>,
 ): ExplainReport {
   requireWholeCib(cib);
-  const fixed = { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone, secretsRemoved: true };
+  const fixed = { ...scheduleOptionsAt(nowEpochSeconds * 1_000), secretsRemoved: true };
   const report = explainReport({
     cib,
     schedule: (document, options) => schedule(document, { ...fixed, ...options }),

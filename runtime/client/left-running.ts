@@ -2,10 +2,9 @@
 
 import type { Element } from "../kernel/cib/element.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
-import { momentAt } from "../model/cib/moment.ts";
 import { baseId } from "../model/cib/resources.ts";
 import { nodeStates } from "../model/cib/status-section.ts";
-import { localZone } from "../os/time-zone.ts";
+import { momentNow } from "../os/time-zone.ts";
 import { unmanagedServices } from "../services/controller/maintenance/unmanaged.ts";
 import { activeResources } from "../services/controller/status/history.ts";
 import { isDown } from "../services/controller/status/node-states.ts";
@@ -19,7 +18,7 @@ export interface LeftRunning {
 }
 
 export function leftRunning(cib: Element): LeftRunning[] {
-  const configuration = configurationAt(cib, momentAt(Date.now(), localZone));
+  const configuration = configurationAt(cib, momentNow());
   return servicesByNode(cib, (id) => unmanagedServices(cib, configuration, id));
 }
 

@@ -14,22 +14,18 @@ export function notificationMeta(
     throw new SystoleError("request-invalid", "Name the event with --event, such as --event pre-promote.");
 
   const running = cluster.instances(resource);
+  const promoted = running.filter(({ role }) => role === "promoted");
   const meta: Record<string, string> = { notify_type: type, notify_operation: operation };
-  const put = (kind: string, nodes: readonly string[]): void => {
+  const put = (kind: string, instances: readonly { readonly node: string }[]): void => {
     // Instances are numbered as a coordinator numbers them.
-    meta[`notify_${kind}_resource`] = nodes.map((_, index) => `${resource}:${index}`).join(" ") || " ";
-    meta[`notify_${kind}_uname`] = nodes.join(" ") || " ";
+    meta[`notify_${kind}_resource`] = instances.map((_, index) => `${resource}:${index}`).join(" ") || " ";
+    meta[`notify_${kind}_uname`] = instances.map((instance) => instance.node).join(" ") || " ";
   };
 
-  for (const kind of ["start", "stop", "promote", "demote"]) put(kind, kind === operation ? [on ?? node] : []);
-  put(
-    "active",
-    running.map((one) => one.node),
-  );
-  put(
-    "promoted",
-    running.filter(({ role }) => role === "promoted").map((one) => one.node),
-  );
+  for (const kind of ["start", "stop", "promote", "demote"])
+    put(kind, kind === operation ? [{ node: on ?? node }] : []);
+  put("active", running);
+  put("promoted", promoted);
 
   return meta;
 }

@@ -24,6 +24,7 @@ import { agentCall, DEFAULT_OPERATION_TIMEOUT_MS } from "../../services/executor
 import type { Operation } from "../../services/operation.ts";
 import { sourceForDebugger, sourceOfPlugin } from "../commands/plugin/file.ts";
 import type { CliIo } from "../io.ts";
+import { parseParameters } from "../pairs.ts";
 import { printDebuggerAddress, withoutTimeouts } from "./debugger.ts";
 import { runDevice } from "./device.ts";
 import { notificationMeta } from "./notification.ts";
@@ -53,7 +54,7 @@ const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 
 /** Returns the exit code. */
 export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: string): Promise<number> {
-  const parameters = parseParameters(flags.params ?? []);
+  const parameters = parseParameters(flags.params ?? [], "request-invalid");
   if (!NAME.test(flags.node)) throw new SystoleError("request-invalid", `${flags.node} is not a valid node name.`);
 
   const { source, name } = await (flags.inspect
@@ -105,8 +106,8 @@ interface AgentRun extends Pick<AgentDeps, "cluster" | "report"> {
 }
 
 async function runResourceAgent(agent: StandaloneAgent, run: AgentRun): Promise<number> {
-  const { verb, resource, parameters, flags, cluster, report } = run;
-  const operation = operationOf(agent, verb, resource, parameters, flags, cluster);
+  const { verb, resource, flags, cluster, report } = run;
+  const operation = operationOf(agent, run);
   if (verb === "preflight") {
     report.call(verb);
     return report.endPreflight(
@@ -129,7 +130,8 @@ async function runResourceAgent(agent: StandaloneAgent, run: AgentRun): Promise<
   }
   const wasPromoted = cluster.roleOf(resource) === "promoted";
   const ending = await runOperation(operation, wasPromoted, paced.perform, paced.nowMs);
-  return report.end(verb, recordRole(cluster, operation, ending));
+  recordRole(cluster, operation, ending);
+  return report.end(verb, ending);
 }
 
 /** Decides among the bundled plugins, where an agent and a device may have the same name. */
@@ -138,16 +140,6 @@ function bundledKindOf(verb: string, spec: string): "resource-agent" | "fence-de
   const isDevice =
     verb !== "validate" || (bundledFiles("fence-device").has(spec) && !bundledFiles("resource-agent").has(spec));
   return isDevice ? "fence-device" : "resource-agent";
-}
-
-function parseParameters(written: readonly string[]): Record<string, string> {
-  return Object.fromEntries(
-    written.map((one) => {
-      const at = one.indexOf("=");
-      if (at < 1) throw new SystoleError("request-invalid", `Write parameters as NAME=VALUE, not ${one}.`);
-      return [one.slice(0, at), one.slice(at + 1)];
-    }),
-  );
 }
 
 /** Two concurrent commands would overwrite each other's state. */
@@ -254,14 +246,7 @@ function timeoutOf({ manifest }: StandaloneAgent, verb: string, { timeout }: Run
   throw new SystoleError("request-invalid", `${requested} is not a duration such as 500ms, 20s or 5min.`);
 }
 
-function operationOf(
-  agent: StandaloneAgent,
-  verb: string,
-  resource: string,
-  parameters: Readonly<Record<string, string>>,
-  flags: RunFlags,
-  cluster: SimulatedCluster,
-): Operation {
+function operationOf(agent: StandaloneAgent, { verb, resource, parameters, flags, cluster }: AgentRun): Operation {
   const isRecurring = verb === "monitor" && flags.params === undefined;
   const intervalMs = isRecurring ? RECURRING_INTERVAL_MS : 0;
   return {
@@ -286,16 +271,10 @@ function requestMeta({ manifest }: StandaloneAgent, verb: RequestVerb, { name, o
 }
 
 /** Records the observed role for the other instances. */
-function recordRole(
-  cluster: SimulatedCluster,
-  { action, resource: { id } }: Operation,
-  ending: ExitStatus,
-): ExitStatus {
-  const { rc } = ending;
+function recordRole(cluster: SimulatedCluster, { action, resource: { id } }: Operation, { rc }: ExitStatus): void {
   if (action === "stop" && rc === OCF.ok) cluster.setStopped(id);
   else if (action === "promote" && rc === OCF.ok) cluster.setRole(id, "promoted");
   else if (["start", "demote", "monitor"].includes(action) && rc === OCF.ok) cluster.setRole(id, "running");
   else if (action === "monitor" && rc === OCF.promoted) cluster.setRole(id, "promoted");
   else if (action === "monitor" && rc === OCF.notRunning) cluster.setRole(id, undefined);
-  return ending;
 }

@@ -21,9 +21,11 @@ export async function complete(
   const last = typed.at(-1) ?? "";
   const before = withoutAlias(typed.slice(1, -1));
   const program = await outline(before.find((word) => !word.startsWith("-")));
-  const { command, path, args, given, open } = parseCommandLine(program, before);
-  const at: CompletionContext = { command: path.join(" "), args, given };
-  const found = await candidates(io, options, command, at, open, last);
+  const line = parseCommandLine(program, before);
+  const at: CompletionContext = { command: line.path.join(" "), args: line.args, given: line.given };
+  // Commands and flags are completed without the code that asks a node.
+  const namesFor: Lookup = async (what) => (await import("./names.ts")).namesFor(io, options, what, at);
+  const found = await candidates(namesFor, line, last);
   const aliases = aliasesAfter(typed.slice(1, -1)).map(([word]) => word);
   const fitting = [...new Set([...found, ...aliases])].filter((word) => word.startsWith(last) && SHELL_SAFE.test(word));
   // bash replaces only the text after the last "=" or ":".
@@ -31,44 +33,24 @@ export async function complete(
   return fitting.map((word) => word.slice(kept));
 }
 
-async function candidates(
-  io: CliIo,
-  options: SessionOptions,
-  command: Command,
-  at: CompletionContext,
-  open: Option | undefined,
-  last: string,
-): Promise<readonly string[]> {
-  if (open !== undefined) return open.argChoices ?? (await valuesOf(io, options, placeholder(open), at, last));
-  if (last.startsWith("-")) return command.options.flatMap(({ long, hidden }) => (long && !hidden ? [long] : []));
-  const members = at.args.length === 0 ? command.commands.map((member) => member.name()) : [];
-  const { registeredArguments: wanted } = command;
-  const argument = wanted[at.args.length] ?? (wanted.at(-1)?.variadic ? wanted.at(-1) : undefined);
-  if (argument === undefined) return members;
-  return [...members, ...(argument.argChoices ?? (await namesFor(io, options, argument.name(), at)))];
-}
+/** Finds the values for a placeholder of the help, such as `node`. */
+type Lookup = (what: string) => Promise<readonly string[]>;
 
-/** Commands and flags are completed without the code that asks a node. */
-async function namesFor(
-  io: CliIo,
-  options: SessionOptions,
-  what: string,
-  at: CompletionContext,
-): Promise<readonly string[]> {
-  return (await import("./names.ts")).namesFor(io, options, what, at);
+async function candidates(namesFor: Lookup, { command, args, open }: ParsedCommandLine, last: string) {
+  if (open !== undefined) return open.argChoices ?? (await valuesOf(namesFor, placeholder(open), last));
+  if (last.startsWith("-")) return command.options.flatMap(({ long, hidden }) => (long && !hidden ? [long] : []));
+  const members = args.length === 0 ? command.commands.map((member) => member.name()) : [];
+  const { registeredArguments: wanted } = command;
+  const argument = wanted[args.length] ?? (wanted.at(-1)?.variadic ? wanted.at(-1) : undefined);
+  if (argument === undefined) return members;
+  return [...members, ...(argument.argChoices ?? (await namesFor(argument.name())))];
 }
 
 /** Of `n1,n2` only the last part is completed. */
-async function valuesOf(
-  io: CliIo,
-  options: SessionOptions,
-  what: string,
-  at: CompletionContext,
-  last: string,
-): Promise<string[]> {
+async function valuesOf(namesFor: Lookup, what: string, last: string): Promise<string[]> {
   const isList = what.endsWith(",...");
   const before = isList ? last.slice(0, last.lastIndexOf(",") + 1) : "";
-  const names = await namesFor(io, options, what.replace(",...", ""), at);
+  const names = await namesFor(what.replace(",...", ""));
   const listed = before.split(",");
   return names.filter((name) => !listed.includes(name)).map((name) => `${before}${name}`);
 }

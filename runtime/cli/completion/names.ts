@@ -3,8 +3,9 @@
 
 import type { Agent } from "../../client/agents.ts";
 import type { Connection } from "../../client/connection.ts";
-import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { configSection, configuredNodes, constraintsOf } from "../../model/cib/sections.ts";
 import { OPERATION_NAMES } from "../../model/edits/operation-syntax.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { reportOf } from "../failure.ts";
@@ -72,13 +73,13 @@ async function queryNames(client: Connection, what: string, at: CompletionContex
     case "node":
       return nodesOf(cib);
     case "id":
-      return sectionOf(cib, "constraints").flatMap(({ attributes }) => attributes["id"] ?? []);
+      return constraintsOf(cib).flatMap(({ attributes }) => attributes["id"] ?? []);
     case "tag":
       return [...(await import("../../model/edits/tag.ts")).tagsOf(cib).keys()];
     case "ticket":
       return (await import("../../model/edits/ticket.ts")).ticketsOf(cib).map(({ name }) => name);
     case "alert":
-      return sectionOf(cib, "alerts").flatMap(({ attributes }) => attributes["id"] ?? []);
+      return (configSection(cib, "alerts")?.children ?? []).flatMap(({ attributes }) => attributes["id"] ?? []);
     case "words":
       return at.args.some((word) => VERB_WITH_NODES.test(word))
         ? nodesOf(cib)
@@ -88,12 +89,8 @@ async function queryNames(client: Connection, what: string, at: CompletionContex
   }
 }
 
-function sectionOf(cib: Element, name: string): readonly Element[] {
-  return childNamed(childNamed(cib, "configuration"), name)?.children ?? [];
-}
-
 function nodesOf(cib: Element): string[] {
-  const listed = sectionOf(cib, "nodes").flatMap(({ attributes }) => attributes["uname"] ?? []);
+  const listed = configuredNodes(cib).flatMap(({ attributes }) => attributes["uname"] ?? []);
   return [...new Set([...listed, ...remoteNodes(cib).keys()])];
 }
 
@@ -109,7 +106,7 @@ async function agentInContext(
   cib: Element,
   { command, args }: CompletionContext,
 ): Promise<Agent | undefined> {
-  const { agentOf, findAgent, findDevice } = await import("../../client/agents.ts");
+  const { findAgent, findAgentOf, findDevice } = await import("../../client/agents.ts");
   const { primitiveOf } = await import("../../model/edits/update.ts");
   const [id = "", word] = args;
   const isDevice = command.startsWith("fence-device");
@@ -118,7 +115,5 @@ async function agentInContext(
     return isDevice ? await findDevice(client, word, true) : await findAgent(client, word, true);
   }
   const place = primitiveOf(cib, id);
-  if ("refused" in place) return undefined;
-  const name = agentOf(place.element);
-  return name.startsWith("stonith:") ? await findDevice(client, name, true) : await findAgent(client, name, true);
+  return "refused" in place ? undefined : await findAgentOf(client, place.element);
 }

@@ -1,5 +1,6 @@
 // Derives the effective settings of a corosync.conf: nodes, failure detection time and quorum options.
 
+import { given } from "../../kernel/objects.ts";
 import type { CorosyncFile, Entry } from "./corosync-file.ts";
 import { lineError } from "./findings.ts";
 import type { IpVersions } from "./local-host.ts";
@@ -92,22 +93,16 @@ function nodesOf(
       const name = value("name");
       const id = wholeNumber(value("nodeid"));
       const votes = wholeNumber(value("quorum_votes")) ?? defaultVotes;
-      return {
-        line,
-        hosts,
-        ...(name === undefined ? {} : { name }),
-        ...(id === undefined ? {} : { id }),
-        ...(votes === undefined || votes === 1 ? {} : { votes }),
-      };
+      return { line, hosts, ...given({ name, id, votes: votes === 1 ? undefined : votes }) };
     });
 }
 
 /**
- * `given` is the number of nodes on the command line, for a file without a nodelist. `keeps` means that Corosync stays
- * in use, which implies version 3.
+ * `namedNodes` is the number of nodes on the command line, for a file without a nodelist. `keepsTransport` means that
+ * Corosync stays in use, which implies version 3.
  * @throws with the line of a value that Corosync would refuse.
  */
-export function corosyncSettings(file: CorosyncFile, given: number, keepsTransport: boolean): CorosyncSettings {
+export function corosyncSettings(file: CorosyncFile, namedNodes: number, keepsTransport: boolean): CorosyncSettings {
   refuseWrongValues(file);
 
   const last = new Map(file.entries.map((entry: Entry) => [entry.path, entry.value]));
@@ -116,7 +111,7 @@ export function corosyncSettings(file: CorosyncFile, given: number, keepsTranspo
   const used = [...new Set(file.entries.flatMap((entry) => (entry.value === "" ? [] : (ringOf(entry) ?? []))))].sort();
   const nodes = nodesOf(file, used, wholeNumber(value("quorum.votes")));
   const wholeRings = used.filter((_, at) => nodes.every(({ hosts }) => hosts[at] !== undefined));
-  const count = nodes.length === 0 ? given : nodes.length;
+  const count = nodes.length === 0 ? namedNodes : nodes.length;
 
   const multicast = value("totem.transport") === undefined && last.has("totem.interface.bindnetaddr");
   const transport = value("totem.transport");

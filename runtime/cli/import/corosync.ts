@@ -2,6 +2,7 @@
 
 import { given } from "../../kernel/objects.ts";
 import { noFailoverText } from "../../model/two-nodes.ts";
+import type { ConfigFile } from "../../protocol/config-schema.ts";
 import { parseCorosyncFile } from "./corosync-file.ts";
 import { corosyncFindings, wantsLogFile } from "./corosync-keys.ts";
 import { type CorosyncSettings, corosyncSettings, wholeNumber } from "./corosync-settings.ts";
@@ -9,10 +10,10 @@ import { keepCorosync } from "./corosync-transport.ts";
 import { type Finding, type Imported, taken } from "./findings.ts";
 import type { LocalHost } from "./local-host.ts";
 import { findMembers, type ImportRequest } from "./members.ts";
-import { asName, LOG_FILE, type NodeFile } from "./node-file.ts";
+import { asName, LOG_FILE } from "./node-file.ts";
 import { finishNodeFile, replacing } from "./node-result.ts";
 
-function quorumOf(settings: CorosyncSettings): NodeFile["quorum"] {
+function quorumOf(settings: CorosyncSettings): ConfigFile["quorum"] {
   const { twoNode, hasDevice, votes, value, isOn } = settings;
   const expected = wholeNumber(value("quorum.expected_votes"));
   const quorum = given({
@@ -25,7 +26,7 @@ function quorumOf(settings: CorosyncSettings): NodeFile["quorum"] {
   return Object.keys(quorum).length === 0 ? undefined : quorum;
 }
 
-function logOf(settings: CorosyncSettings): NodeFile["log"] {
+function logOf(settings: CorosyncSettings): ConfigFile["log"] {
   const debug = settings.value("logging.debug");
   const log = given({
     level: debug === undefined || /^(off|no)$/i.test(debug) ? undefined : ("debug" as const),

@@ -2,9 +2,10 @@
 
 import { existsSync } from "node:fs";
 import { TextDecoder } from "node:util";
+import { writing } from "../../client/errors.ts";
 import { readText, TextError } from "../../formats/text.ts";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
-import { errorText, invalidData, SystoleError } from "../../os/errors.ts";
+import { invalidData, SystoleError } from "../../os/errors.ts";
 import { readInput } from "../cib-file.ts";
 import type { CliIo } from "../io.ts";
 import { printable } from "../render/text.ts";
@@ -34,21 +35,8 @@ export interface ImportFlags {
 /** Real files have a few kilobytes. */
 const MAX_BYTES = 1024 * 1024;
 
-/** The paths of the manual, used in the next steps when there is no --out. */
-const DEFAULT_OUTPUT: Readonly<Record<Kind, string>> = {
-  "corosync.conf": "/etc/systole/node.json",
-  "ha.cf": "/etc/systole/node.json",
-  haresources: "cib.xml",
-  "keepalived.conf": "cib.xml",
-};
-
-/** The transport that keeps each format's own stack in use. */
-const OWN_BACKEND: Readonly<Record<Kind, Backend | undefined>> = {
-  "corosync.conf": "corosync",
-  "ha.cf": "heartbeat",
-  haresources: undefined,
-  "keepalived.conf": undefined,
-};
+/** The formats that configure a node, with the transport that keeps their stack in use. The others give a CIB. */
+const OWN_BACKEND: Readonly<Partial<Record<Kind, Backend>>> = { "corosync.conf": "corosync", "ha.cf": "heartbeat" };
 
 function wrongTransportText(kind: Kind, file: string): string {
   const own = OWN_BACKEND[kind];
@@ -83,7 +71,8 @@ export async function importText(
   const found = kindOf(text, file, local.hostName);
   if ("other" in found) throw invalidData("import-unknown", `${file} is ${found.other}.`);
   const { kind } = found;
-  const out = options.out ?? DEFAULT_OUTPUT[kind];
+  // Without --out, the next steps name the paths of the manual.
+  const out = options.out ?? (kind in OWN_BACKEND ? "/etc/systole/node.json" : "cib.xml");
   const keepsTransport = options.transport !== undefined && options.transport !== "udp";
   if (keepsTransport && options.transport !== OWN_BACKEND[kind])
     throw invalidData("import-transport", wrongTransportText(kind, file));
@@ -135,9 +124,5 @@ export async function importFile(io: CliIo, options: ImportFlags, file: string):
 
 function write(out: string, content: string, force: boolean): void {
   if (!force && existsSync(out)) throw new SystoleError("file-exists", `${out} exists. Overwrite it with --force.`);
-  try {
-    writeFileAtomic(out, content, { mode: 0o644 });
-  } catch (error) {
-    throw new SystoleError("directory-unwritable", `${out} cannot be written: ${errorText(error)}.`);
-  }
+  writing(out, () => writeFileAtomic(out, content, { mode: 0o644 }));
 }

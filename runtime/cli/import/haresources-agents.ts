@@ -2,6 +2,7 @@
 // Source: the scripts in /etc/ha.d/resource.d, which call these OCF agents.
 
 import { isIP } from "node:net";
+import { given } from "../../kernel/objects.ts";
 
 export interface Service {
   readonly agent: { readonly class: string; readonly provider?: string; readonly type: string };
@@ -55,12 +56,7 @@ function address(text: string): Service | NoService {
   if (isIP(ip) === 0) return { instead: `${ip} is not an IP address. Correct it` };
   const device = rest.find((part) => part !== "" && !/^\d/.test(part))?.split(":")[0];
   const broadcast = rest.find((part) => /^\d/.test(part));
-  const parameters = {
-    ip,
-    ...(mask === "" ? {} : { cidr_netmask: prefixLength(mask) }),
-    ...(device === undefined ? {} : { nic: device }),
-    ...(broadcast === undefined ? {} : { broadcast }),
-  };
+  const parameters = given({ ip, cidr_netmask: mask === "" ? undefined : prefixLength(mask), nic: device, broadcast });
   return { agent: { class: "ocf", provider: "heartbeat", type: "IPaddr2" }, parameters, called: "address" };
 }
 

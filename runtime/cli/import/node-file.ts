@@ -1,30 +1,7 @@
-// The node configuration that an import writes, and its validation.
+// The default paths in an imported node configuration, and its validation.
 
 import { parseConfig } from "../../node/config/config.ts";
 import { SystoleError } from "../../os/errors.ts";
-import type { Backend } from "./backends.ts";
-import type { Member } from "./members.ts";
-
-/** The keys that an import can set. */
-export interface NodeFile {
-  readonly cluster: string;
-  readonly node: string;
-  readonly nodes: readonly Member[];
-  readonly keyFile: string;
-  readonly stateDirectory: string;
-  readonly transport?: { readonly name: Backend };
-  readonly heartbeatIntervalMs?: number;
-  readonly detectionTimeoutMs?: number;
-  readonly quorum?: {
-    readonly expectedVotes?: number;
-    readonly twoNode?: boolean;
-    readonly waitForAll?: boolean;
-    readonly autoTieBreaker?: boolean;
-  };
-  readonly realTimePriority?: boolean;
-  readonly watchdog?: { readonly device: string };
-  readonly log?: { readonly level?: "debug"; readonly file?: string };
-}
 
 /** As in the manual. */
 export const KEY_FILE = "cluster.key";

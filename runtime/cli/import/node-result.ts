@@ -3,17 +3,18 @@
 
 import { dirname, join } from "node:path";
 import { formatNodeFile } from "../../node/config/node-file.ts";
+import type { ConfigFile } from "../../protocol/config-schema.ts";
 import type { Finding, Imported } from "./findings.ts";
 import type { LocalHost } from "./local-host.ts";
 import { type ImportRequest, type Member, ownName } from "./members.ts";
-import { KEY_FILE, type NodeFile, nodeFileProblem, STATE_DIRECTORY } from "./node-file.ts";
+import { KEY_FILE, nodeFileProblem, STATE_DIRECTORY } from "./node-file.ts";
 
 export interface FoundCluster {
   readonly findings: readonly Finding[];
   readonly gaps: readonly string[];
   readonly members: readonly Member[];
   readonly cluster: string;
-  readonly rest: Omit<NodeFile, "cluster" | "node" | "nodes" | "keyFile" | "stateDirectory">;
+  readonly rest: Omit<ConfigFile, "cluster" | "node" | "nodes" | "keyFile" | "stateDirectory">;
   /** A decision to make before the file is used. */
   readonly firstStep?: string;
   /** What to do with the previous cluster stack before Systole starts. */

@@ -1,6 +1,6 @@
 // Turns the options of a migration into its choices.
 
-import { usage } from "../../client/cluster/settings.ts";
+import { usage } from "../../client/errors.ts";
 import { given } from "../../kernel/objects.ts";
 import { readTokenFile } from "../commands/cluster/setup.ts";
 import { clusterSettings, mergeSettings, readSettings } from "../commands/cluster/setup-flags.ts";

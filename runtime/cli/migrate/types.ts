@@ -9,8 +9,6 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { ConfigFile } from "../../protocol/config-schema.ts";
 import type { GivenAddresses } from "../import/members.ts";
 
-export type { CarriedAttribute, CarriedState, CarriedTicket } from "../../client/cib/carried-state.ts";
-
 const sbdSchema = Type.Object({
   /** Absent if this machine has no settings file. */
   file: Type.Optional(Type.String()),

@@ -5,9 +5,10 @@ import type { KeyObject } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pluginText } from "../../client/config/declarations.ts";
+import { writing } from "../../client/errors.ts";
 import { orPluginFailure } from "../../client/plugins/bundle.ts";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
-import { errorText, invalidData, SystoleError } from "../../os/errors.ts";
+import { invalidData } from "../../os/errors.ts";
 import {
   bundlePackage,
   openPackage,
@@ -132,12 +133,4 @@ export function dependencyWarnings({ project }: PackedPlugin): string[] {
   return [
     `The bundle contains its libraries, but "npm install" of this package would fetch ${names.join(", ")} again. Move them to devDependencies.`,
   ];
-}
-
-function writing(path: string, write: () => void): void {
-  try {
-    write();
-  } catch (error) {
-    throw new SystoleError("directory-unwritable", `${path} cannot be written: ${errorText(error)}.`);
-  }
 }

@@ -16,7 +16,11 @@ export interface Check {
   /** The path of a function without which the rule does not apply. */
   readonly needs?: string;
   /** Throws Violation or NotChecked. It may leave the service running or stopped, but not damaged. */
-  run(bench: Bench): Promise<void>;
+  (bench: Bench): Promise<void>;
+}
+
+export function needing(needs: string, check: Check): Check {
+  return Object.assign(check, { needs });
 }
 
 export type Checks = Partial<Record<RuleName, Check>>;

@@ -6,7 +6,7 @@ import { basename } from "node:path";
 import { NotChecked, type Rule, Violation } from "../../../sdk/testing/conformance/finding.ts";
 import { given } from "../../kernel/objects.ts";
 import type { Verdict } from "../commands/conform/verdict.ts";
-import type { Bench, Check } from "./bench.ts";
+import { type Bench, type Check, needing } from "./bench.ts";
 import { CRASH_CHECKS } from "./checks/crashes.ts";
 import { FILE_CHECKS } from "./checks/files.ts";
 import { HANG_CHECKS, SLOWNESS_CHECKS } from "./checks/freezes.ts";
@@ -33,16 +33,11 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   ...FILE_CHECKS,
   ...HANG_CHECKS,
   ...CRASH_CHECKS,
-  migrates: {
-    needs: "migration.to",
-    run: () => Promise.reject(new NotChecked(onRealMachine("a second node"))),
-  },
-  [PERMISSIONS]: {
-    async run(bench) {
-      const { denials } = bench.agent;
-      if (denials.length === 0 && !bench.hasStarted) await bench.ensureRunning();
-      if (denials[0] !== undefined) throw new Violation(PERMISSIONS, denials[0]);
-    },
+  migrates: needing("migration.to", () => Promise.reject(new NotChecked(onRealMachine("a second node")))),
+  [PERMISSIONS]: async (bench) => {
+    const { denials } = bench.agent;
+    if (denials.length === 0 && !bench.hasStarted) await bench.ensureRunning();
+    if (denials[0] !== undefined) throw new Violation(PERMISSIONS, denials[0]);
   },
 };
 
@@ -88,7 +83,7 @@ class Verdicts {
     this.byRule.set(rule, { rule, is: "unchecked", because });
   }
 
-  async check(rule: string, { run }: Check, bench: Bench): Promise<void> {
+  async check(rule: string, run: Check, bench: Bench): Promise<void> {
     try {
       await run(bench);
       this.byRule.set(rule, { rule, is: "kept" });

@@ -17,14 +17,7 @@ import type { CliIo } from "../io.ts";
 
 /** An entry of index.json. In `args`, `-t DATE` sets the date. */
 interface Case {
-  readonly description?: string;
   readonly args?: readonly string[];
-}
-
-interface BatchResult {
-  readonly cases: number;
-  /** `name` is FAMILY/NAME. */
-  readonly failures: readonly { readonly name: string; readonly problem: string }[];
 }
 
 /**
@@ -85,21 +78,9 @@ export function dateOf(args: readonly string[]): string | undefined {
   return place < 0 ? undefined : args[place + 1];
 }
 
-export function runBatchCommand(
-  io: CliIo,
-  directory: string,
-  outDirectory: string,
-  family: string | undefined,
-): ExitCode {
-  const result = runBatch(directory, outDirectory, family);
-  for (const { name, problem } of result.failures) io.err(`${name}: ${problem}\n`);
-  io.out(`${result.cases} cases, ${result.failures.length} could not be planned\n`);
-  return result.failures.length === 0 ? EXIT.ok : EXIT.failed;
-}
-
 /** Simulates all cases, or one family, and writes NAME.{summary,exp,dot,scores} for each. */
-function runBatch(directory: string, outDirectory: string, onlyFamily: string | undefined): BatchResult {
-  const failures: { name: string; problem: string }[] = [];
+export function runBatch(io: CliIo, directory: string, outDirectory: string, onlyFamily?: string): ExitCode {
+  const failures: string[] = [];
   let count = 0;
   const families = readIndex(directory);
   if (onlyFamily !== undefined && !families.has(onlyFamily)) {
@@ -115,15 +96,14 @@ function runBatch(directory: string, outDirectory: string, onlyFamily: string | 
       try {
         runCase(join(directory, family, name), join(outDirectory, family, name), dateOf(entry.args ?? []));
       } catch (error) {
-        failures.push({
-          name: `${family}/${name}`,
-          problem: errorText(error),
-        });
+        failures.push(`${family}/${name}: ${errorText(error)}`);
       }
     }
   }
 
-  return { cases: count, failures };
+  for (const failure of failures) io.err(`${failure}\n`);
+  io.out(`${count} cases, ${failures.length} could not be planned\n`);
+  return failures.length === 0 ? EXIT.ok : EXIT.failed;
 }
 
 function makeDirectory(directory: string): void {

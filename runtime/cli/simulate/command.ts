@@ -7,7 +7,7 @@ import type { OperationSpec } from "../../formats/simulate/inject.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { CommandExit } from "../failure.ts";
 import type { CliIo } from "../io.ts";
-import { runBatchCommand } from "./batch.ts";
+import { runBatch } from "./batch.ts";
 import { runSimulation, type SimulateCommandOptions } from "./handlers.ts";
 import { runProfile } from "./profile.ts";
 
@@ -154,7 +154,7 @@ async function dispatch(io: CliIo, options: SimulateCommandOptions): Promise<num
   if (batch === undefined) for (const setting of SINGLE_CIB_FLAGS) setFlagsFromString(setting);
   if (batch !== undefined) {
     if (options.outDir === undefined) throw usage("--batch needs --out-dir DIRECTORY to write to.");
-    return runBatchCommand(io, batch, options.outDir, options.family);
+    return runBatch(io, batch, options.outDir, options.family);
   }
   if (profile !== undefined) return await runProfile(io, profile, options);
   if (options.liveCheck) {

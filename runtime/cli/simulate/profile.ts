@@ -5,28 +5,17 @@
 
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { scheduleOptionsAt } from "../../client/schedule-options.ts";
 import { parseDate } from "../../client/simulate/simulation.ts";
 import { assignmentText } from "../../formats/simulate/assignment-text.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { executionDate } from "../../model/cib/moment.ts";
 import { compareText } from "../../model/values/text.ts";
 import { EXIT, type ExitCode, errorText, refused, SystoleError } from "../../os/errors.ts";
-import { md5Hex } from "../../os/md5.ts";
-import { localZone } from "../../os/time-zone.ts";
-import { type Schedule, schedule } from "../../services/scheduler/mod.ts";
+import { type Schedule, type ScheduleOptions, schedule } from "../../services/scheduler/mod.ts";
 import { readCibFile } from "../cib-file.ts";
 import type { CliIo } from "../io.ts";
-
-interface ProfileOptions {
-  readonly repeat: number;
-  /** The simulated time. It defaults to the CIB's execution date, then to the clock. */
-  readonly nowEpochSeconds: number | undefined;
-  readonly clockEpochSeconds: number;
-  readonly md5Hex: (text: string) => string;
-  readonly withScores: boolean;
-  readonly withUtilization: boolean;
-  readonly afterPass: (plan: Schedule) => void;
-}
+import type { SimulateCommandOptions } from "./handlers.ts";
 
 /** The file itself, or the non-hidden .xml files of a directory, sorted bytewise. */
 function profiledFiles(path: string): string[] {
@@ -49,29 +38,15 @@ function unseen(cib: Element): Element {
 }
 
 /** Returns the CPU time of all passes in seconds. */
-function profileCib(cib: Element, options: ProfileOptions): number {
+function profileCib(cib: Element, passes: number, options: ScheduleOptions, afterPass: (plan: Schedule) => void) {
   const before = process.cpuUsage();
-  for (let pass = 0; pass < options.repeat; pass += 1) {
-    const nowEpochSeconds = options.nowEpochSeconds ?? executionDate(cib) ?? options.clockEpochSeconds;
-    const { md5Hex, withScores, withUtilization } = options;
-    const zone = { timeZoneOffsetMinutes: localZone };
-    options.afterPass(schedule(unseen(cib), { nowEpochSeconds, md5Hex, withScores, withUtilization, ...zone }));
-  }
+  for (let pass = 0; pass < passes; pass += 1) afterPass(schedule(unseen(cib), options));
   const { user, system } = process.cpuUsage(before);
   return (user + system) / 1_000_000;
 }
 
-interface CommandOptions {
-  readonly repeat: number;
-  readonly setDatetime?: string | undefined;
-  readonly showScores?: boolean | undefined;
-  readonly showUtilization?: boolean | undefined;
-  readonly quiet?: boolean | undefined;
-  readonly json?: boolean | undefined;
-}
-
 /** Returns the exit code. In a directory, files that are not CIBs are reported and skipped. */
-export async function runProfile(io: CliIo, path: string, options: CommandOptions): Promise<ExitCode> {
+export async function runProfile(io: CliIo, path: string, options: SimulateCommandOptions): Promise<ExitCode> {
   const files = filesOf(path);
   const { repeat, setDatetime: date, showScores = false, showUtilization = false, quiet = false } = options;
   const nowEpochSeconds = date === undefined ? undefined : parseDate(date);
@@ -97,17 +72,11 @@ export async function runProfile(io: CliIo, path: string, options: CommandOption
     });
     if (cib === undefined) continue;
 
-    const cpuSeconds = profileCib(cib, {
-      repeat,
-      nowEpochSeconds,
-      md5Hex,
-      clockEpochSeconds: Math.floor(Date.now() / 1000),
-      withScores: showScores,
-      withUtilization: showUtilization,
-      afterPass: (plan) => {
-        if (date !== undefined && !quiet) print(`Setting effective cluster time: ${date}`);
-        for (const line of plan.assignment) item(assignmentText(line));
-      },
+    const seconds = nowEpochSeconds ?? executionDate(cib) ?? Date.now() / 1000;
+    const settings = { ...scheduleOptionsAt(seconds * 1000), withScores: showScores, withUtilization: showUtilization };
+    const cpuSeconds = profileCib(cib, repeat, settings, (plan) => {
+      if (date !== undefined && !quiet) print(`Setting effective cluster time: ${date}`);
+      for (const line of plan.assignment) item(assignmentText(line));
     });
     timings.push({ file, passes: repeat, cpuSeconds });
     item(`Testing ${file} ... ${cpuSeconds.toFixed(2)} secs`);

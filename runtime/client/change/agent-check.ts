@@ -4,11 +4,13 @@
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibChange } from "../../kernel/messages.ts";
 import { KEPT_SECRET } from "../../model/as-code/kept-secrets.ts";
+import { idOf, subtree } from "../../model/cib/elements.ts";
 import { BLOT } from "../../model/secrets.ts";
 import { type Problem, problemText } from "../../model/validate.ts";
-import { hasCode, invalidData } from "../../os/errors.ts";
+import { invalidData } from "../../os/errors.ts";
 import { isBlocking } from "../../protocol/control/change-check.ts";
 import type { Connection } from "../connection.ts";
+import { ignoring } from "../errors.ts";
 import { problemsAtLevelOne } from "../older-nodes.ts";
 import type { Check } from "./change.ts";
 
@@ -38,7 +40,8 @@ export async function refuseUnusable(
   if (found.length === 0) return [];
 
   const before = new Set((running === undefined ? [] : await problemsOf(connection, running)).map(problemText));
-  const scope = { isTargeted, existingIds: new Set(running === undefined ? [] : resourceIds(running)) };
+  const existing = subtree(running).filter(({ name }) => name === "primitive");
+  const scope = { isTargeted, existingIds: new Set(existing.map(idOf)) };
   const refused = found.filter((problem) => !force && !before.has(problemText(problem)) && isBlocking(problem, scope));
   if (refused.length === 0) {
     return found.filter((problem) => !isTargeted || !before.has(problemText(problem))).map(format);
@@ -96,24 +99,14 @@ export async function problemsOf(
   plugins: readonly string[] = [],
 ): Promise<readonly Problem<string>[]> {
   const params = { configuration, ...(plugins.length > 0 && { plugins: [...plugins] }) };
-  try {
-    return (await connection.call("cib-check", params, { timeoutMs: CHECK_TIMEOUT_MS })).problems;
-  } catch (error) {
-    if (hasCode(error, "node-too-old")) return problemsAtLevelOne(configuration, connection.hello.node);
-    throw error;
-  }
+  const request = connection.call("cib-check", params, { timeoutMs: CHECK_TIMEOUT_MS });
+  const response = await request.catch(ignoring("node-too-old"));
+  return response?.problems ?? problemsAtLevelOne(configuration, connection.hello.node);
 }
 
 /** The `name` attributes of the elements with these ids. */
 function namesOf({ attributes: { id = "", name }, children }: Element, ids: ReadonlySet<string>): string[] {
   return ids.has(id) && name !== undefined ? [name] : children.flatMap((child) => namesOf(child, ids));
-}
-
-function resourceIds(element: Element): string[] {
-  return [
-    ...(element.name === "primitive" ? [element.attributes["id"] ?? ""] : []),
-    ...element.children.flatMap(resourceIds),
-  ];
 }
 
 /** Refuses placeholders that would overwrite real passwords. A file from a report or from a read-only user has them. */

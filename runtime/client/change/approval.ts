@@ -8,7 +8,7 @@ import { baseId } from "../../model/cib/resources.ts";
 import { type EditResult, resourcePlaces } from "../../model/edits/plan.ts";
 import { orThrow, refused, SystoleError } from "../../os/errors.ts";
 import type { PlannedAction } from "../../services/scheduler/mod.ts";
-import { readUndisturbedBase } from "../cib/history.ts";
+import { isUndisturbed } from "../cib/history.ts";
 import type { Connection } from "../connection.ts";
 import type { VersionedCib } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
@@ -69,8 +69,7 @@ export async function requireApproved(
 
 /** Agents may have written since, and the cluster its own records. @throws SystoleError `stale` */
 export async function requireBase(connection: Connection, base: Base, { version, cib }: VersionedCib): Promise<void> {
-  if (version.adminEpoch === base.adminEpoch && version.epoch === base.epoch) return;
-  if ((await readUndisturbedBase(connection, base, cib)) !== undefined) return;
+  if (await isUndisturbed(connection, base, { version, cib })) return;
   const text = `Not applied: the configuration has changed from version ${base.adminEpoch}.${base.epoch} to ${version.adminEpoch}.${version.epoch} meanwhile.`;
   throw refused("stale", text);
 }

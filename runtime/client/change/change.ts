@@ -11,7 +11,7 @@ import { newCycle } from "../../model/order-cycles.ts";
 import { withActivations } from "../../model/records/activation.ts";
 import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
 import { orThrow, refused, SystoleError } from "../../os/errors.ts";
-import { readUndisturbedBase } from "../cib/history.ts";
+import { isUndisturbed } from "../cib/history.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
 import { commit, commitError } from "./commit.ts";
@@ -206,12 +206,11 @@ export class Change {
 
   /** Nothing is sent, so the coordinator cannot notice that the base is outdated. */
   async #unchanged(draft: Draft): Promise<Applied> {
-    const { version, cib } =
-      this.#spec.base === undefined ? { ...draft, cib: draft.before } : await queryCib(this.#session);
-    const isCurrent = version.adminEpoch === draft.version.adminEpoch && version.epoch === draft.version.epoch;
-    if (isCurrent || differsOnlyInRecords(draft.before, cib)) return this.#applied(draft, version);
-    if ((await readUndisturbedBase(this.#session, draft.version, cib)) !== undefined)
-      return this.#applied(draft, version);
+    if (this.#spec.base === undefined) return this.#applied(draft, draft.version);
+
+    const now = await queryCib(this.#session);
+    if (differsOnlyInRecords(draft.before, now.cib) || (await isUndisturbed(this.#session, draft.version, now)))
+      return this.#applied(draft, now.version);
     throw commitError({
       outcome: "refused",
       code: "stale",

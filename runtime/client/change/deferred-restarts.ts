@@ -3,7 +3,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
-import { type Moment, momentAt } from "../../model/cib/moment.ts";
+import type { Moment } from "../../model/cib/moment.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { agentOf, baseId, primitivesOf, readParameters, readResource } from "../../model/cib/resources.ts";
 import { nodeStates } from "../../model/cib/status-section.ts";
@@ -13,7 +13,7 @@ import { historiesOf, isLastOperation, recordedResult } from "../../model/histor
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { md5Hex } from "../../os/md5.ts";
-import { localZone } from "../../os/time-zone.ts";
+import { localZone, momentNow } from "../../os/time-zone.ts";
 import { leftRunning } from "../left-running.ts";
 
 /** A running primitive that the cluster neither stops nor starts. */
@@ -62,7 +62,7 @@ function causeOf(status: ClusterStatus, resource: string, node: string): { cause
 
 /** The unmanaged services whose agent or parameters a change replaces, each with its announcement. */
 export function deferredRestarts(before: Element, after: Element): { resource: string; text: string }[] {
-  const moment = momentAt(Date.now(), localZone);
+  const moment = momentNow();
   const changed = unmanagedIn(
     after,
     (resource) => hasNewParameters(before, after, resource, moment) && !runsAsConfigured(after, resource, moment),

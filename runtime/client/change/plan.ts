@@ -8,18 +8,18 @@ import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { versionOf, withVersion } from "../../kernel/cib/version.ts";
 import type { CibChange } from "../../kernel/messages.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
-import { momentAt } from "../../model/cib/moment.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { problemText, validateCib } from "../../model/validate.ts";
 import { invalidData } from "../../os/errors.ts";
 import { md5Hex } from "../../os/md5.ts";
-import { localZone } from "../../os/time-zone.ts";
+import { momentNow } from "../../os/time-zone.ts";
 import { Related } from "../../services/controller/planning/related.ts";
 import { clearFailureEdits, forgetFailureEdits } from "../../services/controller/status/results.ts";
 import { isProbe } from "../../services/controller/transition/operations.ts";
 import { type PlannedAction, type Schedule, schedule } from "../../services/scheduler/mod.ts";
 import { requireWholeCib } from "../cib/whole.ts";
+import { scheduleOptionsAt } from "../schedule-options.ts";
 import { deferredRestarts, hasNewParameters } from "./deferred-restarts.ts";
 import type { Plan } from "./types.ts";
 
@@ -29,7 +29,7 @@ const INTERRUPTS = /^(Stop|Restart|Move|Demote|Re-promote|Fence)\b/;
 /** @throws SystoleError `not-allowed` if ACLs hide a part of the CIB */
 export function scheduleNow(cib: Element): Schedule {
   requireWholeCib(cib);
-  return schedule(cib, { nowEpochSeconds: Math.floor(Date.now() / 1000), md5Hex, timeZoneOffsetMinutes: localZone });
+  return schedule(cib, scheduleOptionsAt(Date.now()));
 }
 
 /** The CIB once the cluster has carried out its plan without a failure. */
@@ -104,7 +104,7 @@ export function reelectionWarnings(actions: readonly PlannedAction[]): string[] 
 
 /** Says what new parameters mean for the running instances. */
 export function parameterNotes(before: Element, after: Element, actions: readonly PlannedAction[]): string[] {
-  const moment = momentAt(Date.now(), localZone);
+  const moment = momentNow();
   const changed = [...new Set(actions.map(({ subject }) => baseId(subject)))].filter((id) =>
     hasNewParameters(before, after, id, moment),
   );

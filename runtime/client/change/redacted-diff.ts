@@ -1,7 +1,8 @@
 // The difference between two configurations, for display: readable, bounded, and without secrets.
 
 import { diffElements } from "../../kernel/cib/diff.ts";
-import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { configurationOf } from "../../kernel/cib/rebase.ts";
 import { elementAt, formatPath } from "../../kernel/cib/version.ts";
 import type { CibChange } from "../../kernel/messages.ts";
 import { type DiffLine, diffContents, diffLine } from "../../model/diff-lines.ts";
@@ -59,8 +60,4 @@ function hiddenChanges(all: readonly CibChange[], visible: readonly CibChange[],
 function bounded(lines: readonly string[]): readonly string[] {
   const rest = lines.length - MAX_CONTENTS;
   return rest > 1 ? [...lines.slice(0, MAX_CONTENTS), `and ${rest} more lines`] : lines;
-}
-
-function configurationOf(cib: Element): Element {
-  return childNamed(cib, "configuration") ?? element("configuration");
 }

@@ -3,13 +3,12 @@
 // configured.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { momentAt } from "../../model/cib/moment.ts";
 import { agentOf, baseId } from "../../model/cib/resources.ts";
 import { nodeStates } from "../../model/cib/status-section.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import { refused } from "../../os/errors.ts";
-import { localZone } from "../../os/time-zone.ts";
+import { momentNow } from "../../os/time-zone.ts";
 import { activeServices, isLeftOn, type LeftRunning, leftRunning, leftRunningText } from "../left-running.ts";
 import { definitionOf, unmanagedIn } from "./deferred-restarts.ts";
 
@@ -56,7 +55,7 @@ export function checkRemovals(before: Element, after: Element, force: boolean | 
 
 /** The orphans, of this change or an earlier one, that have the agent and parameters of a resource that it adds. */
 function renamedIds(before: Element, after: Element): Set<string> {
-  const moment = momentAt(Date.now(), localZone);
+  const moment = momentNow();
   const old = resourcePlaces(before);
   const next = resourcePlaces(after);
   const keyOf = (cib: Element, id: string): string => {

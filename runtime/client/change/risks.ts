@@ -1,14 +1,11 @@
 // Finds the outcomes of a change that a list of actions hides: what will not move, stop or run, and which nodes lose
 // their fencing.
 
-import type { Element } from "../../kernel/cib/element.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
-import { clusterStatus } from "../../model/status.ts";
-import { localZone } from "../../os/time-zone.ts";
 import type { Reason } from "../../services/scheduler/mod.ts";
 import { type Goal, type MoveGoal, namedBy } from "../wait/goal.ts";
-import { isRunning, Snapshot } from "../wait/snapshot.ts";
+import { isRunning, type Snapshot, snapshotOf } from "../wait/snapshot.ts";
 import { lostFencing } from "./fencing-loss.ts";
 import type { CibPair, Risk } from "./types.ts";
 
@@ -21,9 +18,8 @@ export function risksOf(change: CibPair, goal: Goal = { kind: "settled" }): Risk
   if (isPartialView(change.before)) return [];
 
   const epochMs = Date.now();
-  const at = (cib: Element) => new Snapshot(cib, clusterStatus(cib, undefined, { epochMs, zoneMinutes: localZone }));
-  const before = at(change.before);
-  const after = change.after === change.before ? before : at(change.after);
+  const before = snapshotOf(change.before, epochMs);
+  const after = change.after === change.before ? before : snapshotOf(change.after, epochMs);
   return [
     ...lostFencing(change, after.moment),
     ...(goal.kind === "moved" ? notMoved(goal, after) : []),
@@ -116,25 +112,20 @@ function notPromoted(before: Snapshot, after: Snapshot): Risk[] {
       promotedNodes(after, id).length === 0 &&
       plannedNodes(after, id).length > 0,
   );
-  return explained(
-    "not-promoted",
-    ids,
-    () => "will be demoted, and no other instance can be promoted now",
-    () => undefined,
-  );
+  return explained("not-promoted", ids, () => "will be demoted, and no other instance can be promoted now");
 }
 
 function explained(
   code: Risk["code"],
   ids: readonly string[],
   what: (id?: string) => string,
-  cause: (id: string) => string | undefined,
+  cause?: (id: string) => string | undefined,
 ): Risk[] {
   const rest = ids.slice(MAX_EXPLAINED);
   return [
     ...ids
       .slice(0, MAX_EXPLAINED)
-      .map((id) => ({ code, subjects: [id], text: `${id} ${what(id)}${because(cause(id))}.` })),
+      .map((id) => ({ code, subjects: [id], text: `${id} ${what(id)}${because(cause?.(id))}.` })),
     ...(rest.length === 0 ? [] : [{ code, subjects: rest, text: `${rest.length} more ${what()}.` }]),
   ];
 }

@@ -1,12 +1,9 @@
 // Finds the running services that a change sends to a node whose preflight says that they cannot start there.
 
-import type { Element } from "../../kernel/cib/element.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { configuredNodes } from "../../model/cib/sections.ts";
 import { hasNotReady, preflightOf } from "../../model/records/preflight.ts";
-import { clusterStatus } from "../../model/status.ts";
-import { localZone } from "../../os/time-zone.ts";
 import type { Snapshot } from "../wait/snapshot.ts";
 import type { CibPair } from "./types.ts";
 
@@ -33,11 +30,10 @@ export async function unreadyTargets(change: CibPair): Promise<string[]> {
   if (!nodes.some((node) => hasNotReady(change.after, node))) return [];
 
   // The scheduler is large.
-  const { Snapshot } = await import("../wait/snapshot.ts");
-  const moment = { epochMs: Date.now(), zoneMinutes: localZone };
-  const at = (cib: Element) => new Snapshot(cib, clusterStatus(cib, undefined, moment));
-  const before = at(change.before);
-  const after = at(change.after);
+  const { snapshotOf } = await import("../wait/snapshot.ts");
+  const epochMs = Date.now();
+  const before = snapshotOf(change.before, epochMs);
+  const after = snapshotOf(change.after, epochMs);
 
   return [...after.primitives.keys()].flatMap((id) => {
     // What only starts loses nothing.

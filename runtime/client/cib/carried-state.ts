@@ -2,7 +2,7 @@
 // on both.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import { nodeStates } from "../../model/cib/status-section.ts";
+import { nodeStates, transientSets } from "../../model/cib/status-section.ts";
 import { statesIn } from "../../model/records/ticket-record.ts";
 import type { Problem } from "../../model/validate/problem.ts";
 import { isTrue } from "../../model/values/text.ts";
@@ -32,8 +32,7 @@ const OF_MANAGER = /^(#|systole-|(shutdown|terminate|probe_complete)$)/;
 export function transientAttributes(cib: Element): CarriedAttribute[] {
   return nodeStates(cib).flatMap((state) => {
     const node = state.attributes["uname"] ?? state.attributes["id"] ?? "";
-    const sets = childrenNamed(childNamed(state, "transient_attributes"), "instance_attributes");
-    return sets
+    return transientSets(state)
       .flatMap((set) => childrenNamed(set, "nvpair"))
       .flatMap(({ attributes: { name, value } }) => (name && value !== undefined ? [{ node, name, value }] : []));
   });

@@ -7,11 +7,13 @@ import { isSameConfiguration } from "../../kernel/cib/precondition.ts";
 import { versionOf } from "../../kernel/cib/version.ts";
 import { withoutAgentNames } from "../../model/records/agent-values.ts";
 import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
-import { hasCode, refused } from "../../os/errors.ts";
+import { refused } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import type { Binder } from "../binding/binder.ts";
 import type { Base } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
+import { ignoring } from "../errors.ts";
+import type { VersionedCib } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 
 export type HistoryEntry = ApiResult<"cib-history">["changes"][number];
@@ -39,9 +41,7 @@ export async function readDocumentOfVersion(connection: Connection, base: Base):
  */
 async function readSince(connection: Connection, base: Base) {
   // ACLs may withhold the history.
-  const history = await readHistory(connection).catch((error: unknown) =>
-    hasCode(error, "not-allowed") ? [] : Promise.reject(error),
-  );
+  const history = (await readHistory(connection).catch(ignoring("not-allowed"))) ?? [];
   const later = history.filter(({ version }) => version.epoch > base.epoch);
   // A change that was too large for the history hides the versions before it.
   const found = later[0] && (await readDocument(connection, later[0].number - 1).catch(() => undefined));
@@ -76,6 +76,11 @@ export async function readUndisturbedBase(
     if (!differsOnlyInRecords(withoutAgentNames(before), withoutAgentNames(after))) return undefined;
   }
   return document;
+}
+
+/** Whether no operator has changed the configuration since `base`. */
+export async function isUndisturbed(connection: Connection, base: Base, now: VersionedCib): Promise<boolean> {
+  return isSameConfiguration(base, now.version) || (await readUndisturbedBase(connection, base, now.cib)) !== undefined;
 }
 
 /** A history entry, with the CIB before and after it. */

@@ -5,6 +5,7 @@ import { SystoleError } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import type { Binder } from "../binding/binder.ts";
 import type { Connection } from "../connection.ts";
+import { usage } from "../errors.ts";
 import type { Session } from "../session.ts";
 
 /** Every member syncs a file, and may be busy. */
@@ -13,9 +14,9 @@ const SECRET_TIMEOUT_MS = 60_000;
 /** The message does not repeat the name: `NAME=VALUE` is a likely mistake. @throws SystoleError `usage` */
 export function checkSecretName(name: string): void {
   if (isValidSecretName(name)) return;
-  const text =
-    'The name of a secret has up to 200 letters, digits, "_", "." and "-", and does not begin with the last two. Nothing was changed.';
-  throw new SystoleError("usage", text);
+  throw usage(
+    'The name of a secret has up to 200 letters, digits, "_", "." and "-", and does not begin with the last two.',
+  );
 }
 
 function valueProblem(value: string): string | undefined {

@@ -1,8 +1,8 @@
 // Builds the content of a new node's configuration file from settings and from the inviting node's file.
 
 import { isRecord } from "../../kernel/objects.ts";
-import { SystoleError } from "../../os/errors.ts";
 import type { ConfigFile } from "../../protocol/config-schema.ts";
+import { usage } from "../errors.ts";
 
 /** One key of the file, such as `quorum.twoNode`, with its value. */
 export interface Setting {
@@ -19,10 +19,6 @@ const CLUSTER_WIDE: readonly (keyof ConfigFile)[] = [
 ];
 /** Addresses that mean the same on every machine. */
 const ANY_MACHINE = /^(0\.0\.0\.0|::|::1|127\..*)$/;
-
-export function usage(text: string): SystoleError {
-  return new SystoleError("usage", `${text} Nothing was changed.`);
-}
 
 /** A joining node takes these settings from the cluster. */
 export function refuseClusterWide(settings: readonly Setting[]): void {

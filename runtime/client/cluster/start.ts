@@ -1,7 +1,6 @@
 // Starts all services where they ran before a cluster stop, once the nodes are back.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { momentAt } from "../../model/cib/moment.ts";
 import { releaseEdits } from "../../model/edits/cluster-stop.ts";
 import { findNode } from "../../model/edits/plan.ts";
 import { attributesSetBy } from "../../model/pending-attributes.ts";
@@ -10,7 +9,7 @@ import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { plural } from "../../model/values/wording.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
-import { localZone } from "../../os/time-zone.ts";
+import { momentNow } from "../../os/time-zone.ts";
 import { byPrimitive } from "../../services/scheduler/mod.ts";
 import { Change } from "../change/change.ts";
 import { scheduleNow } from "../change/plan.ts";
@@ -53,7 +52,7 @@ function pendingAttributeWarnings(cib: Element): string[] {
   const starting = [...byPrimitive(scheduleNow(cib))].flatMap(([id, { actions }]) =>
     actions.some(({ operation }) => operation === "start") ? [id] : [],
   );
-  return attributesSetBy(cib, momentAt(Date.now(), localZone), starting).map(
+  return attributesSetBy(cib, momentNow(), starting).map(
     ({ name, source }) =>
       `Resources with a rule on ${name} wait for the first result of ${source}. What starts or moves then is not in this plan.`,
   );

@@ -9,7 +9,7 @@ import { findLocked } from "../../model/edits/plugin.ts";
 import { orThrow, refused, SystoleError } from "../../os/errors.ts";
 import { Change, type ChangeSpec } from "../change/change.ts";
 import type { Applied, ApplyOptions, Approval, Preview, PreviewOptions } from "../change/types.ts";
-import { readUndisturbedBase } from "../cib/history.ts";
+import { isUndisturbed } from "../cib/history.ts";
 import type { Approver, Review } from "../plugins/review.ts";
 import { requireActive } from "../plugins/trial.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
@@ -112,8 +112,7 @@ export function lockChange(
 /** A change by another operator was not part of what was shown and confirmed. */
 async function undisturbedCib(session: Session, { version }: Applied): Promise<VersionedCib> {
   const now = await queryCib(session);
-  const isSame = now.version.adminEpoch === version.adminEpoch && now.version.epoch === version.epoch;
-  if (isSame || (await readUndisturbedBase(session, version, now.cib)) !== undefined) return now;
+  if (await isUndisturbed(session, version, now)) return now;
   throw refused("stale", "The configuration has changed since it was read.");
 }
 

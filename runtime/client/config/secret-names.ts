@@ -4,8 +4,8 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { isResource } from "../../model/cib/resources.ts";
 import { KINDS, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
 import { isShared, parameterNames } from "../../model/secrets.ts";
-import { hasCode } from "../../os/errors.ts";
 import type { Connection } from "../connection.ts";
+import { ignoring } from "../errors.ts";
 import { findPlugin } from "../plugins/catalogue.ts";
 import { agentsBelow, knownAgents } from "./known-agents.ts";
 
@@ -30,13 +30,8 @@ export async function secretNames(connection: Connection, trees: readonly Elemen
 }
 
 async function sinkParameters(connection: Connection, name: string) {
-  try {
-    const { problem, parameters } = await findPlugin(connection, name, "alert");
-    return problem === undefined ? parameters : undefined;
-  } catch (error) {
-    if (hasCode(error, "not-found") || hasCode(error, "plugin-approval")) return undefined;
-    throw error;
-  }
+  const sink = await findPlugin(connection, name, "alert").catch(ignoring("not-found", "plugin-approval"));
+  return sink?.problem === undefined ? sink?.parameters : undefined;
 }
 
 /** `outermost`: the group or clone around it, whose parameters it inherits. */

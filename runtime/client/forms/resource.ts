@@ -10,10 +10,11 @@ import { metaTarget } from "../../model/edits/meta.ts";
 import { competingSets, type OptionTarget, readOptions } from "../../model/edits/options.ts";
 import { findResource, type ResourcePlace } from "../../model/edits/plan.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
-import { hasCode, orThrow } from "../../os/errors.ts";
+import { orThrow } from "../../os/errors.ts";
 import { findAgent, findDevice } from "../agents.ts";
 import type { Base } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
+import { ignoring } from "../errors.ts";
 import { findPlugin } from "../plugins/catalogue.ts";
 import { queryCib } from "../session.ts";
 import type { AgentKind } from "./agents.ts";
@@ -127,12 +128,8 @@ function describe(connection: Connection, agent: string, isDevice: boolean) {
 
 /** The resource of a missing agent can still be edited. */
 async function availableParameters(connection: Connection, agent: string, isDevice: boolean) {
-  try {
-    return (await describe(connection, agent, isDevice)).parameters ?? [];
-  } catch (error) {
-    if (hasCode(error, "not-found", "plugin-invalid", "plugin-approval")) return [];
-    throw error;
-  }
+  const ifMissing = ignoring("not-found", "plugin-invalid", "plugin-approval");
+  return (await describe(connection, agent, isDevice).catch(ifMissing))?.parameters ?? [];
 }
 
 function monitorsOf(primitive: Element): Element[] {

@@ -2,11 +2,9 @@
 
 import { editNodeState, withTransientAttribute } from "../../formats/simulate/status-edit.ts";
 import { type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
-import { configurationAt } from "../../model/cib/configuration.ts";
-import { momentAt } from "../../model/cib/moment.ts";
-import { propertiesIn } from "../../model/cib/properties.ts";
+import { propertiesOf } from "../../model/cib/properties.ts";
 import { refused } from "../../os/errors.ts";
-import { localZone } from "../../os/time-zone.ts";
+import { momentNow } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { Connection } from "../connection.ts";
 import { isLeftOn, leftRunning } from "../left-running.ts";
@@ -39,14 +37,8 @@ export async function checkQuorumLoss(
   const condition = isCertain ? "" : ", unless autoTieBreaker or a quorum device keeps it";
   const loss = `Without ${gone}, quorum is lost${where} (${outlook.votes} of ${outlook.expectedVotes} votes)${condition}.`;
   // Another node may yet withdraw its announcement, so its services count.
-  const lines = await interruptions(
-    withKeeping(
-      cib,
-      stopping.map(({ name }) => name),
-      false,
-    ),
-    node.name,
-  );
+  const stoppingNames = stopping.map(({ name }) => name);
+  const lines = await interruptions(withKeeping(cib, stoppingNames, false), node.name);
   if (lines.length === 0) return [`${loss} Nothing is started or recovered until it is back.`, ...onReturn];
   const text = `${loss} Services there then stop (no-quorum-policy):`;
   if (isForced || !isCertain) return [[text, ...lines].join("\n"), ...onReturn];
@@ -63,16 +55,11 @@ function namesOf(nodes: readonly NamedNode[]): string {
 
 /** A node manages its kept services again when it returns, so no-quorum-policy applies to them. */
 function returnWarnings(cib: Element, node: string): string[] {
-  const { noQuorumPolicy } = propertiesIn(configurationAt(cib, momentAt(Date.now(), localZone)));
+  const { noQuorumPolicy } = propertiesOf(cib, momentNow());
   if (noQuorumPolicy === "freeze" || noQuorumPolicy === "ignore") return [];
   const kept = leftRunning(withKeeping(cib, [node], true));
-  const unmanaged = leftRunning(
-    withKeeping(
-      cib,
-      kept.map((one) => one.node),
-      false,
-    ),
-  );
+  const keepingNodes = kept.map((left) => left.node);
+  const unmanaged = leftRunning(withKeeping(cib, keepingNodes, false));
   if (kept.every((one) => one.resources.every((id) => isLeftOn(unmanaged, id, one.node)))) return [];
   return [
     `A node that returns without quorum stops the services that it has kept (no-quorum-policy), so start the stopped nodes together. To prevent this, run "systole maintenance on" before you stop so many nodes.`,

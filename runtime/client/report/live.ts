@@ -2,11 +2,11 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { HISTORY_ENTRIES } from "../../kernel/cib/history.ts";
-import { SystoleError } from "../../os/errors.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import type { Connection } from "../connection.ts";
 import { healthFindings } from "../diagnostics/doctor.ts";
+import { ignoring } from "../errors.ts";
 import { describeHistory, type ReportData, type ReportTime } from "./data.ts";
 
 /** Nodes respond within 30 s, or not at all. */
@@ -46,12 +46,8 @@ export async function collectFromCluster(client: Connection, time: ReportTime): 
 
 /** Undefined if the history no longer has it. */
 async function documentAt(client: Connection, number: number): Promise<Element | undefined> {
-  try {
-    return (await client.call("cib-document", { number }, { timeoutMs: TIMEOUT_MS })).element;
-  } catch (error) {
-    if (error instanceof SystoleError && error.code === "not-found") return undefined;
-    throw error;
-  }
+  const request = client.call("cib-document", { number }, { timeoutMs: TIMEOUT_MS });
+  return (await request.catch(ignoring("not-found")))?.element;
 }
 
 /** Pages backwards through the events, because a response holds only the latest MAX_EVENTS. */

@@ -1,7 +1,6 @@
 // Collects a report from the disk of a stopped node: its configuration, history, events and the tail of its log.
 
 import { join } from "node:path";
-import type { Element } from "../../kernel/cib/element.ts";
 import { HISTORY_ENTRIES } from "../../kernel/cib/history.ts";
 import { snapshotOf } from "../../kernel/cib/log.ts";
 import { loadConfig } from "../../node/config/config.ts";
@@ -13,7 +12,6 @@ import { STORE_DIRECTORY } from "../../node/store/backup.ts";
 import { realFiles } from "../../node/store/files.ts";
 import { documentAt, historyOf } from "../../node/store/history.ts";
 import { recover } from "../../node/store/recover.ts";
-import { SystoleError } from "../../os/errors.ts";
 import { buildVersion } from "../../os/version.ts";
 import {
   type AgentSources,
@@ -24,6 +22,7 @@ import {
 } from "../../plugin-host/describing.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import { checkHealthOffline } from "../diagnostics/doctor.ts";
+import { ignoring } from "../errors.ts";
 import { describeHistory, type ReportData, type ReportTime } from "./data.ts";
 
 /** The package's unit. A node without a log file logs to its journal. */
@@ -46,14 +45,7 @@ export async function collectFromDisk(file: string, why: Error, time: ReportTime
   const clean = await redactor.historyRedactor(cib);
 
   const history = historyOf({ stored, cib }, HISTORY_ENTRIES).map((one) => ({ ...one, why: clean(one.why) }));
-  const at = async (number: number): Promise<Element | undefined> => {
-    try {
-      return await redactor.redactCib(documentAt({ stored, cib }, number).element);
-    } catch (error) {
-      if (error instanceof SystoleError && error.code === "not-found") return undefined;
-      throw error;
-    }
-  };
+  const at = async (number: number) => await redactor.redactCib(documentAt({ stored, cib }, number).element);
 
   const events = await findEvents(config.stateDirectory, { ...time, limit: MAX_EVENTS }, clean);
   const plugins = { shownArbiter: (setting: Parameters<typeof redactArbiter>[0]) => redactArbiter(setting, sources) };
@@ -63,7 +55,7 @@ export async function collectFromDisk(file: string, why: Error, time: ReportTime
     cluster: config.cluster,
     takenEpochMs: Date.now(),
     cib: await redactor.redactCib(cib),
-    history: await describeHistory(history, at),
+    history: await describeHistory(history, (number) => at(number).catch(ignoring("not-found"))),
     events,
     findings: await checkHealthOffline(why, file),
     nodes: [{ node: config.self.name, files: await collectNodeReport(about) }],

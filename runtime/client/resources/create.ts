@@ -3,11 +3,11 @@
 import { given } from "../../kernel/objects.ts";
 import { createEdits, type GroupPlace, type NewResource } from "../../model/edits/create.ts";
 import type { OperationSpec } from "../../model/edits/operation-syntax.ts";
-import { SystoleError } from "../../os/errors.ts";
 import { type Agent, findAgent, findDevice, refuseMissing, refusePromotion } from "../agents.ts";
 import { type Pairs, toPairs } from "../arguments.ts";
 import { checkAgents } from "../change/agent-check.ts";
 import { Change } from "../change/change.ts";
+import { usage } from "../errors.ts";
 import type { Session } from "../session.ts";
 
 const SERVICE_MONITOR = "10s";
@@ -51,10 +51,8 @@ function create(session: Session, options: CreateOptions, agent: Agent, defaultM
     on = [],
     force = false,
   } = options;
-  if (group !== undefined && clone !== undefined) {
-    const text = "A member of a group cannot be a clone of its own. Clone the whole group. Nothing was changed.";
-    throw new SystoleError("usage", text);
-  }
+  if (group !== undefined && clone !== undefined)
+    throw usage("A member of a group cannot be a clone of its own. Clone the whole group.");
 
   const resource: NewResource = {
     id,

@@ -14,6 +14,7 @@ import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import { explainedNodes } from "../../services/scheduler/explain.ts";
 import type { ReportLine } from "../../services/scheduler/mod.ts";
 import type { Connection } from "../connection.ts";
+import { ignoring } from "../errors.ts";
 import { explanationLines, reportOn } from "../explain.ts";
 import { queryReport } from "../session.ts";
 import { DESCRIBE_TIMEOUT_MS } from "../timeouts.ts";
@@ -144,13 +145,8 @@ function pluginOf({ config }: ConfiguredResource) {
 
 /** Empty for an agent that is not installed on this node, or has no metadata. */
 async function declaredParameters(connection: Connection, name: string) {
-  try {
-    const { plugins } = await connection.call("plugin-describe", { name }, { timeoutMs: DESCRIBE_TIMEOUT_MS });
-    return plugins[0]?.parameters ?? [];
-  } catch (error) {
-    if (hasCode(error, "not-found")) return [];
-    throw error;
-  }
+  const request = connection.call("plugin-describe", { name }, { timeoutMs: DESCRIBE_TIMEOUT_MS });
+  return (await request.catch(ignoring("not-found")))?.plugins[0]?.parameters ?? [];
 }
 
 async function timedOperations(
@@ -160,14 +156,9 @@ async function timedOperations(
 ): Promise<TimedOperation[]> {
   const ids = primitives.map(({ id }) => id);
   const query = { sinceEpochMs: 0, untilEpochMs: status.epochMs, resources: ids, limit: MAX_EVENTS };
-  const { events } = await connection
-    .call("events", query, { timeoutMs: EVENTS_TIMEOUT_MS })
-    .catch((error: unknown) => {
-      // The status section still has the latest runs.
-      if (hasCode(error, "no-answer")) return { events: [] };
-      throw error;
-    });
-  const runs = recordedRuns(cib, events, new Set(ids));
+  // Without an answer, the status section still has the latest runs.
+  const logged = await connection.call("events", query, { timeoutMs: EVENTS_TIMEOUT_MS }).catch(ignoring("no-answer"));
+  const runs = recordedRuns(cib, logged?.events ?? [], new Set(ids));
   return primitives.flatMap((primitive) => {
     const implicit = ["start", "stop", ...(isInPromotable(primitive) ? ["promote", "demote"] : [])];
     return operationsOf(definitions, primitive.id, implicit).map((one) => timedOperation(primitive.id, one, runs));

@@ -3,6 +3,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { given } from "../../kernel/objects.ts";
+import { createController } from "../../os/deadline.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import { OUTPUT_LIMITS } from "../../protocol/peer/output.ts";
@@ -98,18 +99,11 @@ class NodeReader {
     // Whatever appears on this node from now on is new.
     if (this.#isReachable && pages.length === outputs.length) this.#lines = OUTPUT_LIMITS.lines;
 
-    const problems = outputs.flatMap((one): LogNotice[] =>
-      "problem" in one
-        ? [
-            {
-              code: "file-unreadable",
-              node,
-              resource: one.instance,
-              text: `${one.instance} on ${node}: ${one.problem}`,
-            },
-          ]
-        : [],
-    );
+    const problems = outputs
+      .filter((output) => "problem" in output)
+      .map(({ instance: resource, problem }): LogNotice => {
+        return { code: "file-unreadable", node, resource, text: `${resource} on ${node}: ${problem}` };
+      });
     if (state !== "answered") problems.push(nodeNotice(node, state));
     const fresh = problems.filter(({ text }) => !this.#reported.has(text));
     this.#reported = new Set(problems.map(({ text }) => text));
@@ -168,10 +162,7 @@ export async function* followLogs(
   id: string,
   options: LogOptions = {},
 ): AsyncGenerator<LogEntry> {
-  const ending = new AbortController();
-  const end = (): void => ending.abort();
-  options.signal?.addEventListener("abort", end);
-  if (options.signal?.aborted) end();
+  const ending = createController(options.signal);
 
   // Nodes are read side by side, so that a silent one delays no other.
   const ready: { readonly reader: NodeReader; readonly batch: Promise<Batch> }[] = [];
@@ -199,7 +190,6 @@ export async function* followLogs(
   } catch (error) {
     if (!ending.signal.aborted) throw error;
   } finally {
-    end();
-    options.signal?.removeEventListener("abort", end);
+    ending.abort();
   }
 }

@@ -19,7 +19,7 @@ import { requireWholeCib } from "../cib/whole.ts";
 import { queryCib, type Session } from "../session.ts";
 import { WAIT_TIMEOUT_MS } from "../wait/await-goal.ts";
 import type { Goal } from "../wait/goal.ts";
-import type { Snapshot } from "../wait/snapshot.ts";
+import { type Snapshot, snapshotOf } from "../wait/snapshot.ts";
 import { watch } from "../watch.ts";
 import { checkRestart } from "./restart-check.ts";
 import {
@@ -28,7 +28,6 @@ import {
   prepareStep,
   type RollingStep,
   type Subject,
-  snapshotOf,
   stepOn,
   subjectOf,
 } from "./rolling-steps.ts";

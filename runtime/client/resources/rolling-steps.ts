@@ -1,17 +1,14 @@
 // The steps of a rolling restart: their order, their edits, and the state that each one needs. No I/O.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
-import type { Element } from "../../kernel/cib/element.ts";
 import { engineOf, promotedReplicas } from "../../model/cib/replicas.ts";
 import { moveConstraints } from "../../model/edits/move.ts";
 import { type EditPlan, findResource, plan, putConstraint } from "../../model/edits/plan.ts";
 import { restartEdits } from "../../model/edits/restart.ts";
 import { handoverConstraint } from "../../model/records/handover.ts";
 import type { Activity } from "../../model/status/schema.ts";
-import { clusterStatus } from "../../model/status.ts";
 import { orThrow, refused } from "../../os/errors.ts";
-import { localZone } from "../../os/time-zone.ts";
-import { isRunning, Snapshot } from "../wait/snapshot.ts";
+import { isRunning, type Snapshot, snapshotOf } from "../wait/snapshot.ts";
 import { hasWork } from "../wait/verdict.ts";
 
 /** Long enough for a switchover and a restart. After that, the primary returns only if the configuration prefers it. */
@@ -39,10 +36,6 @@ export interface Obstacle {
   readonly text: string;
   /** Waiting does not help. */
   readonly isFinal: boolean;
-}
-
-export function snapshotOf(cib: Element): Snapshot {
-  return new Snapshot(cib, clusterStatus(cib, undefined, { epochMs: Date.now(), zoneMinutes: localZone }));
 }
 
 export function subjectOf(now: Snapshot, name: string): Subject {

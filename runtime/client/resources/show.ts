@@ -8,7 +8,6 @@ import { refusedDevice } from "../../model/edits/fence-level.ts";
 import { findResource } from "../../model/edits/plan.ts";
 import { createCibRedactor, isDistinctive } from "../../model/secrets.ts";
 import { orThrow } from "../../os/errors.ts";
-import { md5Hex } from "../../os/md5.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { redact } from "../../plugin-host/cib-support.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
@@ -16,6 +15,7 @@ import { define } from "../../services/scheduler/read.ts";
 import { secretNames } from "../config/secret-names.ts";
 import type { Connection } from "../connection.ts";
 import { withRedactedTexts } from "../redacted.ts";
+import { scheduleOptionsAt } from "../schedule-options.ts";
 import { queryReport } from "../session.ts";
 import { statusOfReport } from "../status-of-report.ts";
 import { type Readings, resourceDetails, withMembers } from "./details.ts";
@@ -47,13 +47,7 @@ export async function redactedReadings(
   const cib = redactor.shown(report.cib);
   const secrets = redactor.secrets.filter(isDistinctive);
   const status = withRedactedTexts(statusOfReport(report), (text) => redact(text, secrets));
-  const { nowEpochSeconds, zoneMinutes } = momentNow();
-  const definitions = define(cib, {
-    nowEpochSeconds,
-    timeZoneOffsetMinutes: zoneMinutes,
-    md5Hex,
-    secretsRemoved: true,
-  });
+  const definitions = define(cib, { ...scheduleOptionsAt(Date.now()), secretsRemoved: true });
   return { cib, definitions, status };
 }
 

@@ -9,7 +9,7 @@ import { findResource, plan } from "../../model/edits/plan.ts";
 import { cloneEdits, enclosingClone, groupEdits, uncloneEdits, ungroupEdits } from "../../model/edits/structure.ts";
 import { primitiveOf, type Update, updateEdits } from "../../model/edits/update.ts";
 import { clusterStatus } from "../../model/status.ts";
-import { type Agent, agentOf, findAgent, findDevice, refusePromotion } from "../agents.ts";
+import { type Agent, findAgentOf, refusePromotion } from "../agents.ts";
 import { type Pairs, toPairs } from "../arguments.ts";
 import type { Binder } from "../binding/binder.ts";
 import { checkAgents, checkClones } from "../change/agent-check.ts";
@@ -50,9 +50,7 @@ export async function updateResource(session: Session, id: string, options: Upda
 async function currentAgent(connection: Connection, id: string): Promise<Agent | undefined> {
   const { cib } = await queryCib(connection);
   const place = primitiveOf(cib, id);
-  if ("refused" in place) return undefined;
-  const find = place.element.attributes["class"] === "stonith" ? findDevice : findAgent;
-  return await find(connection, agentOf(place.element), true);
+  return "refused" in place ? undefined : await findAgentOf(connection, place.element);
 }
 
 /** Creates the group if there is none. */

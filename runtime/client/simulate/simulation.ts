@@ -12,6 +12,7 @@ import { type Simulation, simulate } from "../../formats/simulate/report.ts";
 import { formatXml } from "../../formats/xml.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { subtree } from "../../model/cib/elements.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { parseInstant } from "../../model/values/iso8601.ts";
 import { parseBoolean } from "../../model/values/text.ts";
@@ -126,15 +127,10 @@ function injectionsOf(options: SimulationOptions): Injections {
 function refuseUnknownNodes(cib: Element, injections: Injections): void {
   const [name] = unknownNodes(cib, injections);
   if (name === undefined) return;
-  const known = nodeNames(cib);
+  const known = subtree(cib).flatMap((part) => (part.name === "node" ? (part.attributes["uname"] ?? []) : []));
   const remedy = "Name a node of the CIB, or add this one with --node-up.";
   const message = `There is no node "${name}" in this CIB.${didYouMean(name, known)} ${remedy}`;
   throw invalidData("unknown-node", message);
-}
-
-function nodeNames(element: Element): string[] {
-  const own = element.name === "node" ? element.attributes["uname"] : undefined;
-  return [...(own === undefined ? [] : [own]), ...element.children.flatMap(nodeNames)];
 }
 
 function ineffectiveOptions(injections: Injections, result: Simulation): string[] {

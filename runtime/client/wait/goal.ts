@@ -3,6 +3,7 @@
 import { hostOf } from "../../model/edits/move.ts";
 import { isRestartDue } from "../../model/edits/restart.ts";
 import type { Activity } from "../../model/status/schema.ts";
+import { listed } from "../../model/values/wording.ts";
 import type { ErrorCode } from "../../os/errors.ts";
 import { reportOn } from "../explain.ts";
 import { isLeftOn, type LeftRunning } from "../left-running.ts";
@@ -192,6 +193,5 @@ function hostsText({ status }: Snapshot, activities: readonly Activity[]): strin
 }
 
 function nodesText(activities: readonly Pick<Activity, "node">[]): string {
-  const names = [...new Set(activities.map(({ node }) => node))].sort();
-  return [...(names.length > 1 ? [names.slice(0, -1).join(", ")] : []), ...names.slice(-1)].join(" and ");
+  return listed([...new Set(activities.map(({ node }) => node))].sort());
 }

@@ -2,11 +2,10 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
-import { md5Hex } from "../../os/md5.ts";
-import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { schedule } from "../../services/scheduler/mod.ts";
 import type { Connection } from "../connection.ts";
+import { scheduleOptionsAt } from "../schedule-options.ts";
 import { pendingParams } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";
@@ -18,8 +17,7 @@ const CONFIRMATION_MS = 250;
 
 /** The actions that the scheduler wants for this CIB, and that can run. */
 export function plannedWork(cib: Element, epochMs: number): string[] {
-  const options = { nowEpochSeconds: Math.floor(epochMs / 1_000), md5Hex, timeZoneOffsetMinutes: localZone };
-  return schedule(cib, options)
+  return schedule(cib, scheduleOptionsAt(epochMs))
     .graph.synapses.map(({ action }) => action)
     .filter((action) => action.kind !== "pseudo" && (isWork(action) || action.operation === "stonith"))
     .map(({ operationKey, node }) => `${operationKey} on ${node}`);

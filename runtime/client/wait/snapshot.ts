@@ -19,7 +19,7 @@ import { hostOf } from "../../model/edits/move.ts";
 import { findResource } from "../../model/edits/plan.ts";
 import { historiesOf, recordedResult } from "../../model/history/entries.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
-import { md5Hex } from "../../os/md5.ts";
+import { clusterStatus } from "../../model/status.ts";
 import { localZone } from "../../os/time-zone.ts";
 import {
   byPrimitive,
@@ -28,6 +28,7 @@ import {
   type Schedule,
   schedule,
 } from "../../services/scheduler/mod.ts";
+import { scheduleOptionsAt } from "../schedule-options.ts";
 
 /**
  * Whether it is known to run there, and has not failed. On an unclean node the role is only the last that was known.
@@ -165,9 +166,13 @@ export class Snapshot {
 
   /** A caller who may change the CIB sees its secrets, so a restart for a new password is planned, too. */
   #schedule(explain: boolean): Schedule {
-    const { nowEpochSeconds } = this.moment;
-    return schedule(this.cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone, explain });
+    return schedule(this.cib, { ...scheduleOptionsAt(this.status.epochMs), explain });
   }
+}
+
+/** A snapshot with what the CIB alone says. */
+export function snapshotOf(cib: Element, epochMs = Date.now()): Snapshot {
+  return new Snapshot(cib, clusterStatus(cib, undefined, { epochMs, zoneMinutes: localZone }));
 }
 
 function primitivesIn(resource: ResourceStatus): ResourceStatus[] {

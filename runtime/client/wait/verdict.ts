@@ -1,13 +1,11 @@
 // Decides from successive snapshots whether a wait has succeeded, has failed or goes on. It has no I/O and no clock.
 
-import { childNamed, type Element, sameElement } from "../../kernel/cib/element.ts";
+import { childNamed, sameElement } from "../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
 import { outermostResources } from "../../model/edits/selection.ts";
 import { pendingAttributes } from "../../model/pending-attributes.ts";
 import { failedFences } from "../../model/status/problems/nodes.ts";
-import { clusterStatus } from "../../model/status.ts";
 import { SystoleError } from "../../os/errors.ts";
-import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { GraphAction } from "../../services/transition.ts";
 import { deferredRestarts } from "../change/deferred-restarts.ts";
@@ -26,7 +24,7 @@ import {
 } from "./goal.ts";
 import { type Scope, scopeOf } from "./scope.ts";
 import { lacksPromotionScore, shortfallsOf } from "./shortfalls.ts";
-import { Snapshot } from "./snapshot.ts";
+import { type Snapshot, snapshotOf } from "./snapshot.ts";
 
 /**
  * A result reaches the CIB in several writes, and a service may die right after its first monitor. So a state counts
@@ -65,10 +63,9 @@ export class Verdict {
   #observationMs = 0;
 
   constructor(goal: Goal, { before, after }: CibPair, epochMs: number) {
-    const at = (cib: Element) => new Snapshot(cib, clusterStatus(cib, undefined, { epochMs, zoneMinutes: localZone }));
     this.#goal = goal;
-    this.#before = at(before);
-    this.#after = after === before ? this.#before : at(after);
+    this.#before = snapshotOf(before, epochMs);
+    this.#after = after === before ? this.#before : snapshotOf(after, epochMs);
     this.#last = this.#after;
     this.#scope = scopeOf(goal, this.#before, this.#after);
     this.#failures = new FailureLog(this.#before, this.#after);

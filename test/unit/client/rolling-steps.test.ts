@@ -3,14 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkRestart } from "../../../runtime/client/resources/restart-check.ts";
-import {
-  nextStep,
-  obstacleOf,
-  prepareStep,
-  snapshotOf,
-  subjectOf,
-} from "../../../runtime/client/resources/rolling-steps.ts";
-import { Snapshot } from "../../../runtime/client/wait/snapshot.ts";
+import { nextStep, obstacleOf, prepareStep, subjectOf } from "../../../runtime/client/resources/rolling-steps.ts";
+import { Snapshot, snapshotOf } from "../../../runtime/client/wait/snapshot.ts";
 import { maintenanceEdits } from "../../../runtime/model/edits/cluster.ts";
 import { clearEdits } from "../../../runtime/model/edits/move.ts";
 import type { EditResult } from "../../../runtime/model/edits/plan.ts";

@@ -4,11 +4,11 @@ import * as library from "../../../client/alerts.ts";
 import { given } from "../../../kernel/objects.ts";
 import type { AlertKind } from "../../../model/edits/alert-kinds.ts";
 import { refused } from "../../../os/errors.ts";
-import { type CliIo, renderOptions } from "../../io.ts";
+import type { CliIo } from "../../io.ts";
 import { readPairs } from "../../pairs.ts";
-import { columns, span } from "../../render/text.ts";
 import { runChange } from "../../run-change.ts";
 import { type ChangeOptions, type SessionOptions, withClient } from "../../session.ts";
+import { formatTable } from "../../table.ts";
 
 export interface AlertFlags extends ChangeOptions {
   readonly to?: readonly string[];
@@ -23,12 +23,12 @@ export async function listAlerts(io: CliIo, options: SessionOptions): Promise<vo
   if (options.json) return io.out(`${JSON.stringify(alerts)}\n`);
   if (alerts.length === 0) return io.out("There are no alerts: nobody is notified of events.\n");
   const rows = alerts.map(({ id, path, about, to, failuresOnly }) => [
-    span(id),
-    span(path),
-    span(aboutText(about, failuresOnly === true)),
-    span(to.join(", ")),
+    id,
+    path,
+    aboutText(about, failuresOnly === true),
+    to.join(", "),
   ]);
-  io.out(`${columns(rows, "  ", renderOptions(io)).join("\n")}\n`);
+  io.out(`${formatTable(io, rows)}\n`);
 }
 
 function aboutText(about: readonly string[], failuresOnly: boolean): string {

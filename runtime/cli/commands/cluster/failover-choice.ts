@@ -1,6 +1,7 @@
 // The choice of `systole cluster init`: how two nodes fail over.
 
-import { type Setting, usage } from "../../../client/cluster/settings.ts";
+import type { Setting } from "../../../client/cluster/settings.ts";
+import { usage } from "../../../client/errors.ts";
 import { FAILOVER_CHOICES } from "../../../model/two-nodes.ts";
 import type { CliIo } from "../../io.ts";
 import type { ClusterFlags } from "./setup-flags.ts";

@@ -3,7 +3,8 @@
 import type { TSchema } from "typebox";
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
-import { type Setting, usage, withSettings } from "../../../client/cluster/settings.ts";
+import { type Setting, withSettings } from "../../../client/cluster/settings.ts";
+import { usage } from "../../../client/errors.ts";
 import { isRecord } from "../../../kernel/objects.ts";
 import { didYouMean } from "../../../model/nearest.ts";
 import { parseMilliseconds } from "../../../model/values/duration.ts";

@@ -8,6 +8,7 @@ import { didYouMean } from "../../../model/nearest.ts";
 import { EXIT, SystoleError } from "../../../os/errors.ts";
 import { CommandExit } from "../../failure.ts";
 import type { CliIo } from "../../io.ts";
+import { parseParameters } from "../../pairs.ts";
 import type { RealReport } from "../../real-service/messages.ts";
 import { checkRealService } from "../../real-service/run.ts";
 import { CHECKS } from "../../real-service/verdicts.ts";
@@ -21,16 +22,6 @@ export interface RealFlags extends TrustFlags {
   readonly setup?: string;
   readonly rule?: string[];
   readonly skip?: string[];
-}
-
-function readParameters(words: readonly string[]): Record<string, string> {
-  return Object.fromEntries(
-    words.map((word) => {
-      const at = word.indexOf("=");
-      if (at < 1) throw new SystoleError("usage", `Write parameters as NAME=VALUE, not ${word}.`);
-      return [word.slice(0, at), word.slice(at + 1)];
-    }),
-  );
 }
 
 function checkRuleNames(names: readonly string[]): void {
@@ -71,8 +62,8 @@ function formatReport({ plugin, verdicts, needs }: RealReport): string {
 export async function conformReal(io: CliIo, flags: RealFlags, spec: string): Promise<void> {
   const { json, rule: rules, skip: skipped = [], setup } = flags;
   checkRuleNames([...(rules ?? []), ...skipped]);
-  const parameters = readParameters(flags.params ?? []);
-  const sibling = flags.sibling === true ? {} : flags.sibling && readParameters(flags.sibling);
+  const parameters = parseParameters(flags.params ?? [], "usage");
+  const sibling = flags.sibling === true ? {} : flags.sibling && parseParameters(flags.sibling, "usage");
   const { source } = await sourceOfPlugin("resource-agent", spec, flags);
 
   const showProgress = (rule: string): void => {

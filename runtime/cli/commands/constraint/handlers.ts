@@ -2,18 +2,19 @@
 
 import * as constraints from "../../../client/constraints.ts";
 import { precedesValue, quoted } from "../../../model/values/rule-syntax.ts";
-import { type CliIo, renderOptions } from "../../io.ts";
-import { columns, span } from "../../render/text.ts";
+import type { CliIo } from "../../io.ts";
+import { span } from "../../render/text.ts";
 import { runChange } from "../../run-change.ts";
 import { type ChangeOptions, type SessionOptions, withClient } from "../../session.ts";
+import { formatTable } from "../../table.ts";
 
 export async function listConstraints(io: CliIo, options: SessionOptions, resource: string | undefined): Promise<void> {
   const found = await withClient(io, options, (session) => constraints.listConstraints(session, resource));
   if (options.json) return io.out(`${JSON.stringify(found)}\n`);
   const about = resource === undefined ? "" : ` of "${resource}"`;
   if (found.length === 0) return io.out(`There are no constraints${about}.\n`);
-  const rows = found.map(({ id, text }) => [span(text), span(id, "dim")]);
-  io.out(`${columns(rows, "  ", renderOptions(io)).join("\n")}\n`);
+  const rows = found.map(({ id, text }) => [text, span(id, "dim")]);
+  io.out(`${formatTable(io, rows)}\n`);
 }
 
 export interface AddFlags extends ChangeOptions {

@@ -3,11 +3,12 @@
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { isAbsolute, join, resolve } from "node:path";
 import { AgentError } from "../../../../sdk/mod.ts";
+import { writing } from "../../../client/errors.ts";
 import { bundlePlugin } from "../../../client/plugins/bundle.ts";
 import { didYouMean } from "../../../model/nearest.ts";
 import type { SandboxedKind } from "../../../model/plugin-kinds.ts";
 import { writeFileAtomic } from "../../../os/atomic-file.ts";
-import { errorText, SystoleError } from "../../../os/errors.ts";
+import { SystoleError } from "../../../os/errors.ts";
 import { bundledFiles } from "../../../plugin-host/describing.ts";
 import { PluginError } from "../../../plugin-host/plugin-error.ts";
 
@@ -54,11 +55,9 @@ export function writeProgram(directory: string, name: string, lines: readonly st
       "request-invalid",
       `--node must be the absolute path of Node.js, such as /usr/bin/node, not ${options.node}.`,
     );
-  try {
+  writing(file, () => {
     mkdirSync(directory, { recursive: true });
     writeFileAtomic(file, [`#!${options.node}`, ...lines].join("\n"), { mode: 0o755 });
-  } catch (error) {
-    throw new SystoleError("directory-unwritable", `${file} cannot be written: ${errorText(error)}.`);
-  }
+  });
   return file;
 }

@@ -13,9 +13,9 @@ import { given } from "../../../kernel/objects.ts";
 import { parseMilliseconds } from "../../../model/values/duration.ts";
 import { counted } from "../../../model/values/wording.ts";
 import { SystoleError } from "../../../os/errors.ts";
-import { type CliIo, renderOptions } from "../../io.ts";
-import { columns, span } from "../../render/text.ts";
+import type { CliIo } from "../../io.ts";
 import { printResult, type SessionOptions, withClient } from "../../session.ts";
+import { formatTable } from "../../table.ts";
 
 export interface AddFlags extends SessionOptions {
   readonly address: readonly string[];
@@ -46,13 +46,13 @@ export function readAddress(written: string): { readonly address: string; readon
 export async function runList(io: CliIo, options: SessionOptions): Promise<void> {
   const members = await withClient(io, options, listMembers);
   const rows = members.map(({ id, name, votes, links, here }) => [
-    span(name),
-    span(`id ${id}`),
-    span(counted(votes, "vote")),
-    span(here ? "here" : "not here"),
-    span(links.map(({ address, port }) => `${address} port ${port}`).join(", ")),
+    name,
+    `id ${id}`,
+    counted(votes, "vote"),
+    here ? "here" : "not here",
+    links.map(({ address, port }) => `${address} port ${port}`).join(", "),
   ]);
-  printResult(io, options, { members }, columns(rows, "  ", renderOptions(io)).join("\n"));
+  printResult(io, options, { members }, formatTable(io, rows));
 }
 
 function absentLines(absent: readonly string[]): string[] {

@@ -23,6 +23,7 @@ import { Peers, shellText } from "../../migrate/handover/peers.ts";
 import { conclude, handOver, type Outcome, survivors } from "../../migrate/handover/sequence.ts";
 import { LocalNode } from "../../migrate/handover/systole.ts";
 import { printResult } from "../../session.ts";
+import { ownCommand } from "../cluster/setup.ts";
 import { flagsOf, wordsOf } from "./words.ts";
 
 export interface MigrateFlags extends ChoiceFlags {
@@ -152,15 +153,10 @@ async function enter(io: CliIo, flags: MigrateFlags): Promise<LocalNode> {
       if (systemCode(error) !== "EADDRINUSE") throw error;
     });
   };
-  if (
-    !(await poll(async () => (await lock()) !== undefined, {
-      intervalMs: POLL_INTERVAL_MS,
-      timeoutMs: LOCK_TIMEOUT_MS,
-    }))
-  )
+  if ((await poll(lock, { intervalMs: POLL_INTERVAL_MS, timeoutMs: LOCK_TIMEOUT_MS })) === undefined)
     throw new SystoleError("already-running", `"systole migrate" is running on this node already.`);
 
-  return new LocalNode({ command: [process.execPath, ...process.execArgv, process.argv[1] ?? ""], who: callerOf(io) });
+  return new LocalNode({ command: ownCommand(), who: callerOf(io) });
 }
 
 function say(io: CliIo, { json, follow }: MigrateFlags, text: string): void {

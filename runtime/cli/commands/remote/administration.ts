@@ -12,10 +12,10 @@ import {
 } from "../../../client/remote/nodes.ts";
 import { given } from "../../../kernel/objects.ts";
 import { remoteConfigSchema } from "../../../protocol/config-schema.ts";
-import { type CliIo, renderOptions } from "../../io.ts";
-import { columns, span } from "../../render/text.ts";
+import type { CliIo } from "../../io.ts";
 import { applyOptions, printDangers } from "../../run-change.ts";
 import { type ChangeOptions, printResult, type SessionOptions, withClient } from "../../session.ts";
+import { formatTable } from "../../table.ts";
 import { ownCommand, tokenText } from "../cluster/setup.ts";
 import { readSettings } from "../cluster/setup-flags.ts";
 import { formatToken, readAddress, readValidity } from "../member/handlers.ts";
@@ -41,12 +41,10 @@ export async function runList(io: CliIo, options: SessionOptions): Promise<void>
   const nodes = await withClient(io, options, listRemoteNodes);
   const rows = nodes.map((node) => {
     const { name, kind, state, server, port } = node;
-    return [name, kind, state, server === undefined ? "" : `${server} port ${port}`, formatKey(node)].map((text) =>
-      span(text),
-    );
+    return [name, kind, state, server === undefined ? "" : `${server} port ${port}`, formatKey(node)];
   });
   const gaps = nodes.flatMap(({ name, fenceGap }) => (fenceGap ? [`${name} cannot be fenced. ${fenceGap}`] : []));
-  const table = [...columns(rows, "  ", renderOptions(io)), ...gaps].join("\n");
+  const table = [formatTable(io, rows), ...gaps].join("\n");
   printResult(io, options, { nodes }, table || "There are no remote nodes. To add one: systole remote add NAME");
 }
 

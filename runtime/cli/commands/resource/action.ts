@@ -12,7 +12,7 @@ export interface ActionFlags extends SessionOptions {
   readonly yes?: true;
 }
 
-export async function listActions(io: CliIo, options: SessionOptions, id: string): Promise<void> {
+async function listActions(io: CliIo, options: SessionOptions, id: string): Promise<void> {
   const actions = await withClient(io, options, (session) => library.listActions(session, id));
   const lines = actions.flatMap(({ resource, name, summary, warning }) => [
     `${resource} ${name}: ${summary}`,
@@ -21,7 +21,9 @@ export async function listActions(io: CliIo, options: SessionOptions, id: string
   printResult(io, options, { actions }, lines.length === 0 ? `"${id}" offers no actions.` : lines.join("\n"));
 }
 
-export async function runAction(io: CliIo, options: ActionFlags, id: string, name: string): Promise<void> {
+export async function runAction(io: CliIo, options: ActionFlags, id: string, name: string | undefined): Promise<void> {
+  if (name === undefined) return await listActions(io, options, id);
+
   const result = await withClient(io, options, (session) =>
     library.runAction(session, id, name, {
       timeout: options.timeout,

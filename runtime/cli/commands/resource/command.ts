@@ -7,7 +7,6 @@ import { withOperationChanges, withOperations } from "../../operation-flags.ts";
 import { commandGroup, nodeVerb, planVerb, readVerb, waitVerb } from "../../options.ts";
 import { collect } from "../../pairs.ts";
 import { type SelectionFlags, selectionOf, withSelectionFlags } from "../../selection.ts";
-import type { ActionFlags } from "./action.ts";
 
 const handlers = () => import("./handlers.ts");
 const edit = () => import("./edit.ts");
@@ -207,11 +206,7 @@ export const resourceCommand = commandGroup("resource", "add, change, start, sto
     .configure(withActionFlags)
     .argument("<resource>", "its id, or that of its clone")
     .argument("[action]", "its name; without it, the actions are listed")
-    .action(async (io, options: ActionFlags, id, name) =>
-      name === undefined
-        ? (await import("./action.ts")).listActions(io, options, id)
-        : (await import("./action.ts")).runAction(io, options, id, name),
-    ),
+    .runs(() => import("./action.ts"), "runAction"),
   nodeVerb("reinit", 'copy a replica again from the primary: the action "reinit" of its agent', [
     "systole resource reinit database --node node2",
   ])

@@ -1,5 +1,6 @@
 // Handlers of the commands that create, delete and redefine resources.
 
+import { usage } from "../../../client/errors.ts";
 import * as create from "../../../client/resources/create.ts";
 import * as remove from "../../../client/resources/delete.ts";
 import * as update from "../../../client/resources/update.ts";
@@ -38,8 +39,6 @@ export interface CreateFlags extends UpdateFlags, GroupFlags {
 export interface DeleteFlags extends ChangeOptions, SelectionFlags {
   readonly force?: true;
 }
-
-const usage = (text: string) => new SystoleError("usage", `${text} Nothing was changed.`);
 
 export function createResource(io: CliIo, options: CreateFlags, id: string, agent: string): Promise<void> {
   return runCreate(io, options, { id, agent }, create.createResource);

@@ -1,10 +1,10 @@
 // Handler of `resource restart`: of whole resources, of the instances on one node, or rolling.
 
 import { denialWarnings } from "../../../client/change/permission.ts";
+import { usage } from "../../../client/errors.ts";
 import * as control from "../../../client/resources/control.ts";
 import type { RollingPreview } from "../../../client/resources/rolling-restart.ts";
 import { given } from "../../../kernel/objects.ts";
-import { SystoleError } from "../../../os/errors.ts";
 import type { CliIo } from "../../io.ts";
 import { applyOptions, refusalData, runChange, warnOfVeto, withVetoHint } from "../../run-change.ts";
 import { selectionOf } from "../../selection.ts";
@@ -28,15 +28,8 @@ export async function restartResources(io: CliIo, flags: RestartFlags, ids: read
 
 function onlyId({ all, node, type, tag, wait }: RestartFlags, [id, ...others]: readonly string[]): string {
   if (id === undefined || others.length > 0 || (all ?? node ?? type ?? tag) !== undefined)
-    throw new SystoleError(
-      "usage",
-      "--rolling takes one resource, and no --all, --node, --type or --tag. Nothing was changed.",
-    );
-  if (wait === false)
-    throw new SystoleError(
-      "usage",
-      "--rolling waits for each instance, so it excludes --no-wait. Nothing was changed.",
-    );
+    throw usage("--rolling takes one resource, and no --all, --node, --type or --tag.");
+  if (wait === false) throw usage("--rolling waits for each instance, so it excludes --no-wait.");
   return id;
 }
 

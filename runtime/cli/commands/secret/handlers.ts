@@ -7,9 +7,9 @@ import { formatInstant } from "../../../model/values/iso8601.ts";
 import { readFileBounded } from "../../../os/bounded-read.ts";
 import { errorText, hasCode, refused, SystoleError } from "../../../os/errors.ts";
 import type { ApiResult } from "../../../protocol/control/schema.ts";
-import { type CliIo, renderOptions } from "../../io.ts";
-import { columns, span } from "../../render/text.ts";
+import type { CliIo } from "../../io.ts";
 import { printResult, type SessionOptions, withClient } from "../../session.ts";
+import { formatTable } from "../../table.ts";
 
 export interface SetFlags extends SessionOptions {
   readonly file?: string;
@@ -88,9 +88,9 @@ export async function runList(io: CliIo, options: SessionOptions): Promise<void>
     const { name, changedEpochMs, usedBy } = secret;
     const changed = changedEpochMs === undefined ? "not set" : formatInstant(Math.floor(changedEpochMs / 1000));
     const users = usedBy.length === 0 ? "unused" : `used by ${usedBy.join(", ")}`;
-    return [name, changed, formatNodes(secret), users].map((cell) => span(cell));
+    return [name, changed, formatNodes(secret), users];
   });
-  const text = columns(rows, "  ", renderOptions(io)).join("\n") || 'No secrets. Add one: "systole secret set NAME".';
+  const text = formatTable(io, rows) || 'No secrets. Add one: "systole secret set NAME".';
   printResult(
     io,
     options,

@@ -4,10 +4,11 @@ import * as library from "../../../client/tickets.ts";
 import type { TicketAction } from "../../../model/edits/ticket.ts";
 import { formatInstant } from "../../../model/values/iso8601.ts";
 import { askForName } from "../../confirm.ts";
-import { type CliIo, renderOptions } from "../../io.ts";
-import { columns, span } from "../../render/text.ts";
+import type { CliIo } from "../../io.ts";
+import { span } from "../../render/text.ts";
 import { runChange } from "../../run-change.ts";
 import { type ChangeOptions, type SessionOptions, withClient } from "../../session.ts";
+import { formatTable } from "../../table.ts";
 
 export async function listTickets(io: CliIo, options: SessionOptions): Promise<void> {
   const tickets = await withClient(io, options, library.listTickets);
@@ -17,9 +18,9 @@ export async function listTickets(io: CliIo, options: SessionOptions): Promise<v
     const state = granted ? (standby ? "granted, standby" : "granted") : "not granted";
     const since = grantedEpochSeconds === undefined ? "" : `last granted ${formatInstant(grantedEpochSeconds)}`;
     const lease = leaseEndEpochSeconds === undefined ? "" : ` until ${formatInstant(leaseEndEpochSeconds)}`;
-    return [span(name), span(state + lease), span(resources.join(", ")), span(since, "dim")];
+    return [name, state + lease, resources.join(", "), span(since, "dim")];
   });
-  io.out(`${columns(rows, "  ", renderOptions(io)).join("\n")}\n`);
+  io.out(`${formatTable(io, rows)}\n`);
 }
 
 export async function changeTicket(

@@ -11,9 +11,10 @@ import { DEFAULT_TOKEN_DIRECTORY } from "../../../os/paths.ts";
 import { isExpired, issueToken, type TokenRecord } from "../../../web/auth/token.ts";
 import { TokenDirectory } from "../../../web/auth/token-directory.ts";
 import type { Role } from "../../../web/contract.ts";
-import { type CliIo, renderOptions } from "../../io.ts";
-import { columns, span } from "../../render/text.ts";
+import type { CliIo } from "../../io.ts";
+import { span } from "../../render/text.ts";
 import { printResult, type SessionOptions, withClient } from "../../session.ts";
+import { formatTable } from "../../table.ts";
 
 export interface TokenFlags extends SessionOptions {
   readonly dir: string;
@@ -72,13 +73,13 @@ export async function listTokens(io: CliIo, flags: TokenFlags): Promise<void> {
     shared?.hasQuorum === false ? "This node has no quorum, so the list may be out of date." : undefined,
   );
   const rows = tokens.map((token) => [
-    span(token.id),
-    span(token.name),
-    span(token.role),
+    token.id,
+    token.name,
+    token.role,
     span(`${token.expired ? "expired" : "expires"} ${expiryOf(token)}`, token.expired ? "dim" : "plain"),
-    span(token.scope === "cluster" ? "all nodes" : "this machine"),
+    token.scope === "cluster" ? "all nodes" : "this machine",
   ]);
-  const text = rows.length === 0 ? "There are no tokens." : columns(rows, "  ", renderOptions(io)).join("\n");
+  const text = rows.length === 0 ? "There are no tokens." : formatTable(io, rows);
   printResult(io, flags, { tokens, ...warnings }, text);
 }
 

@@ -1,14 +1,13 @@
 // Checks a conversion before anything is changed: what blocks it, what will behave differently, and what happens when
 // each node is lost.
 
+import { scheduleOptionsAt } from "../../../client/schedule-options.ts";
 import { readServices, type Services } from "../../../client/what-if/services.ts";
 import { someNames } from "../../../client/what-if/wording.ts";
 import type { Simulation } from "../../../formats/simulate/report.ts";
 import { parseXml } from "../../../formats/xml.ts";
 import { childrenNamed, type Element, withChildren } from "../../../kernel/cib/element.ts";
 import { SystoleError } from "../../../os/errors.ts";
-import { md5Hex } from "../../../os/md5.ts";
-import { localZone } from "../../../os/time-zone.ts";
 import type { Cluster } from "../../../services/scheduler/mod.ts";
 import { readCluster } from "../../../services/scheduler/read.ts";
 import { withoutPasswords } from "../convert/convert.ts";
@@ -71,11 +70,6 @@ function withoutMaintenance(cib: Element, epochMs: number): Element {
   const draft = new Draft(cib, epochMs);
   draft.setProperty("maintenance-mode", undefined);
   return withChildren(cib, [...draft.cib.children, ...childrenNamed(cib, "status")]);
-}
-
-function clusterIn(cib: Element, epochMs: number): Cluster {
-  const nowEpochSeconds = Math.floor(epochMs / 1_000);
-  return readCluster(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone });
 }
 
 /** Failed operations are not carried over, so what only they hold back would happen. */
@@ -142,7 +136,7 @@ export async function checkMigration(
   const { epochMs } = survey;
   const cib = withoutMaintenance(surveyedCib(survey), epochMs);
   const nodes = clusterNodes(cib).map(({ name }) => name);
-  const cluster = clusterIn(cib, epochMs);
+  const cluster = readCluster(cib, scheduleOptionsAt(epochMs));
   const services = readServices(cluster);
   const input = failoverInput(survey, conversion, cib);
 
@@ -155,7 +149,7 @@ export async function checkMigration(
   for (const node of nodes.length > 1 ? nodes : []) {
     const trial: Trial = await tryPlans(cib, node, epochMs, planner);
     const verdict = input ? failoverVerdict(input, node) : { canFailOver: false, text: "The nodes are not known." };
-    const down = lostServices(services, readServices(clusterIn(trial.simulation.after, epochMs)));
+    const down = lostServices(services, readServices(readCluster(trial.simulation.after, scheduleOptionsAt(epochMs))));
     losses.push({ node, ...verdict, down, ...shown(trial) });
 
     findings.push(...trial.findings);

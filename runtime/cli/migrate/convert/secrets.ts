@@ -2,22 +2,19 @@
 
 import { pacemakerSecretName } from "../../../client/pacemaker-secrets.ts";
 import { childrenNamed, type Element, withAttributes } from "../../../kernel/cib/element.ts";
+import { subtree } from "../../../model/cib/elements.ts";
 import { mapChildren } from "../../../model/cib/sections.ts";
 import { referencedSecret, secretReference } from "../../../model/records/cluster-secrets.ts";
 import { isSecretReference, PACEMAKER_SECRET } from "../../../model/secrets.ts";
 import { blocking, type CarriedSecret, note, type Survey } from "../types.ts";
 import type { Draft } from "./draft.ts";
 
-function descendants(parent: Element): Element[] {
-  return parent.children.flatMap((child) => [child, ...descendants(child)]);
-}
-
 /**
  * Changes the values of the parameters that only one primitive has. Pacemaker reads a shared one from another file for
  * each resource.
  */
 function mapOwnParameters(draft: Draft, change: (resource: string, parameter: string, value: string) => string): void {
-  const shared = new Set(descendants(draft.cib).flatMap(({ attributes }) => attributes["id-ref"] ?? []));
+  const shared = new Set(subtree(draft.cib).flatMap(({ attributes }) => attributes["id-ref"] ?? []));
   const isOwn = ({ attributes }: Element): boolean => !shared.has(attributes["id"] ?? "");
 
   draft.rewrite((owner) => {
@@ -63,7 +60,7 @@ export function convertSecretsBack(draft: Draft): CarriedSecret[] {
     return PACEMAKER_SECRET;
   });
 
-  for (const { attributes } of descendants(draft.cib)) {
+  for (const { attributes } of subtree(draft.cib)) {
     const { id, value = "" } = attributes;
     if (value === PACEMAKER_SECRET || !isSecretReference(value)) continue;
     const text = `Pacemaker would pass on ${value} in ${id} as it is. Make it a secret of the cluster in one resource's own parameter, or write its value.`;

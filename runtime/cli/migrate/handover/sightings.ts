@@ -1,16 +1,14 @@
 // What a manager sees of each service on each node, and where the new manager sees something else than the old one did.
 
+import { scheduleOptionsAt } from "../../../client/schedule-options.ts";
 import { readServices, serviceId } from "../../../client/what-if/services.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
-import { md5Hex } from "../../../os/md5.ts";
-import { localZone } from "../../../os/time-zone.ts";
 import { readCluster } from "../../../services/scheduler/read.ts";
 import type { Sighting } from "./journal.ts";
 
 /** A service that is cleanly stopped on a node has none. */
 export function sightingsIn(cib: Element): Sighting[] {
-  const nowEpochSeconds = Math.floor(Date.now() / 1_000);
-  const cluster = readCluster(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone });
+  const cluster = readCluster(cib, scheduleOptionsAt(Date.now()));
   const services = readServices(cluster);
 
   const healthy = [...services.values()].flatMap(({ id, running, promoted }) =>

@@ -3,8 +3,7 @@
 
 import { existsSync } from "node:fs";
 import { given } from "../../../kernel/objects.ts";
-import { runsHere } from "../../../node/diagnostics/foreign-cluster-manager.ts";
-import { allPids, procText } from "../../../os/processes/proc.ts";
+import { processesNamed } from "../handover/units.ts";
 import type { SbdSettings } from "../types.ts";
 import { readSettingsFile } from "./settings-file.ts";
 import { parseSysconfig } from "./sysconfig.ts";
@@ -36,8 +35,6 @@ export function sbdSettingsOf(text: string): Omit<SbdSettings, "file" | "isRunni
 
 export function readSbdSettings(): SbdSettings {
   const file = FILES.find((path) => existsSync(path));
-  const isRunning = allPids().some(
-    (pid) => procText(`${pid}/comm`)?.trim() === "sbd" && runsHere(procText(`${pid}/status`) ?? ""),
-  );
+  const isRunning = processesNamed(/^sbd$/).length > 0;
   return { ...given({ file }), isRunning, ...sbdSettingsOf(file === undefined ? "" : readSettingsFile(file)) };
 }

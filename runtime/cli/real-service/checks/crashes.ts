@@ -17,56 +17,48 @@ async function expectNoReturn({ service }: Bench, when: string): Promise<void> {
 }
 
 export const CRASH_CHECKS: Checks = {
-  "stays-stopped": {
-    async run(bench) {
-      await bench.parts();
-      await bench.ensureStopped();
-      await expectNoReturn(bench, "after `stop`");
+  "stays-stopped": async (bench) => {
+    await bench.parts();
+    await bench.ensureStopped();
+    await expectNoReturn(bench, "after `stop`");
 
-      await bench.service.destroy(await bench.parts());
-      await expectNoReturn(bench, KILLED);
-      await bench.reset();
-    },
+    await bench.service.destroy(await bench.parts());
+    await expectNoReturn(bench, KILLED);
+    await bench.reset();
   },
 
-  "sees-its-death": {
-    async run(bench) {
-      await bench.service.destroy(await bench.parts());
+  "sees-its-death": async (bench) => {
+    await bench.service.destroy(await bench.parts());
 
-      // An engine that manages the service needs a moment to notice.
-      const hasNoticed = async () => !(await bench.resource.monitor()).isActive;
-      await poll(hasNoticed, { intervalMs: POLL_MS, timeoutMs: SETTLE_MS });
-      const { isActive, text } = await bench.resource.monitor();
-      if (isActive) throw violation("sees-its-death", KILLED, text);
-      await bench.reset();
-    },
+    // An engine that manages the service needs a moment to notice.
+    const hasNoticed = async () => !(await bench.resource.monitor()).isActive;
+    await poll(hasNoticed, { intervalMs: POLL_MS, timeoutMs: SETTLE_MS });
+    const { isActive, text } = await bench.resource.monitor();
+    if (isActive) throw violation("sees-its-death", KILLED, text);
+    await bench.reset();
   },
 
-  "recovers-from-a-crash": {
-    async run(bench) {
-      await bench.service.destroy(await bench.parts());
-      await bench.resource.monitor();
+  "recovers-from-a-crash": async (bench) => {
+    await bench.service.destroy(await bench.parts());
+    await bench.resource.monitor();
 
-      await bench.stop("recovers-from-a-crash", KILLED);
-      await bench.start("recovers-from-a-crash", `${KILLED} and stopped`);
-    },
+    await bench.stop("recovers-from-a-crash", KILLED);
+    await bench.start("recovers-from-a-crash", `${KILLED} and stopped`);
   },
 
-  "sees-what-is-left": {
-    async run(bench) {
-      const when = "after the main process was killed";
+  "sees-what-is-left": async (bench) => {
+    const when = "after the main process was killed";
 
-      // Frozen, the children cannot follow their parent.
-      await bench.whileFrozen(async (processes) => {
-        const children = without(processes, leadersOf(processes));
-        if (children.length === 0) throw new NotChecked("the service has no child process");
-        await bench.service.destroy(leadersOf(processes));
+    // Frozen, the children cannot follow their parent.
+    await bench.whileFrozen(async (processes) => {
+      const children = without(processes, leadersOf(processes));
+      if (children.length === 0) throw new NotChecked("the service has no child process");
+      await bench.service.destroy(leadersOf(processes));
 
-        const { state, text } = await bench.resource.monitor();
-        const left = state === "stopped" ? await bench.service.lasting(children) : [];
-        if (left.length > 0) throw violation("sees-what-is-left", when, `${text} beside ${formatParts(left)}`);
-      });
-      await bench.stop("stop-leaves-nothing", when);
-    },
+      const { state, text } = await bench.resource.monitor();
+      const left = state === "stopped" ? await bench.service.lasting(children) : [];
+      if (left.length > 0) throw violation("sees-what-is-left", when, `${text} beside ${formatParts(left)}`);
+    });
+    await bench.stop("stop-leaves-nothing", when);
   },
 };

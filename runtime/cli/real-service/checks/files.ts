@@ -60,33 +60,29 @@ async function withoutFiles(bench: Bench, work: (when: string) => Promise<void>)
 }
 
 export const FILE_CHECKS: Checks = {
-  "probes-without-software": {
-    async run(bench) {
-      // The files are known only once the agent has used them.
-      if (!bench.hasStarted) await bench.ensureRunning();
-      await bench.ensureStopped();
+  "probes-without-software": async (bench) => {
+    // The files are known only once the agent has used them.
+    if (!bench.hasStarted) await bench.ensureRunning();
+    await bench.ensureStopped();
 
-      await withoutFiles(bench, async (when) => {
-        const { state, text } = await bench.resource.probe();
-        if (state !== "stopped" && state !== "refused") throw violation("probes-without-software", when, text);
-      });
-    },
+    await withoutFiles(bench, async (when) => {
+      const { state, text } = await bench.resource.probe();
+      if (state !== "stopped" && state !== "refused") throw violation("probes-without-software", when, text);
+    });
   },
 
-  "stop-needs-no-file": {
-    async run(bench) {
-      // An ordinary stop shows which files it reads.
-      await bench.parts();
-      await bench.ensureStopped();
-      await bench.ensureServing();
+  "stop-needs-no-file": async (bench) => {
+    // An ordinary stop shows which files it reads.
+    await bench.parts();
+    await bench.ensureStopped();
+    await bench.ensureServing();
 
-      await withoutFiles(bench, async (when) => {
-        const { state, text } = await bench.resource.monitor();
-        const left = state === "stopped" ? await bench.service.lasting() : [];
-        if (left.length > 0) throw violation("sees-what-is-left", when, `${text} beside ${formatParts(left)}`);
+    await withoutFiles(bench, async (when) => {
+      const { state, text } = await bench.resource.monitor();
+      const left = state === "stopped" ? await bench.service.lasting() : [];
+      if (left.length > 0) throw violation("sees-what-is-left", when, `${text} beside ${formatParts(left)}`);
 
-        await bench.stop("stop-needs-no-file", when);
-      });
-    },
+      await bench.stop("stop-needs-no-file", when);
+    });
   },
 };

@@ -33,50 +33,41 @@ async function readFrozen(bench: Bench): Promise<Reading> {
 }
 
 export const SLOWNESS_CHECKS: Checks = {
-  "busy-is-not-failed": {
-    async run(bench) {
-      const delayMs = Math.min(bench.resource.timeoutMs("monitor") * SLOW_SHARE, MAX_DELAY_MS);
-      const { pending, isEarly } = await bench.whileFrozen(async () => {
-        const pending = bench.resource.monitor();
-        return { pending, isEarly: await Promise.race([pending.then(() => true), sleep(delayMs, false)]) };
-      });
+  "busy-is-not-failed": async (bench) => {
+    const delayMs = Math.min(bench.resource.timeoutMs("monitor") * SLOW_SHARE, MAX_DELAY_MS);
+    const { pending, isEarly } = await bench.whileFrozen(async () => {
+      const pending = bench.resource.monitor();
+      return { pending, isEarly: await Promise.race([pending.then(() => true), sleep(delayMs, false)]) };
+    });
 
-      const { isActive, isDegraded, text } = await pending;
-      if (!isActive)
-        throw violation("busy-is-not-failed", `when the service took ${delayMs / 1_000} s to answer`, text);
-      if (isEarly && !isDegraded) throw new NotChecked("`monitor` does not wait for the service");
-    },
+    const { isActive, isDegraded, text } = await pending;
+    if (!isActive) throw violation("busy-is-not-failed", `when the service took ${delayMs / 1_000} s to answer`, text);
+    if (isEarly && !isDegraded) throw new NotChecked("`monitor` does not wait for the service");
   },
 
-  "paused-is-not-stopped": {
-    async run(bench) {
-      const { state, text } = await readFrozen(bench);
-      if (state === "stopped") throw violation("paused-is-not-stopped", FROZEN, text);
-    },
+  "paused-is-not-stopped": async (bench) => {
+    const { state, text } = await readFrozen(bench);
+    if (state === "stopped") throw violation("paused-is-not-stopped", FROZEN, text);
   },
 
-  "frozen-is-failed": {
-    async run(bench) {
-      if (!(await bench.parts()).some(acceptsClients)) throw new NotChecked("the service accepts no connections");
+  "frozen-is-failed": async (bench) => {
+    if (!(await bench.parts()).some(acceptsClients)) throw new NotChecked("the service accepts no connections");
 
-      const { state, isActive, text } = await readFrozen(bench);
-      if (state === "stopped") throw new NotChecked(`${FROZEN}, ${text}`);
-      if (isActive) throw violation("frozen-is-failed", FROZEN, `${text} ${MONITORS} times in a row`);
-    },
+    const { state, isActive, text } = await readFrozen(bench);
+    if (state === "stopped") throw new NotChecked(`${FROZEN}, ${text}`);
+    if (isActive) throw violation("frozen-is-failed", FROZEN, `${text} ${MONITORS} times in a row`);
   },
 };
 
 export const HANG_CHECKS: Checks = {
-  "stops-a-hung-service": {
-    async run(bench) {
-      const stopFrozen = (limitMs?: number) =>
-        bench.whileFrozen(() => bench.stop("stops-a-hung-service", FROZEN, limitMs));
+  "stops-a-hung-service": async (bench) => {
+    const stopFrozen = (limitMs?: number) =>
+      bench.whileFrozen(() => bench.stop("stops-a-hung-service", FROZEN, limitMs));
 
-      await stopFrozen(SHORT_TIMEOUT_MS).catch(async (error: unknown) => {
-        if (!(error instanceof Violation)) throw error;
-        await bench.reset();
-        await stopFrozen();
-      });
-    },
+    await stopFrozen(SHORT_TIMEOUT_MS).catch(async (error: unknown) => {
+      if (!(error instanceof Violation)) throw error;
+      await bench.reset();
+      await stopFrozen();
+    });
   },
 };

@@ -1,9 +1,9 @@
 // Checks of the promoted role, in a cluster of one node.
 
 import { NotChecked } from "../../../../sdk/testing/conformance/finding.ts";
-import { type Bench, type Checks, violation } from "../bench.ts";
+import { type Bench, type Checks, needing, violation } from "../bench.ts";
 
-const needs = "promotion.promote";
+const PROMOTE = "promotion.promote";
 
 async function ensurePromoted(bench: Bench): Promise<void> {
   if (bench.resource.mayRun && (await bench.resource.monitor()).state === "promoted") return;
@@ -15,48 +15,36 @@ async function ensurePromoted(bench: Bench): Promise<void> {
 }
 
 export const PROMOTION_CHECKS: Checks = {
-  "promote-needs-a-service": {
-    needs,
-    async run(bench) {
-      await bench.ensureStopped();
-      if ((await bench.resource.call("promote")) === undefined)
-        throw violation("promote-needs-a-service", "for a stopped service", "`promote` succeeded");
-    },
-  },
+  "promote-needs-a-service": needing(PROMOTE, async (bench) => {
+    await bench.ensureStopped();
+    if ((await bench.resource.call("promote")) === undefined)
+      throw violation("promote-needs-a-service", "for a stopped service", "`promote` succeeded");
+  }),
 
-  "starts-unpromoted": { needs, run: (bench) => bench.ensureRunning() },
+  "starts-unpromoted": needing(PROMOTE, (bench) => bench.ensureRunning()),
 
-  "promote-works": {
-    needs,
-    async run(bench) {
-      await ensurePromoted(bench);
+  "promote-works": needing(PROMOTE, async (bench) => {
+    await ensurePromoted(bench);
 
-      const failure = await bench.resource.call("promote");
-      if (failure !== undefined) throw violation("promote-works", "when it was repeated", failure);
-      await bench.expect("promoted", "promote-works", "after a second `promote`");
-    },
-  },
+    const failure = await bench.resource.call("promote");
+    if (failure !== undefined) throw violation("promote-works", "when it was repeated", failure);
+    await bench.expect("promoted", "promote-works", "after a second `promote`");
+  }),
 
-  "demote-works": {
-    needs,
-    async run(bench) {
-      await ensurePromoted(bench);
+  "demote-works": needing(PROMOTE, async (bench) => {
+    await ensurePromoted(bench);
 
-      const failure = (await bench.resource.operate("demote")) ?? (await bench.resource.call("demote"));
-      if (failure !== undefined) throw violation("demote-works", "", failure);
-      await bench.expect("running", "demote-works", "after a second `demote`");
-    },
-  },
+    const failure = (await bench.resource.operate("demote")) ?? (await bench.resource.call("demote"));
+    if (failure !== undefined) throw violation("demote-works", "", failure);
+    await bench.expect("running", "demote-works", "after a second `demote`");
+  }),
 
-  "restarts-unpromoted": {
-    needs,
-    async run(bench) {
-      await ensurePromoted(bench);
-      if (bench.service.parts().length === 0) throw new NotChecked("the service has no process, address or mount");
+  "restarts-unpromoted": needing(PROMOTE, async (bench) => {
+    await ensurePromoted(bench);
+    if (bench.service.parts().length === 0) throw new NotChecked("the service has no process, address or mount");
 
-      await bench.service.destroy();
-      bench.agent.cluster.setRole(bench.resource.id, undefined);
-      await bench.start("recovers-from-a-crash", "after the promoted service was killed", "restarts-unpromoted");
-    },
-  },
+    await bench.service.destroy();
+    bench.agent.cluster.setRole(bench.resource.id, undefined);
+    await bench.start("recovers-from-a-crash", "after the promoted service was killed", "restarts-unpromoted");
+  }),
 };

@@ -67,44 +67,34 @@ async function expectNotStopped(bench: Bench, rule: RuleName, distortions: Recor
 }
 
 export const REPLY_CHECKS: Checks = {
-  "ignores-warnings": {
-    async run(bench) {
-      if (!(await expectLifeCycle(bench, "ignores-warnings", warnings, "when each program warned on stderr")))
-        throw new NotChecked("the agent runs no program");
-    },
+  "ignores-warnings": async (bench) => {
+    if (!(await expectLifeCycle(bench, "ignores-warnings", warnings, "when each program warned on stderr")))
+      throw new NotChecked("the agent runs no program");
   },
 
-  "reads-whole-replies": {
-    async run(bench) {
-      if (!(await expectLifeCycle(bench, "reads-whole-replies", pieces, "when each reply arrived in pieces")))
-        throw new NotChecked("the agent reads no stream");
-    },
+  "reads-whole-replies": async (bench) => {
+    if (!(await expectLifeCycle(bench, "reads-whole-replies", pieces, "when each reply arrived in pieces")))
+      throw new NotChecked("the agent reads no stream");
   },
 
-  "unseen-is-not-stopped": {
-    async run(bench) {
-      if (!(await expectNotStopped(bench, "unseen-is-not-stopped", { "when no program could start": failingPrograms })))
-        throw new NotChecked("`monitor` runs no program");
-    },
+  "unseen-is-not-stopped": async (bench) => {
+    if (!(await expectNotStopped(bench, "unseen-is-not-stopped", { "when no program could start": failingPrograms })))
+      throw new NotChecked("`monitor` runs no program");
   },
 
-  "errors-are-not-stopped": {
-    async run(bench) {
-      const distortions = {
-        "when the running service refused connections": refusedConnections,
-        "when the service answered with status 500": httpErrors,
-      };
-      if (!(await expectNotStopped(bench, "errors-are-not-stopped", distortions)))
-        throw new NotChecked("`monitor` opens no connection");
-    },
+  "errors-are-not-stopped": async (bench) => {
+    const distortions = {
+      "when the running service refused connections": refusedConnections,
+      "when the service answered with status 500": httpErrors,
+    };
+    if (!(await expectNotStopped(bench, "errors-are-not-stopped", distortions)))
+      throw new NotChecked("`monitor` opens no connection");
   },
 
-  "sees-http-errors": {
-    async run(bench) {
-      const reading = await readDistorted(bench, httpErrors);
-      if (reading === undefined) throw new NotChecked("`monitor` sends no HTTP request");
-      if (reading.isActive && !reading.isDegraded)
-        throw violation("sees-http-errors", "when the service answered with status 500", reading.text);
-    },
+  "sees-http-errors": async (bench) => {
+    const reading = await readDistorted(bench, httpErrors);
+    if (reading === undefined) throw new NotChecked("`monitor` sends no HTTP request");
+    if (reading.isActive && !reading.isDegraded)
+      throw violation("sees-http-errors", "when the service answered with status 500", reading.text);
   },
 };
