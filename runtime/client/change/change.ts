@@ -11,7 +11,7 @@ import { newCycle } from "../../model/order-cycles.ts";
 import { withActivations } from "../../model/records/activation.ts";
 import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
 import { orThrow, refused, SystoleError } from "../../os/errors.ts";
-import { readUndisturbedBase } from "../cib/history.ts";
+import { isUndisturbed } from "../cib/history.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
 import { commit, commitError } from "./commit.ts";
@@ -19,7 +19,7 @@ import { dangersOf } from "./dangers.ts";
 import { deferredRestarts } from "./deferred-restarts.ts";
 import { estimateDowntime } from "./downtime.ts";
 import { withOptionWarnings } from "./ignored-options.ts";
-import { aclRefusal, aclWarnings } from "./permission.ts";
+import { aclRefusal, aclWarnings, denialWarnings } from "./permission.ts";
 import { checkRemoteNodes } from "./remote-nodes.ts";
 import { checkRemovals } from "./removals.ts";
 import type { Applied, ApplyOptions, Approval, Draft, Preview, PreviewOptions, ReviewedPreview } from "./types.ts";
@@ -110,17 +110,16 @@ export class Change {
     const plan = planChange(before, after);
     const interruptions = await estimateDowntime(this.#session, draft, plan.actions);
     const warnings = [...draft.warnings, ...reelectionWarnings(plan.actions), ...(await unreadyTargets(draft))];
-    const refusal = await aclRefusal(this.#session, draft);
-    if (refusal !== undefined) warnings.push(`This change would be refused: ${refusal}`);
+    const denial = await aclRefusal(this.#session, draft);
     const cautions = [...(draft.cautions ?? []), ...parameterNotes(before, after, plan.actions)];
     return {
       ...draft,
       ...plan,
-      warnings,
+      warnings: [...warnings, ...denialWarnings(denial)],
       cautions,
       diff: diffConfigurations(before, after),
       interruptions,
-      ...given({ veto }),
+      ...given({ veto, denial }),
     };
   }
 
@@ -207,12 +206,11 @@ export class Change {
 
   /** Nothing is sent, so the coordinator cannot notice that the base is outdated. */
   async #unchanged(draft: Draft): Promise<Applied> {
-    const { version, cib } =
-      this.#spec.base === undefined ? { ...draft, cib: draft.before } : await queryCib(this.#session);
-    const isCurrent = version.adminEpoch === draft.version.adminEpoch && version.epoch === draft.version.epoch;
-    if (isCurrent || differsOnlyInRecords(draft.before, cib)) return this.#applied(draft, version);
-    if ((await readUndisturbedBase(this.#session, draft.version, cib)) !== undefined)
-      return this.#applied(draft, version);
+    if (this.#spec.base === undefined) return this.#applied(draft, draft.version);
+
+    const now = await queryCib(this.#session);
+    if (differsOnlyInRecords(draft.before, now.cib) || (await isUndisturbed(this.#session, draft.version, now)))
+      return this.#applied(draft, now.version);
     throw commitError({
       outcome: "refused",
       code: "stale",
