@@ -21,8 +21,19 @@ export interface PlanStep {
   readonly inputs: readonly string[];
 }
 
+export interface PlanOperation {
+  readonly name: string;
+  /** Empty for an operation on a node, such as fencing. */
+  readonly resource: string;
+  readonly node: string;
+  /** The compared meta attributes, without their prefix. */
+  readonly meta: ReadonlyMap<string, string>;
+  /** Equal for equivalent operations. It includes parameters, which may be passwords. */
+  readonly text: string;
+}
+
 interface Plan {
-  readonly operations: readonly string[];
+  readonly operations: readonly PlanOperation[];
   /** Each operation without its attributes. */
   readonly names: ReadonlyMap<string, string>;
   readonly waits: ReadonlyMap<string, ReadonlySet<string>>;
@@ -54,12 +65,16 @@ export function planDifferences(reference: Element, graph: Element): PlanDiffere
   const isStuck = expected.longestChain !== undefined && actual.longestChain === undefined;
 
   return {
-    missing: without(expected.operations, actual.operations),
-    extra: without(actual.operations, expected.operations),
+    missing: without(expected.operations, actual.operations).map(({ text }) => text),
+    extra: without(actual.operations, expected.operations).map(({ text }) => text),
     unordered: waitsOnlyIn(expected, actual),
     deadlock: isStuck ? ["a cycle, or an input that is not in the plan"] : [],
     slower: (actual.longestChain ?? 0) > limit ? waitsOnlyIn(actual, expected) : [],
   };
+}
+
+export function operationsOnlyIn(graph: Element, other: Element): PlanOperation[] {
+  return without(readPlan(graph).operations, readPlan(other).operations);
 }
 
 export function isEquivalent({ missing, extra, unordered, deadlock }: PlanDifferences): boolean {
@@ -91,25 +106,20 @@ export function inRunningOrder(steps: ReadonlyMap<string, PlanStep>): Map<string
 
 function readPlan(graph: Element): Plan {
   const steps = planSteps(graph);
-  const operations = new Map<string, string>();
-  const names = new Map<string, string>();
-  for (const [id, { action }] of steps) {
-    if (action.name === "pseudo_event") continue;
-    const { name, text } = describe(action);
-    operations.set(id, text);
-    names.set(text, name);
-  }
+  const operations = new Map<string, PlanOperation>();
+  for (const [id, { action }] of steps) if (action.name !== "pseudo_event") operations.set(id, readOperation(action));
+  const names = new Map([...operations.values()].map((operation) => [operation.text, nameOf(operation)]));
 
   const waits = new Map<string, Set<string>>();
   for (const [id, operation] of operations) {
-    const awaited = waits.get(operation) ?? new Set();
+    const awaited = waits.get(operation.text) ?? new Set();
     const earlier = new Set(steps.get(id)?.inputs);
     for (const input of earlier) {
       for (const next of steps.get(input)?.inputs ?? []) earlier.add(next);
       const other = operations.get(input);
-      if (other !== undefined) awaited.add(other);
+      if (other !== undefined) awaited.add(other.text);
     }
-    waits.set(operation, awaited);
+    waits.set(operation.text, awaited);
   }
 
   const depths = new Map<string, number>();
@@ -119,21 +129,28 @@ function readPlan(graph: Element): Plan {
   return { operations: [...operations.values()], names, waits, longestChain };
 }
 
-function describe(action: Element): { name: string; text: string } {
+function readOperation(action: Element): PlanOperation {
   const given = childNamed(action, "attributes")?.attributes ?? {};
   const values: string[] = [];
+  const meta = new Map<string, string>();
   for (const [name, value] of Object.entries(given)) {
     const isParameter = action.name === "rsc_op" && !/^crm_/i.test(name);
-    if (isParameter || COMPARED_META.has(name)) values.push(`${name}=${value}`);
-    else if (NOTIFY_LIST.test(name)) values.push(`${name}=${sortedNames(value)}`);
+    const isList = NOTIFY_LIST.test(name);
+    if (!isParameter && !isList && !COMPARED_META.has(name)) continue;
+    const compared = isList ? sortedNames(value) : value;
+    values.push(`${name}=${compared}`);
+    if (!isParameter) meta.set(name.slice("CRM_meta_".length), compared);
   }
 
   const { id = "", class: standard, provider = "", type } = childNamed(action, "primitive")?.attributes ?? {};
   if (id !== "") values.push(`agent=${standard}:${provider}:${type}`);
   const resource = given["CRM_meta_globally_unique"] === "true" ? id : id.replace(/:\d+$/, "");
-  const { operation, on_node: node } = action.attributes;
-  const name = `${operation} ${resource || "-"} on ${node}`;
-  return { name, text: `${name} (${values.sort().join(" ")})` };
+  const { operation: name = "", on_node: node = "" } = action.attributes;
+  return { name, resource, node, meta, text: `${nameOf({ name, resource, node })} (${values.sort().join(" ")})` };
+}
+
+function nameOf({ name, resource, node }: Pick<PlanOperation, "name" | "resource" | "node">): string {
+  return `${name} ${resource || "-"} on ${node}`;
 }
 
 function sortedNames(list: string): string {
@@ -141,12 +158,12 @@ function sortedNames(list: string): string {
 }
 
 /** The difference of two multisets. */
-function without(operations: readonly string[], others: readonly string[]): string[] {
+function without(operations: readonly PlanOperation[], others: readonly PlanOperation[]): PlanOperation[] {
   const counts = new Map<string, number>();
-  for (const operation of others) counts.set(operation, (counts.get(operation) ?? 0) + 1);
-  return operations.filter((operation) => {
-    const count = counts.get(operation) ?? 0;
-    counts.set(operation, count - 1);
+  for (const { text } of others) counts.set(text, (counts.get(text) ?? 0) + 1);
+  return operations.filter(({ text }) => {
+    const count = counts.get(text) ?? 0;
+    counts.set(text, count - 1);
     return count <= 0;
   });
 }

@@ -22,6 +22,13 @@ const OTHER_STACKS: readonly { readonly pattern: RegExp; readonly name: string }
   { pattern: /^(hb_uuid|hostcache|hb_generation)$/, name: "Heartbeat" },
 ];
 
+/** How errors name each program's directory, and the way to choose another. */
+const WORDING = {
+  node: { directory: "The state directory", choose: 'Set "stateDirectory" to' },
+  arbiter: { directory: "The directory", choose: "Give --dir" },
+};
+type Owner = keyof typeof WORDING;
+
 export interface StateDirectory {
   /** Larger than every earlier incarnation in this directory. */
   readonly incarnation: Incarnation;
@@ -34,10 +41,10 @@ export interface StateDirectory {
  * @throws SystoleError `already-running`, `other-cluster`, `directory-unwritable`, `directory-permission`,
  * `disk-read-only`, `disk-full`.
  */
-export function lockStateDirectory(path: string, nowEpochMs: number): StateDirectory {
+export function lockStateDirectory(path: string, nowEpochMs: number, owner: Owner = "node"): StateDirectory {
   try {
     makeDirectories(path);
-    refuseOtherStack(path);
+    refuseOtherStack(path, owner);
     const lock = takeLock(path);
     try {
       return { incarnation: nextIncarnation(path, nowEpochMs), release: () => releaseLock(path, lock) };
@@ -46,7 +53,7 @@ export function lockStateDirectory(path: string, nowEpochMs: number): StateDirec
       throw error;
     }
   } catch (error) {
-    throw error instanceof SystoleError ? error : unusable(path, error);
+    throw error instanceof SystoleError ? error : unusable(path, owner, error);
   }
 }
 
@@ -64,17 +71,17 @@ function makeDirectories(path: string): void {
   }
 }
 
-function unusable(path: string, error: unknown): SystoleError {
-  const [code, remedy] = causeAndRemedy(systemCode(error), path);
-  const text = `The state directory ${path} cannot be used, so the node does not start (${errorText(error)}). ${remedy}`;
+function unusable(path: string, owner: Owner, error: unknown): SystoleError {
+  const [code, remedy] = causeAndRemedy(systemCode(error), path, owner);
+  const text = `${WORDING[owner].directory} ${path} cannot be used, so the ${owner} does not start (${errorText(error)}). ${remedy}`;
   return new SystoleError(code, text);
 }
 
-function causeAndRemedy(system: string, path: string): readonly [ErrorCode, string] {
+function causeAndRemedy(system: string, path: string, owner: Owner): readonly [ErrorCode, string] {
   switch (system) {
     case "EACCES":
     case "EPERM":
-      return ["directory-permission", `Make the user that runs the node its owner: "chown USER ${path}".`];
+      return ["directory-permission", `Make the user that runs the ${owner} its owner: "chown USER ${path}".`];
     case "EROFS":
       return [
         "disk-read-only",
@@ -84,17 +91,17 @@ function causeAndRemedy(system: string, path: string): readonly [ErrorCode, stri
     case "EDQUOT":
       return ["disk-full", `Free some space there.`];
     default:
-      return ["directory-unwritable", `Set "stateDirectory" to a directory that can be created and written.`];
+      return ["directory-unwritable", `${WORDING[owner].choose} a directory that can be created and written.`];
   }
 }
 
-function refuseOtherStack(path: string): void {
+function refuseOtherStack(path: string, owner: Owner): void {
   for (const file of readdirSync(path)) {
     const other = OTHER_STACKS.find((stack) => stack.pattern.test(file));
     if (other === undefined) continue;
     throw new SystoleError(
       "other-cluster",
-      `The state directory ${path} is in use by ${other.name} (it has ${file}), so the node does not start. Set "stateDirectory" to one of its own.`,
+      `${WORDING[owner].directory} ${path} is in use by ${other.name} (it has ${file}), so the ${owner} does not start. ${WORDING[owner].choose} one of its own.`,
     );
   }
 }

@@ -29,14 +29,14 @@ export interface CallResult {
   readonly outcome: Outcome;
 }
 
-const places = new WeakMap<PluginFunction, string>();
+const places = new WeakMap<PluginFunction, { readonly at?: string }>();
 
 /** Cached, because the inspector lookup is slow. */
-function describeLocation(work: PluginFunction): string {
+function describeLocation(work: PluginFunction): { readonly at?: string } {
   const known = places.get(work);
   if (known !== undefined) return known;
   const place = locationOfFunction(work);
-  const spelled = place === undefined ? "" : `\n  at:   ${formatLocation(place)}`;
+  const spelled = place === undefined ? {} : { at: formatLocation(place) };
   places.set(work, spelled);
   return spelled;
 }
@@ -92,7 +92,7 @@ export async function callPlugin<Context extends DollarContext>(
 ): Promise<CallResult> {
   const call = new CallRecorder(options);
   const { law, why } = CALL_RULES["lets-others-run"];
-  armWatchdog(`lets-others-run: ${law}\n  seen: \`${name}\` never yields${describeLocation(work)}\n  why:  ${why}`);
+  armWatchdog({ rule: "lets-others-run", law, seen: `\`${name}\` never yields`, why, ...describeLocation(work) });
   const blocking = new BlockingMeter();
 
   let outcome: Outcome | undefined;

@@ -16,6 +16,7 @@ import { registerHooks } from "./hooks.ts";
 import { defaultExportOf, testBeside } from "./plugin-file.ts";
 import { collectReports, type ReportMaker } from "./register.ts";
 import type { ConformanceReport } from "./report.ts";
+import { printFindingAsJson } from "./watchdog.ts";
 
 /** The message to the parent. `note` is printed before the reports. */
 export type ConformResponse =
@@ -108,6 +109,7 @@ function problemOf(file: string, error: unknown): string {
 
 const [, , file = "", home = ""] = process.argv;
 register(`data:text/javascript,${encodeURIComponent(FIND_SYSTOLE)}`, { data: home });
+printFindingAsJson();
 const response = await reportsOf(file).catch((error: unknown) => ({ problem: problemOf(file, error) }));
 // Exits even if the plugin has left timers or sockets open.
 process.send?.(response, () => process.exit(0));

@@ -3,6 +3,7 @@
 
 import { readFileSync, readlinkSync } from "node:fs";
 import { Worker } from "node:worker_threads";
+import { type Finding, formatFinding } from "./finding.ts";
 
 /** Uninterrupted CPU time after which a loop counts as endless. */
 const ENDLESS_MS = 5_000;
@@ -43,8 +44,17 @@ export function threadClock(): string | undefined {
   }
 }
 
-/** Arms the watchdog. `message` is printed if the plugin never yields. */
-export function armWatchdog(message: string): void {
+/** Global, because a plugin's test may load another copy of the kit. */
+const PRINTS_JSON = Symbol.for("systole.watchdog.json");
+
+/** Makes the finding the last line of stderr, as JSON, for a parent process to read. */
+export function printFindingAsJson(): void {
+  Reflect.set(globalThis, PRINTS_JSON, true);
+}
+
+/** Arms the watchdog. `finding` is printed if the plugin never yields. */
+export function armWatchdog(finding: Finding): void {
+  const message = PRINTS_JSON in globalThis ? `\n${JSON.stringify(finding)}` : formatFinding(finding);
   const bytes = new TextEncoder().encode(message).subarray(0, MAX_TEXT_BYTES);
   text.set(bytes);
   Atomics.store(turns, 2, bytes.length);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { given } from "../../../kernel/objects.ts";
 import { createKeyFile, readKeyFile } from "../../../node/config/key.ts";
 import { epochMs } from "../../../os/clock.ts";
-import { EXIT, SystoleError } from "../../../os/errors.ts";
+import { EXIT } from "../../../os/errors.ts";
 import { isLoopback, urlHost } from "../../../os/http/address.ts";
 import { lockStateDirectory } from "../../../os/state-directory.ts";
 import { RegisterStore } from "../../../standalone/arbiter/register-store.ts";
@@ -24,7 +24,7 @@ const TOKEN_FILE = "token";
 export async function runArbiter(io: CliIo, options: ArbiterFlags): Promise<number> {
   const { address, port } = parseListenAddress(options.listen);
   const tls = readTlsFiles(options, "the arbiter");
-  const directory = lockDirectory(options.dir);
+  const directory = lockStateDirectory(options.dir, epochMs(), "arbiter");
   try {
     const tokenFile = options.tokenFile ?? join(options.dir, TOKEN_FILE);
     if (options.tokenFile === undefined && !existsSync(tokenFile)) createKeyFile(tokenFile);
@@ -67,19 +67,4 @@ function untilStopped(io: CliIo, broken: AbortSignal): Promise<void> {
     io.interrupted().addEventListener("abort", () => resolve());
     broken.addEventListener("abort", () => resolve());
   });
-}
-
-/** Locks the directory like a node's state directory, and rewords the errors for the arbiter. */
-function lockDirectory(path: string) {
-  try {
-    return lockStateDirectory(path, epochMs());
-  } catch (error) {
-    if (!(error instanceof SystoleError)) throw error;
-    const text = error.message
-      .replaceAll("the node does not start", "the arbiter does not start")
-      .replaceAll("the node", "the arbiter")
-      .replaceAll("The state directory", "The directory")
-      .replaceAll('Set "stateDirectory" to', "Give --dir");
-    throw new SystoleError(error.code, text, { cause: error });
-  }
 }

@@ -7,7 +7,7 @@ import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import Type, { type Static } from "typebox";
 import { Value } from "typebox/value";
-import { type Finding, formatFinding } from "../../../../sdk/testing/conformance/finding.ts";
+import { formatFinding } from "../../../../sdk/testing/conformance/finding.ts";
 import { orPluginFailure } from "../../../client/plugins/bundle.ts";
 import { EXIT, SystoleError } from "../../../os/errors.ts";
 import { openPackage } from "../../../plugin-host/bundling.ts";
@@ -82,18 +82,20 @@ async function runKit(path: string): Promise<KitResult> {
   });
   await new Promise((done) => child.once("close", done));
   if (Value.Check(KitResult, result)) return result;
-  const blocked = parseWatchdogFinding(stderr);
-  if (blocked !== undefined)
-    return { reports: [{ plugin: path, verdicts: [{ rule: blocked.rule, is: "broken", finding: blocked }] }] };
+  const blocked = watchdogVerdict(stderr);
+  if (blocked !== undefined) return { reports: [{ plugin: path, verdicts: [blocked] }] };
   return { problem: stderr.trim() === "" ? `${path} ended before its rules were checked.` : stderr.trim() };
 }
 
-/** Parses the finding that the kit's watchdog writes to stderr when a plugin blocks. */
-function parseWatchdogFinding(stderr: string): Finding | undefined {
-  const [, rule, law, seen, at, why] =
-    /^(\S+): (.+)\n {2}seen: (.+)\n(?: {2}at: {3}(.+)\n)? {2}why: {2}(.+)$/m.exec(stderr) ?? [];
-  if (rule === undefined || law === undefined || seen === undefined || why === undefined) return undefined;
-  return { rule, law, seen, why, ...(at === undefined ? {} : { at }) };
+/** When a plugin blocks, the kit's watchdog ends stderr with a line of JSON. */
+function watchdogVerdict(stderr: string): Verdict | undefined {
+  try {
+    const finding: unknown = JSON.parse(stderr.trimEnd().split("\n").at(-1) ?? "");
+    const verdict = { rule: "lets-others-run", is: "broken", finding };
+    return Value.Check(Verdict, verdict) ? verdict : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 function formatReport({ plugin, verdicts }: Report): string {

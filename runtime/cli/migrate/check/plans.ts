@@ -3,7 +3,7 @@
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { planDifferences } from "../../../formats/plan-equivalence.ts";
+import { operationsOnlyIn, type PlanOperation, planDifferences } from "../../../formats/plan-equivalence.ts";
 import { type Simulation, simulate } from "../../../formats/simulate/report.ts";
 import { formatXml, parseXml } from "../../../formats/xml.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
@@ -52,24 +52,24 @@ export interface PlanDifference {
 }
 
 /** Without the attributes, which may be passwords. */
-function brief(operation: string): string {
-  return operation.slice(0, operation.indexOf(" (")).replace(" - on ", " of ");
+function brief({ name, resource, node }: PlanOperation): string {
+  return resource === "" ? `${name} of ${node}` : `${name} ${resource} on ${node}`;
 }
 
-function differingMeta(one: string, other: string): string[] {
-  const [first = [], second = []] = [one, other].map(
-    (text): string[] => text.match(/(?<=[( ])CRM_meta_\w+=[^ )]*/g) ?? [],
-  );
-  const differing = [...first, ...second].filter((pair) => !first.includes(pair) || !second.includes(pair));
-  return [...new Set(differing.map((pair) => pair.slice("CRM_meta_".length, pair.indexOf("="))))];
+function differingMeta(one: PlanOperation, other: PlanOperation): string[] {
+  const names = new Set([...one.meta.keys(), ...other.meta.keys()]);
+  return [...names].filter((name) => one.meta.get(name) !== other.meta.get(name)).sort();
 }
 
 export function comparePlans(ofPacemaker: Element, ofSystole: Element): PlanDifference[] {
-  const { missing, extra, unordered, deadlock, slower } = planDifferences(ofPacemaker, ofSystole);
-  const unmatched = [...extra];
+  const { unordered, deadlock, slower } = planDifferences(ofPacemaker, ofSystole);
+  const unmatched = operationsOnlyIn(ofSystole, ofPacemaker);
 
-  const operations = missing.map((operation): PlanDifference => {
-    const at = unmatched.findIndex((other) => brief(other) === brief(operation));
+  const operations = operationsOnlyIn(ofPacemaker, ofSystole).map((operation): PlanDifference => {
+    const { name, resource, node } = operation;
+    const at = unmatched.findIndex(
+      (other) => other.name === name && other.resource === resource && other.node === node,
+    );
     const [counterpart] = at < 0 ? [] : unmatched.splice(at, 1);
     if (counterpart === undefined) return { code: "only-pacemaker", text: `Only Pacemaker plans: ${brief(operation)}` };
     const names = differingMeta(operation, counterpart).join(", ") || "parameters";
