@@ -35,4 +35,7 @@ export const FEATURES = {
   serviceOutput: 6,
   /** `increment` in a request for an attribute. */
   attributeRequests: 6,
+
+  /** A node records and obeys the traits of added plugins. */
+  traits: 7,
 } as const;
