@@ -1,5 +1,6 @@
 // Formats the controller's log messages.
 
+import type { CibPath } from "../../kernel/messages.ts";
 import { OCF, ocfResultText, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import { counted, listed, plural } from "../../model/values/wording.ts";
 import { isFoundActive } from "../executor/history.ts";
@@ -34,14 +35,8 @@ const DONE: Readonly<Record<string, string>> = {
 export function formatAction(action: GraphAction): string | undefined {
   const verb = VERBS[action.operation];
   if (verb === undefined || action.primitive === undefined) return undefined;
-  const subject = action.primitive.id;
-  return `${subject} ${verb} on ${action.node ?? "?"}${because(action)}`;
-}
-
-function because(action: GraphAction): string {
-  const text = action.cause?.text;
-  if (text === undefined || text === "") return "";
-  return /^(because|since|as|for)\b/i.test(text) ? ` ${text}` : ` because ${text}`;
+  const because = action.cause?.text ? ` because ${action.cause.text}` : "";
+  return `${action.primitive.id} ${verb} on ${action.node ?? "?"}${because}`;
 }
 
 /** Undefined if the result is not worth logging. */
@@ -81,20 +76,14 @@ function detail(result: OperationResult): string {
   return result.reason === "" ? "" : ` (${result.reason})`;
 }
 
-/** Describes a CIB path such as `/cib/status/node_state[1]/transient_attributes[1]` for operators. */
-export function formatChangedPath(path: string, nodeNameOf: (id: string) => string): string {
-  const [, , section = "", part = "", detail = ""] = path.split("/");
-  if (section === "configuration") return part === "" ? "the configuration" : `the configuration (${withoutId(part)})`;
-  const id = /\[(.*)\]/.exec(part)?.[1];
-  if (section !== "status" || id === undefined) return "the CIB";
-  const node = nodeNameOf(id);
-  if (withoutId(detail) === "transient_attributes") return `an attribute of ${node}`;
-  if (withoutId(detail) === "lrm") return `the operation history of ${node}`;
-  return `the state of ${node}`;
-}
+/** Describes a place in the CIB for operators. */
+export function formatChangedPath([section, part, detail]: CibPath, nodeNameOf: (id: string) => string): string {
+  if (section?.name === "configuration") return part ? `the configuration (${part.name})` : "the configuration";
+  if (section?.name !== "status" || part?.id === undefined) return "the CIB";
 
-function withoutId(step: string): string {
-  return step.replace(/\[.*\]/, "");
+  const node = nodeNameOf(part.id);
+  if (detail?.name === "transient_attributes") return `an attribute of ${node}`;
+  return detail?.name === "lrm" ? `the operation history of ${node}` : `the state of ${node}`;
 }
 
 export function formatLeaving(name: string, running: readonly string[]): string {

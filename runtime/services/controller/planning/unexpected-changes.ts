@@ -1,6 +1,8 @@
 // Detects CIB changes that the coordinator did not make, which invalidate its plan. Shared subtrees are skipped.
 
-import { type Element, sameKey } from "../../../kernel/cib/element.ts";
+import { type Element, sameAttributes, sameKey } from "../../../kernel/cib/element.ts";
+import { stepOf } from "../../../kernel/cib/version.ts";
+import type { CibPath } from "../../../kernel/messages.ts";
 import { hasPassiveAttributes, withoutPassiveAttributes } from "../../../model/passive-attributes.ts";
 import { remoteKeyName } from "../../../model/records/cluster-secrets.ts";
 import { PARAMETERS_PREFIX } from "../../../model/records/renamed-parameters.ts";
@@ -30,14 +32,14 @@ const PROPERTIES = "cluster_property_set";
  * The path of the first change that `expected` (`before` plus the coordinator's edits) does not explain. Edits that are
  * still missing are ignored.
  */
-export function unexpectedChange(before: Element, after: Element, expected: Element): string | undefined {
-  return differenceIn(before, after, expected, after);
+export function unexpectedChange(before: Element, after: Element, expected: Element): CibPath | undefined {
+  return differenceIn(before, after, expected, after)?.slice(1);
 }
 
 /** Returns a path starting at `after`, whose root is `cib`. */
-function differenceIn(before: Element, after: Element, expected: Element, cib: Element): string | undefined {
+function differenceIn(before: Element, after: Element, expected: Element, cib: Element): CibPath | undefined {
   if (before === after || after === expected) return undefined;
-  if (hasOtherAttributes(before, after, expected, after === cib)) return `/${labelOf(after)}`;
+  if (hasOtherAttributes(before, after, expected, after === cib)) return [stepOf(after)];
   if (before.children === after.children) return undefined;
   if (after.name === "node_state" && [before, after].some((state) => hasPassiveAttributes(state, cib))) {
     const without = (state: Element) => withoutPassiveAttributes(state, cib);
@@ -46,7 +48,7 @@ function differenceIn(before: Element, after: Element, expected: Element, cib: E
   const count = alignedCount(before, after, expected);
   const below =
     differenceInPlace(before, after, expected, count, cib) ?? differenceFrom(before, after, expected, count, cib);
-  return below === undefined ? undefined : `/${labelOf(after)}${below}`;
+  return below && [stepOf(after), ...below];
 }
 
 function hasOtherAttributes(before: Element, after: Element, expected: Element, isRoot: boolean): boolean {
@@ -75,7 +77,7 @@ function differenceInPlace(
   expected: Element,
   count: number,
   cib: Element,
-): string | undefined {
+): CibPath | undefined {
   // Hot path: allocates nothing for unchanged siblings.
   for (let at = 0; at < count; at += 1) {
     const child = after.children[at];
@@ -95,7 +97,7 @@ function differenceFrom(
   expected: Element,
   from: number,
   cib: Element,
-): string | undefined {
+): CibPath | undefined {
   if (before.children.length === from && after.children.length === from) return undefined;
 
   const beforeChildren = indexed(before, from);
@@ -111,13 +113,13 @@ function differenceFrom(
       const difference = differenceIn(old, child, wanted ?? old, cib);
       if (difference !== undefined) return difference;
     } else if (wanted === undefined || !sameTree(child, wanted)) {
-      return `/${labelOf(child)}`;
+      return [stepOf(child)];
     }
   }
 
   for (const [key, child] of beforeChildren) {
     if (after.name === PROPERTIES && isOwnProperty(child)) continue;
-    if (!afterChildren.has(key) && expectedChildren.has(key)) return `/${labelOf(child)}`;
+    if (!afterChildren.has(key) && expectedChildren.has(key)) return [stepOf(child)];
   }
 
   return undefined;
@@ -130,9 +132,7 @@ function isOwnProperty(pair: Element): boolean {
 
 function sameTree(one: Element, other: Element): boolean {
   if (one === other) return true;
-  const names = Object.keys(one.attributes);
-  if (one.name !== other.name || names.length !== Object.keys(other.attributes).length) return false;
-  if (!names.every((name) => one.attributes[name] === other.attributes[name])) return false;
+  if (one.name !== other.name || !sameAttributes(one, other)) return false;
   if (one.children.length !== other.children.length) return false;
   const others = indexed(other);
   for (const [key, child] of indexed(one)) {

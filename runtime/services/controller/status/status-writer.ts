@@ -9,7 +9,7 @@
 
 import { applyEdits, isStatusEdit, sanitizeEdits } from "../../../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
-import type { ChangeOutcome, ChangeRequest, CibEdit } from "../../../kernel/messages.ts";
+import type { ChangeOutcome, ChangeRequest, CibEdit, CibPath } from "../../../kernel/messages.ts";
 import { unexpectedChange } from "../planning/unexpected-changes.ts";
 
 export const MAX_EDITS_PER_CHANGE = 2000;
@@ -127,7 +127,7 @@ export class StatusWriter {
   }
 
   /** Rebases on a committed CIB. Returns the path of an unexpected change, if any. */
-  committed(cib: Element): string | undefined {
+  committed(cib: Element): CibPath | undefined {
     const before = this.#committedTree;
     if (childNamed(before, "configuration") !== childNamed(cib, "configuration")) this.#refused.clear();
     this.#committedTree = cib;

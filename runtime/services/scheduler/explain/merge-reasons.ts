@@ -3,42 +3,32 @@
 import { groupBy } from "../../../kernel/objects.ts";
 import { listed } from "../../../model/values/wording.ts";
 import type { Reason } from "../result.ts";
+import { type Mention, phraseOf } from "./reasons/phrase.ts";
 import type { NodeReport } from "./remedies/searches.ts";
 import type { InstanceReport } from "./report.ts";
 
-const NODE = "\u0001";
+type Form = (mention: Mention) => string;
 
-const PLURAL: Readonly<Record<string, string>> = { is: "are", was: "were", has: "have" };
+const PRONOUN: Form = ({ pronoun }) => pronoun;
 
-/** A reason's text with a placeholder for the node name. */
-function pattern(reason: Reason): string {
-  const { text, node } = reason;
-  if (node === undefined) return text;
-  const name = node.replace(/[.*+?^${}()|[\]\\]/g, "\\$&");
-  const id = ownId(reason);
-  const sentence = id === undefined ? text : text.slice(0, -` (${id})`.length);
-  return sentence.replace(new RegExp(`(?<![\\w.-])${name}(?![\\w-])`, "g"), NODE);
+/** The element that a reason about a node cites at its end. */
+function citedBy(reason: Reason): string | undefined {
+  const last = phraseOf(reason).at(-1);
+  return reason.node !== undefined && last !== undefined && "element" in last ? last.element : undefined;
 }
 
-/**
- * One sentence for reasons with the same pattern. If it begins with the node, it gets a plural `subject`.
- * This inflects the sentences of `reasons/`, and reads no fact from them.
- */
-function commonText(first: Reason, reasons: readonly Reason[], subject: string): string {
-  const text = pattern(first);
-  const [, verb, rest = ""] = new RegExp(`^${NODE} (is|was|has) (.*)$`, "s").exec(text) ?? [];
-  const plural = rest
-    .replace(/, and has /, ", and have ")
-    .replace(/^a remote or guest node, /, "remote or guest nodes, ");
-  const sentence = verb === undefined ? text : `${subject} ${PLURAL[verb]} ${plural}`;
-
-  const ids = [...new Set(reasons.flatMap((reason) => ownId(reason) ?? []))];
-  return ids.length === 0 ? sentence : `${sentence} (${ids.join(", ")})`;
+/** A reason's text with its node in another form, and without the final citation. */
+function pattern(reason: Reason, form = PRONOUN): string {
+  const parts = phraseOf(reason).slice(0, citedBy(reason) === undefined ? undefined : -1);
+  return parts.map((part) => ("node" in part && part.node === reason.node ? form(part) : part.text)).join("");
 }
 
-/** The element id at the end of a reason's text. */
-function ownId({ text, element }: Reason): string | undefined {
-  return element !== undefined && text.endsWith(` (${element})`) ? element : undefined;
+/** One sentence for reasons with the same pattern. */
+function commonText(first: Reason, reasons: readonly Reason[], form: Form): string {
+  if (reasons.every(({ text }) => text === first.text)) return first.text;
+
+  const ids = [...new Set(reasons.flatMap((reason) => citedBy(reason) ?? []))];
+  return `${pattern(first, form)}${ids.length === 0 ? "" : ` (${ids.join(", ")})`}`;
 }
 
 export function mergedReasons(reasons: readonly Reason[]): Reason[] {
@@ -48,7 +38,7 @@ export function mergedReasons(reasons: readonly Reason[]): Reason[] {
     const [first] = list;
     if (first === undefined || list.length === 1) return list;
     const names = listed(list.flatMap(({ node }) => node ?? []));
-    return { ...first, text: commonText(first, list, NODE).replaceAll(NODE, names) };
+    return { ...first, text: commonText(first, list, ({ plural }) => plural(names)) };
   });
 }
 
@@ -70,10 +60,7 @@ export function explainedNodes({ nodes }: InstanceReport): NodeGroup[] {
     const [node] = list;
     if (node === undefined) return [];
     const names = list.map((each) => each.node);
-    const { excluded } = node;
-    if (excluded === undefined || list.length === 1) return [{ names, node, text: excluded?.text }];
     const reasons = list.flatMap((each) => each.excluded ?? []);
-    const whole = commonText(excluded, reasons, "they");
-    return [{ names, node, text: whole.replaceAll(`on ${NODE}`, "there").replaceAll(NODE, "them") }];
+    return [{ names, node, text: node.excluded && commonText(node.excluded, reasons, PRONOUN) }];
   });
 }

@@ -2,12 +2,18 @@
 
 import type { Node } from "../../observe/state.ts";
 import type { Reason } from "../../result.ts";
+import { type Phrase, worded } from "./phrase.ts";
 
 /** What a reason refers to. Undefined members are omitted. */
 type About = { readonly [Key in keyof Reason]?: (Key extends "node" ? Node : Reason[Key]) | undefined };
 
-/** The codes are released, and listed in test/golden/explain/codes.ts. */
-export function cause(code: string, text: string, about: Omit<About, "code" | "text"> = {}): Reason {
+/**
+ * The codes are released, and listed in test/golden/explain/codes.ts. Only reasons with a phrase are merged across
+ * nodes.
+ */
+export function cause(code: string, text: string | Phrase, about: Omit<About, "code" | "text"> = {}): Reason {
+  if (typeof text !== "string") return worded(cause(code, "", about), text);
+
   // A plain loop, because there is a reason for each instance, node and term.
   const reason: Reason & Record<string, unknown> = { code, text };
   for (const key in about) {

@@ -6,6 +6,7 @@ import { sameText } from "../../../../model/values/text.ts";
 import type { Cluster } from "../../compile/cluster.ts";
 import type { Instance, Node } from "../../observe/state.ts";
 import type { Reason } from "../../result.ts";
+import { phraseOf, worded } from "./phrase.ts";
 
 /** The id of the pair with that name, preferring one with the effective value. */
 function pairIn(cluster: Cluster, sets: readonly Element[], name: string, value?: string): string | undefined {
@@ -53,5 +54,6 @@ export function nodeAttributeElement(cluster: Cluster, node: Node, name: string)
 
 /** Adds the responsible element, whose id ends the text. */
 export function withElement(reason: Reason, element: string | undefined): Reason {
-  return element === undefined ? reason : { ...reason, element, text: `${reason.text} (${element})` };
+  if (element === undefined) return reason;
+  return worded({ ...reason, element }, [...phraseOf(reason), { element, text: ` (${element})` }]);
 }

@@ -14,6 +14,7 @@ import { parametersOf } from "../../define/parameters.ts";
 import type { Fact, Failure, Instance, Node } from "../../observe/state.ts";
 import type { Reason } from "../../result.ts";
 import { cause } from "./cause.ts";
+import { on, phrase } from "./phrase.ts";
 
 const TIMED_OUT = 2;
 /** `systole status` shows the full exit reason. */
@@ -31,7 +32,7 @@ export function failureReason(node: Node, failure: Failure, article = "its"): Re
   const { operation, intervalMs, entry } = failure;
   const every = intervalMs > 0 ? ` (every ${formatRoughDuration(intervalMs / 1000)})` : "";
   const what = operation === "monitor" && intervalMs === 0 ? "probe" : `${operation}${every}`;
-  const text = `${article} ${what} failed on ${node.name}: ${formatError(failure)}`;
+  const text = phrase`${article} ${what} failed ${on(node)}: ${formatError(failure)}`;
   return cause("failed", text, { node, element: entry.attributes["id"] });
 }
 
@@ -56,7 +57,7 @@ export function failCountReason(cluster: Cluster, { id, primitive }: Instance, f
     ...(last === undefined ? [] : [`last error: ${formatError(last.failure)}`]),
   ];
   const often = count >= INFINITY ? "" : ` ${counted(count, "time")}`;
-  const text = `${id} has failed on ${node.name}${often}${details.length === 0 ? "" : ` (${details.join(", ")})`}`;
+  const text = phrase`${id} has failed ${on(node)}${often}${details.length === 0 ? "" : ` (${details.join(", ")})`}`;
   return cause("failures", text, { resource: id, node, count, threshold, expiresInSeconds });
 }
 

@@ -8,33 +8,37 @@ import type { Unavailability } from "../../place/placement.ts";
 import type { Reason } from "../../result.ts";
 import { cause } from "./cause.ts";
 import { nodeAttributeElement, withElement } from "./elements.ts";
+import { asSubject, named, type Phrase, phrase } from "./phrase.ts";
 
 export function unavailableReason(cluster: Cluster, node: Node, state: Unavailability): Reason {
-  const { name } = node;
-  const reason = (code: string, text: string): Reason => cause(code, text, { node });
+  const is = asSubject(node, "is", "are");
+  const reason = (code: string, text: Phrase): Reason => cause(code, text, { node });
   const byAttribute = (code: string, attribute: string): Reason =>
-    withElement(reason(code, `${name} is in ${attribute}`), nodeAttributeElement(cluster, node, attribute));
+    withElement(reason(code, phrase`${is} in ${attribute}`), nodeAttributeElement(cluster, node, attribute));
 
   switch (state) {
     case "unclean":
-      return reason("node-unclean", `${name} is unclean, and has to be fenced`);
+      return reason(
+        "node-unclean",
+        phrase`${asSubject(node, "is unclean, and has", "are unclean, and have")} to be fenced`,
+      );
     case "pending":
-      return reason("node-pending", `${name} is still joining the cluster`);
+      return reason("node-pending", phrase`${is} still joining the cluster`);
     case "maintenance":
       return byAttribute("node-maintenance", "maintenance");
     case "standby":
       if (node.standby === "attribute") return byAttribute("node-standby", "standby");
-      return reason("node-fail-standby", `a failure with on-fail=standby put ${name} in standby`);
+      return reason("node-fail-standby", phrase`a failure with on-fail=standby put ${named(node)} in standby`);
     case "leaving":
-      return node.kind === "member" ? reason("node-shutdown", `${name} is shutting down`) : unlinked(cluster, node);
+      return node.kind === "member" ? reason("node-shutdown", phrase`${is} shutting down`) : unlinked(cluster, node);
     case "offline":
     case "host-stopped":
-      return node.presence === "online" ? unlinked(cluster, node) : reason("node-offline", `${name} is offline`);
+      return node.presence === "online" ? unlinked(cluster, node) : reason("node-offline", phrase`${is} offline`);
   }
 }
 
 function unlinked({ links }: Cluster, node: Node): Reason {
-  const text = `${node.name} is unavailable, as its connection is to be stopped`;
+  const text = phrase`${asSubject(node, "is", "are")} unavailable, as its connection is to be stopped`;
   return cause("node-offline", text, { node, resource: links.get(node)?.connection.id });
 }
 
@@ -53,11 +57,11 @@ export function healthReason(cluster: Cluster, node: Node, score: number): Reaso
   const details = values.length === 0 ? strategy : `${strategy}: ${values.join(", ")}`;
 
   const element = names.map((name) => nodeAttributeElement(cluster, node, name)).find(Boolean);
-  const text = `the health of ${node.name} counts ${formatScore(score)} (${details})`;
+  const text = phrase`the health of ${named(node)} counts ${formatScore(score)} (${details})`;
   return cause("node-health", text, { node, score, element });
 }
 
-type Wording = readonly [code: string, text: (node: string, resource: string) => string];
+type Wording = readonly [code: string, text: (node: string, resource: string) => string | Phrase];
 
 const DISTRUSTS: Readonly<Record<Distrust["kind"], Wording>> = {
   lost: ["node-lost", (node) => `${node} was lost and may still run resources`],
@@ -67,7 +71,7 @@ const DISTRUSTS: Readonly<Record<Distrust["kind"], Wording>> = {
   requested: ["requested", (node) => `fencing of ${node} was requested`],
   "pending-too-long": ["join-timeout", (node) => `${node} did not finish joining in time (node-pending-timeout)`],
   "no-quorum": ["no-quorum", () => "this partition has no quorum (no-quorum-policy fence)"],
-  "connection-lost": ["remote-lost", (node) => `the connection to ${node} cannot be restored`],
+  "connection-lost": ["remote-lost", (name) => phrase`the connection to ${named({ name })} cannot be restored`],
   "host-failed": ["guest-failed", (node, host) => `${host}, in which ${node} runs, failed or was lost`],
   "still-active": ["active-on-lost-node", (node, id) => `${id} may still run on ${node}, which cannot be reached`],
   "failed-operation": [

@@ -8,6 +8,7 @@ import type { Assignment, Source, Term } from "../../place/placement.ts";
 import type { Reason } from "../../result.ts";
 import { assignmentOf, type Decisions } from "../decisions.ts";
 import { cause } from "./cause.ts";
+import { on, phrase, phraseOf, worded } from "./phrase.ts";
 import { frozenReasons } from "./settings.ts";
 import { NO_NODE, type Question, scoreOn, sourceReason, TIE_BREAKS, termReason } from "./sources.ts";
 
@@ -95,7 +96,7 @@ export function whyHere(question: Question): Reason[] {
 
   const { id, pool } = instance.service;
   if (pool === undefined) return [sourceReason(question, why)];
-  return [cause("clone", `${id} is to have an instance on ${node.name}`, { node })];
+  return [cause("clone", phrase`${id} is to have an instance ${on(node)}`, { node })];
 }
 
 /** Why an instance is or is not promoted on its node; undefined if it is not promotable. */
@@ -125,7 +126,8 @@ export function whyPromoted(question: Question): Reason | undefined {
 
   const forbidden = { code: "promotion-forbidden", resource: about.resource, node: node.name };
   const refusal = obstacles.find(({ code }) => code === "promotion-score");
-  if (refusal !== undefined) return { ...refusal, ...forbidden, text: `it may not be promoted: ${refusal.text}` };
+  if (refusal !== undefined)
+    return worded({ ...refusal, ...forbidden }, phrase`it may not be promoted: ${phraseOf(refusal)}`);
   return { ...forbidden, text: `it is not to be promoted on ${node.name}`, because: obstacles };
 }
 

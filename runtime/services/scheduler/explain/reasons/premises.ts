@@ -11,6 +11,7 @@ import { assignmentOf, type Decisions, stepsOf } from "../decisions.ts";
 import { cause } from "./cause.ts";
 import { changeReason, failureReason, openFailure } from "./failures.ts";
 import { distrustReason, unavailableReason } from "./nodes.ts";
+import { asSubject, on, phrase, phraseOf, worded } from "./phrase.ts";
 import { whyExcluded, whyMoved, whyNowhere, whyPromoted, whyStopped } from "./placement.ts";
 import { groupId } from "./relations.ts";
 import { frozenReasons, multipleActiveReason, noQuorumReason, propertyReason } from "./settings.ts";
@@ -46,7 +47,11 @@ const PREMISES: { readonly [K in Kind]: (context: Context, premise: Of<K>) => Re
   "multiple-active": ({ cluster }, { instance }) => multipleActiveReason(cluster, instance),
   "unfinished-migration": (_, { instance, migration }) => migrationReason(instance, migration),
   full: (_, { node }) =>
-    cause("utilization", `${node.name} has too little capacity, because a resource there cannot be stopped`, { node }),
+    cause(
+      "utilization",
+      phrase`${asSubject(node, "has", "have")} too little capacity, because a resource there cannot be stopped`,
+      { node },
+    ),
   unprobed: ({ cluster }, { node }) => {
     const text = `it may run on ${node.name} already, and cannot be probed there now`;
     return cause("probe-impossible", text, { node, because: [unavailableReason(cluster, node, "pending")] });
@@ -75,7 +80,8 @@ const PREMISES: { readonly [K in Kind]: (context: Context, premise: Of<K>) => Re
   // A node
   unreachable: ({ cluster }, { node }) =>
     unavailableReason(cluster, node, node.presence === "pending" ? "pending" : "offline"),
-  leaving: (_, { node }) => cause("shutdown-requested", `${node.name} was asked to leave the cluster`, { node }),
+  leaving: (_, { node }) =>
+    cause("shutdown-requested", phrase`${asSubject(node, "was", "were")} asked to leave the cluster`, { node }),
   distrust: ({ cluster, instance }, { node, distrust }) =>
     instance === undefined || node.kind === "guest"
       ? distrustReason(cluster, node, distrust)
@@ -101,7 +107,7 @@ function recoveryReason({ decisions, instance }: Conclusion, failed: Instance, n
   const excluded = whyExcluded({ decisions, instance: failed, node });
   return excluded === undefined || excluded.code === "failed-for-good"
     ? reason
-    : { ...reason, text: `${reason.text}, and ${excluded.text}` };
+    : worded(reason, phrase`${phraseOf(reason)}, and ${phraseOf(excluded)}`);
 }
 
 function migrationReason({ id }: Instance, { kind, source, target }: Migration): Reason {
@@ -109,7 +115,7 @@ function migrationReason({ id }: Instance, { kind, source, target }: Migration):
   const text =
     kind === "half-done" || kind === "unconfirmed"
       ? "its live migration did not finish"
-      : `a live migration of it was not finished, so it has to be stopped on ${leftover.name}`;
+      : phrase`a live migration of it was not finished, so it has to be stopped ${on(leftover)}`;
   return cause("migration-unfinished", text, { resource: id, node: leftover });
 }
 
@@ -167,7 +173,7 @@ function placementReasons(decisions: Decisions, instance: Instance, claim: Claim
 function notRunning({ service, primitive }: Instance, node: Node): Reason {
   if (service.pool === undefined)
     return cause("not-running", "it should run and is stopped", { resource: primitive.id });
-  const text = `${node.name} is to have an instance of ${service.id} and has none`;
+  const text = phrase`${asSubject(node, "is", "are")} to have an instance of ${service.id} and has none`;
   return cause("not-running", text, { resource: service.id, node });
 }
 
@@ -183,7 +189,7 @@ function derivedReasons(conclusion: Conclusion, derived: Of<"derived">): Reason[
     const because = premiseReasons({ decisions, instance, claim, depth: depth + 1 }, premise).map((inner) =>
       inner.resource === reason.resource && inner.code === "not-promotable"
         ? inner
-        : { ...inner, text: `${prefix}${inner.text}` },
+        : worded(inner, phrase`${prefix}${phraseOf(inner)}`),
     );
     return [{ ...reason, because }];
   }

@@ -13,6 +13,7 @@ import type { Source } from "../../place/placement.ts";
 import type { Reason } from "../../result.ts";
 import { assignmentOf, type Decisions } from "../decisions.ts";
 import { cause } from "./cause.ts";
+import { named, phrase } from "./phrase.ts";
 
 /** Above this, nodes are counted instead of named. */
 const MAX_NAMES = 4;
@@ -29,15 +30,15 @@ export function locationReason(cluster: Cluster, location: Location, node: Node)
 
   const isBan = score <= -INFINITY;
   const verb = isBan ? "forbids" : score < 0 ? "avoids" : score > 0 ? "prefers" : "allows";
-  const parts = [
-    `location ${origin.constraint} ${verb} ${node.name}`,
+  const details = [
     isPromotableRole(role) ? ` as ${role}` : "",
     score >= INFINITY ? " (INFINITY)" : isBan || score === 0 ? "" : ` with ${score}`,
     ruleText(cluster, origin, node),
     expiresInSeconds === undefined ? "" : `, which a date rule can change in ${formatRoughDuration(expiresInSeconds)}`,
   ];
   const about = { node, score, expiresInSeconds, ...origin };
-  return cause(isBan ? "location-ban" : "location", parts.join(""), about);
+  const text = phrase`location ${origin.constraint} ${verb} ${named(node)}${details.join("")}`;
+  return cause(isBan ? "location-ban" : "location", text, about);
 }
 
 /** Names the rule, and the node's values of the attributes that it tests. */
@@ -112,6 +113,6 @@ export function dependentReason(why: Extract<Source, { kind: "dependent" }>, nod
   const aim = score >= 0 ? "is colocated with it" : "has a negative colocation with it";
   const preference = change > 0 === score >= 0 ? "prefers" : "avoids";
   const source = colocation === undefined ? "" : ` (colocation ${colocation.origin.constraint}, ${formatScore(score)})`;
-  const text = `${id}, which ${aim}, ${preference} ${node.name}${source}`;
+  const text = phrase`${id}, which ${aim}, ${preference} ${named(node)}${source}`;
   return cause("dependent", text, { resource: id, node, score, ...colocation?.origin });
 }

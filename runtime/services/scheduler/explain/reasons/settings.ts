@@ -10,6 +10,7 @@ import { cause } from "./cause.ts";
 import { metaOrigin, propertyElement, withElement } from "./elements.ts";
 import { openFailure } from "./failures.ts";
 import { unavailableReason } from "./nodes.ts";
+import { phrase, phraseOf, worded } from "./phrase.ts";
 import { ticketReason } from "./relations.ts";
 
 export function propertyReason(cluster: Cluster, code: string, option: string, text: string): Reason {
@@ -56,7 +57,10 @@ export function frozenReasons(cluster: Cluster, instance: Instance): Reason[] {
   if (maintenance) return [propertyReason(cluster, "maintenance-mode", "maintenance-mode", "maintenance-mode is true")];
 
   const node = instance.active.find((fact) => fact.node.maintenance)?.node;
-  if (node !== undefined) return [{ ...unavailableReason(cluster, node, "maintenance"), option: "maintenance" }];
+  if (node !== undefined) {
+    const reason = unavailableReason(cluster, node, "maintenance");
+    return [worded({ ...reason, option: "maintenance" }, phraseOf(reason))];
+  }
 
   const reasons = [...blockedReasons(cluster, instance), ...optionReasons(cluster, instance)];
   if (reasons.length > 0) return reasons;
@@ -86,8 +90,8 @@ function blockedReasons(cluster: Cluster, instance: Instance): Reason[] {
   const failure = instance.frozen === "failed" ? openFailure(instance) : undefined;
   if (failure === undefined) return [];
   const cleanup = commandLine("resource", "cleanup", instance.primitive.id);
-  const text = `${failure.text}, and it is blocked until a cleanup (on-fail=block; ${cleanup})`;
-  return [{ ...failure, text }];
+  const text = phrase`${phraseOf(failure)}, and it is blocked until a cleanup (on-fail=block; ${cleanup})`;
+  return [worded(failure, text)];
 }
 
 function optionReasons(cluster: Cluster, instance: Instance): Reason[] {

@@ -8,9 +8,10 @@ import type { Source, Term, TieRule } from "../../place/placement.ts";
 import type { Reason } from "../../result.ts";
 import { assignmentOf, type Decisions } from "../decisions.ts";
 import { cause } from "./cause.ts";
-import { metaOrigin, nodeAttributeElement, withElement } from "./elements.ts";
+import { metaOrigin, nodeAttributeElement, propertyElement, withElement } from "./elements.ts";
 import { failCountReason, failureReason } from "./failures.ts";
 import { healthReason, leavingRemoteReason, unavailableReason } from "./nodes.ts";
+import { asSubject, named, on, phrase, phraseOf, worded } from "./phrase.ts";
 import { colocationReason, dependentReason, groupId, locationReason, memberReason, ticketReason } from "./relations.ts";
 import {
   frozenReasons,
@@ -71,7 +72,7 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
     return cause("colocation", text, { resource: id });
   },
   "split-group": ({ service: { id }, node, score }) => {
-    const text = `it is on ${node.name} already, and a colocation among the members of ${id} lets them stay apart`;
+    const text = phrase`it is ${on(node)} already, and a colocation among the members of ${id} lets them stay apart`;
     return cause("colocation", text, { resource: id, node, score });
   },
 
@@ -84,29 +85,30 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
   health: ({ cluster, node, score }) => healthReason(cluster, node, score),
   carrier: ({ node }, { instance: { primitive }, state }) => {
     const trouble = state === "down" ? "has no carrier" : "has recently lost its carrier";
-    const text = `the link of ${primitive.id} ${trouble} on ${node.name} (follow-carrier)`;
+    const text = phrase`the link of ${primitive.id} ${trouble} ${on(node)} (follow-carrier)`;
     return cause("carrier", text, { resource: primitive.id, node });
   },
   capacity: capacityReason,
   "base-score": ({ node, score }) =>
-    cause("base-score", `the score of ${node.name} itself is ${formatScore(score)}`, { node, score }),
+    cause("base-score", phrase`the score of ${named(node)} itself is ${formatScore(score)}`, { node, score }),
   "bundle-node": bundleReason,
   "members-only": ({ instance: { primitive }, node }) => {
     const other = primitive.connectsTo === undefined ? "a guest's machine" : "a connection";
     const what = primitive.isFenceDevice ? "a fence device" : other;
-    return cause("remote-node", `${node.name} is a remote or guest node, where ${what} cannot be`, { node });
+    const isRemote = asSubject(node, "is a remote or guest node", "are remote or guest nodes");
+    return cause("remote-node", phrase`${isRemote}, where ${what} cannot be`, { node });
   },
   "outside-guest": ({ node }, { machine: { id } }) =>
-    cause("remote-node", `it starts before or with ${id}, a guest's machine, so it cannot be on ${node.name}`, {
+    cause("remote-node", phrase`it starts before or with ${id}, a guest's machine, so it cannot be ${on(node)}`, {
       node,
     }),
 
   // The history
   stickiness: ({ node, score }) =>
-    cause("stickiness", `it is on ${node.name} already (resource-stickiness ${formatScore(score)})`, { node, score }),
+    cause("stickiness", phrase`it is ${on(node)} already (resource-stickiness ${formatScore(score)})`, { node, score }),
   failures: ({ cluster }, { instance, fact }) => failCountReason(cluster, instance, fact),
   "crash-loop": (_, { instance: { primitive }, fact: { node }, count }) => {
-    const text = `${primitive.id} has failed on ${node.name} ${count} times in a row, so another node is preferred until a cleanup`;
+    const text = phrase`${primitive.id} has failed ${on(node)} ${count} times in a row, so another node is preferred until a cleanup`;
     return cause("failures", text, { resource: primitive.id, node, count });
   },
   "excluding-failure": (context, { fact }) => exclusionReason(fact, context),
@@ -120,8 +122,9 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
   "no-quorum": ({ cluster }) => noQuorumReason(cluster),
   "stop-all": ({ cluster }) => propertyReason(cluster, "stop-all", "stop-all-resources", "stop-all-resources is true"),
   "opt-in": ({ cluster, node }) => {
-    const text = `nothing allows it on ${node.name} (symmetric-cluster=false)`;
-    return { ...propertyReason(cluster, "not-allowed", "symmetric-cluster", text), node: node.name };
+    const text = phrase`nothing allows it ${on(node)} (symmetric-cluster=false)`;
+    const option = "symmetric-cluster";
+    return withElement(cause("not-allowed", text, { option, node }), propertyElement(cluster, option));
   },
   frozen: ({ cluster, instance }) => {
     const state = instance.frozen === "failed" ? "blocked" : "not managed";
@@ -130,11 +133,11 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
 
   // Clones and their promotion
   "negative-for-all": ({ service: { id }, node }) =>
-    cause("clone-banned", `${id} as a whole has a score below zero on ${node.name}`, { resource: id, node }),
+    cause("clone-banned", phrase`${id} as a whole has a score below zero ${on(node)}`, { resource: id, node }),
   "per-node-limit": ({ service: { id, pool }, node }) => {
     const limit = pool?.perNode ?? 1;
     const count = limit === 1 ? "an instance" : `${limit} instances`;
-    const text = `${node.name} has ${count} of ${id} already (at most ${limit} on a node)`;
+    const text = phrase`${asSubject(node, "has", "have")} ${count} of ${id} already (at most ${limit} on a node)`;
     return cause("clone-node-max", text, { resource: id, node });
   },
   "promoted-max": ({ cluster, instance, service: { id, pool } }) => {
@@ -143,7 +146,7 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
     return withElement(reason, metaOrigin(cluster, instance, "promoted-max").element);
   },
   "promoted-per-node-limit": ({ service: { id, pool }, node }) => {
-    const text = `${node.name} has as many promoted instances of ${id} as it may (promoted-node-max ${pool?.promotedPerNode})`;
+    const text = phrase`${asSubject(node, "has", "have")} as many promoted instances of ${id} as it may (promoted-node-max ${pool?.promotedPerNode ?? 1})`;
     return cause("promotion-impossible", text, { resource: id, node });
   },
   "promotion-score": ({ cluster, node, score }, { instance }) => promotionScoreReason(cluster, instance, node, score),
@@ -169,9 +172,10 @@ function bannedDependent({ decisions, node, score }: Context, dependent: Instanc
     const question = { decisions, instance, node };
     const reason =
       ban.why.kind === "excluding-failure" ? exclusionReason(ban.why.fact, question, "the") : termReason(question, ban);
-    const text = `${instance.id} has to be with it and may not run on ${node.name}: ${reason.text}`;
+    const text = phrase`${instance.id} has to be with it and may not run ${on(node)}: ${phraseOf(reason)}`;
     // No change can remedy a node's kind, which the code must go on telling.
-    return { ...reason, code: reason.code === "remote-node" ? reason.code : "dependent", text, resource: instance.id };
+    const code = reason.code === "remote-node" ? reason.code : "dependent";
+    return worded({ ...reason, code, resource: instance.id }, text);
   }
   return undefined;
 }
@@ -193,11 +197,13 @@ function exclusionReason(
   article?: string,
 ): Reason {
   const failure = excludes?.failure ?? failed?.failure;
-  const reason = failure && failureReason(failedOn, failure, article);
+  const reason = failure
+    ? failureReason(failedOn, failure, article)
+    : cause("failed", phrase`it failed ${on(failedOn)}`);
   const where = excludes?.scope === "node" ? "there" : "anywhere";
   const end = instance.primitive.reconnectMs > 0 ? "its reconnect_interval has passed" : "a cleanup";
-  const text = `${reason?.text ?? `it failed on ${failedOn.name}`}; it is not tried ${where} again before ${end}`;
-  return { ...reason, code: "failed-for-good", text, node: node.name };
+  const text = phrase`${phraseOf(reason)}; it is not tried ${where} again before ${end}`;
+  return worded({ ...reason, code: "failed-for-good", node: node.name }, text);
 }
 
 function lockReason({ definitions }: Cluster, { node, lockedAtEpochSeconds = 0 }: Fact): Reason {
@@ -226,7 +232,9 @@ function capacityReason({ decisions, instance, node }: Context, { instances }: O
   });
   const subject = instances.length === 1 ? "it" : "it and its colocated resources";
   const amounts = shortages.length === 0 ? "" : ` (${shortages.join("; ")})`;
-  return cause("utilization", `${node.name} has too little capacity for ${subject}${amounts}`, { node });
+  return cause("utilization", phrase`${asSubject(node, "has", "have")} too little capacity for ${subject}${amounts}`, {
+    node,
+  });
 }
 
 export const TIE_BREAKS: Readonly<Record<TieRule, (winner: Node) => Reason>> = {
@@ -250,10 +258,10 @@ function promotionScoreReason(cluster: Cluster, { primitive, service }: Instance
   const name = `master-${primitive.id}`;
   const about = { resource: service.id, node, element: nodeAttributeElement(cluster, node, name) };
   if (score === undefined) {
-    const text = `it is not promoted, having no promotion score on ${node.name} (node attribute ${name})`;
+    const text = phrase`it is not promoted, having no promotion score ${on(node)} (node attribute ${named(node)})`;
     return cause("no-promotion-score", text, about);
   }
-  const text = `its agent gives it promotion score ${formatScore(score)} (${name}) on ${node.name}`;
+  const text = phrase`its agent gives it promotion score ${formatScore(score)} (${named(node)}) ${on(node)}`;
   return cause("promotion-score", text, { ...about, score });
 }
 
@@ -273,5 +281,8 @@ function bundleReason({ cluster, instance: { primitive }, service, node, score }
 
   const isContent = bundle === service && primitive.implicit === undefined;
   const rest = isContent ? "and it belongs to another replica" : "which runs only its own resource";
-  return cause("bundle-node", `${node.name} is inside ${bundle.id}, ${rest}`, { node, resource: bundle.id });
+  return cause("bundle-node", phrase`${asSubject(node, "is", "are")} inside ${bundle.id}, ${rest}`, {
+    node,
+    resource: bundle.id,
+  });
 }

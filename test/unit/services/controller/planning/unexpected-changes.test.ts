@@ -33,25 +33,30 @@ test("an expected change is no difference, whether or not it has arrived", () =>
 test("bookkeeping in the root does not count, another attribute does", () => {
   const before = cib(standard, []);
   assert.equal(unexpectedChange(before, cib(standard, [], { epoch: "2" }), before), undefined);
-  assert.equal(unexpectedChange(before, cib(standard, [], { "have-quorum": "0" }), before), "/cib");
+  assert.deepEqual(unexpectedChange(before, cib(standard, [], { "have-quorum": "0" }), before), []);
 });
 
 test("a difference is reported with its location", () => {
   const before = cib(standard, [state("1", "online"), state("2", "online")]);
-  const where = "/cib/status/node_state[2]";
-  assert.equal(unexpectedChange(before, cib(standard, [state("1", "online"), state("2", "lost")]), before), where);
+  const where = [{ name: "status" }, { name: "node_state", id: "2" }];
+  assert.deepEqual(unexpectedChange(before, cib(standard, [state("1", "online"), state("2", "lost")]), before), where);
   // Also where children were added, removed or reordered.
-  assert.equal(unexpectedChange(before, cib(standard, [state("2", "lost"), state("1", "online")]), before), where);
-  assert.equal(unexpectedChange(before, cib(standard, [state("1", "online")]), before), where);
+  assert.deepEqual(unexpectedChange(before, cib(standard, [state("2", "lost"), state("1", "online")]), before), where);
+  assert.deepEqual(unexpectedChange(before, cib(standard, [state("1", "online")]), before), where);
   const third = cib(standard, [state("1", "online"), state("2", "online"), state("3", "online")]);
-  assert.equal(unexpectedChange(before, third, before), "/cib/status/node_state[3]");
+  assert.deepEqual(unexpectedChange(before, third, before), [{ name: "status" }, { name: "node_state", id: "3" }]);
   assert.equal(unexpectedChange(before, third, third), undefined);
 });
 
 test("the record of an agent's parameters is a reason for a plan", () => {
   const recorded = cib([...standard, pair("o-2", "systole-parameters-lamp", "{}")], []);
-  const where = "/cib/configuration/crm_config/cluster_property_set[options]/nvpair[o-2]";
-  assert.equal(unexpectedChange(recorded, cib(standard, []), recorded), where);
+  const where = [
+    { name: "configuration" },
+    { name: "crm_config" },
+    { name: "cluster_property_set", id: "options" },
+    { name: "nvpair", id: "o-2" },
+  ];
+  assert.deepEqual(unexpectedChange(recorded, cib(standard, []), recorded), where);
 });
 
 test("the key of a guest is a reason for a plan, and another secret is not", () => {
@@ -68,7 +73,12 @@ test("the key of a guest is a reason for a plan, and another secret is not", () 
 test("Systole's own cluster properties are no reason for a plan, others are", () => {
   const note = (value: string) => [...standard, pair("o-2", "systole-note", value)];
   const before = cib(note("a"), []);
-  const option = "/cib/configuration/crm_config/cluster_property_set[options]/nvpair[o-1]";
+  const option = [
+    { name: "configuration" },
+    { name: "crm_config" },
+    { name: "cluster_property_set", id: "options" },
+    { name: "nvpair", id: "o-1" },
+  ];
   for (const after of [
     cib(note("b"), []),
     cib(standard, []),
@@ -77,8 +87,8 @@ test("Systole's own cluster properties are no reason for a plan, others are", ()
     assert.equal(unexpectedChange(before, after, before), undefined);
   }
   const disabled = [pair("o-1", "stonith-enabled", "false"), pair("o-2", "systole-note", "a")];
-  assert.equal(unexpectedChange(before, cib(disabled, []), before), option);
-  assert.equal(unexpectedChange(before, cib(disabled.slice(0, 1), []), before), option);
+  assert.deepEqual(unexpectedChange(before, cib(disabled, []), before), option);
+  assert.deepEqual(unexpectedChange(before, cib(disabled.slice(0, 1), []), before), option);
   const renamed = [pair("o-1", "systole-note", "true"), pair("o-2", "systole-note", "a")];
-  assert.equal(unexpectedChange(before, cib(renamed, []), before), option);
+  assert.deepEqual(unexpectedChange(before, cib(renamed, []), before), option);
 });

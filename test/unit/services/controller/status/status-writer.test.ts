@@ -52,12 +52,12 @@ test("a change by another writer is reported with its location", () => {
   const other = parseXml(
     `<cib num_updates="2"><configuration><resources><primitive id="web"/></resources></configuration><status><node_state id="1"/></status></cib>`,
   );
-  assert.equal(writer.committed(other), "/cib/configuration/resources");
+  assert.deepEqual(writer.committed(other), [{ name: "configuration" }, { name: "resources" }]);
   const mine = new StatusWriter("w", "test", CIB);
   mine.write([join("a")]);
   mine.flush(0, 0);
   const both = applied(CIB, [join("a"), { edit: "put", parent: [{ name: "status" }], element: other }]);
-  assert.equal(mine.committed(both), "/cib/status/cib");
+  assert.deepEqual(mine.committed(both), [{ name: "status" }, { name: "cib" }]);
 });
 
 test("a counter or a stamp is no change", () => {
@@ -67,7 +67,7 @@ test("a counter or a stamp is no change", () => {
   const quorum = parseXml(
     `<cib num_updates="9" have-quorum="1"><configuration/><status><node_state id="1"/></status></cib>`,
   );
-  assert.equal(writer.committed(quorum), "/cib");
+  assert.deepEqual(writer.committed(quorum), []);
 });
 
 test("a failed write is retried in order, and finally dropped with a message", () => {
