@@ -1,4 +1,4 @@
-// Prepares an operator's agent request for the local executor.
+// The parameters that a resource has on a node, for requests to its agent.
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
@@ -12,18 +12,6 @@ import {
   readParameters,
   readResource,
 } from "../model/cib/resources.ts";
-import type { ConfiguredRequest } from "./executor/requests.ts";
-import type { AgentRequest } from "./messages.ts";
-
-/** Adds the parameters that the resource has on this node. */
-export function configuredRequest(
-  request: AgentRequest,
-  cib: Element,
-  moment: Moment,
-  node: string,
-): ConfiguredRequest {
-  return { ...request, parameters: parametersOn(node, request.resource, cib, moment) };
-}
 
 /** Undefined for a fence device, and for a resource that is not configured. */
 export function parametersOn(

@@ -11,7 +11,7 @@ import { nodeName } from "../model/values/wording.ts";
 import { ArbiterMonitor } from "./arbiter/monitor.ts";
 import { Attributes } from "./attributes/attributes.ts";
 import { firstCallId } from "./calls.ts";
-import type { Requester } from "./component-inputs.ts";
+import { COMPONENTS, type Requester } from "./component-inputs.ts";
 import { Controller } from "./controller/controller.ts";
 import { withLocksOf } from "./controller/status/shutdown-locks.ts";
 import { voteDelayMs } from "./even-split.ts";
@@ -154,20 +154,9 @@ export class Components {
   }
 
   deadlineMs(): number | undefined {
-    return earliest(
-      this.kernel.deadlineMs(),
-      this.rules.deadlineMs(),
-      this.controller.deadlineMs(),
-      this.executor.deadlineMs(),
-      this.connections.deadlineMs(),
-      this.fencer.deadlineMs(),
-      this.attributes.deadlineMs(),
-      this.alerts.deadlineMs(),
-      this.arbiter.deadlineMs(),
-      this.watchdogs.deadlineMs(),
-      this.roster.deadlineMs(),
-      this.tickets.deadlineMs(),
-    );
+    let first = this.rules.deadlineMs();
+    for (const part of COMPONENTS) first = earliest(first, this[part].deadlineMs());
+    return first;
   }
 
   /** This node's <node_state> as it would write it itself. */

@@ -31,6 +31,14 @@ export type CoordinatorRequest = ServiceRequest | RosterRequest;
 
 export type RequestOutcome = Infer<typeof peerRequestOutcomeSchema>;
 
+/** A component's answer to the request of a member. */
+export interface RequestAnswer {
+  readonly type: "request-answer";
+  readonly to: NodeId;
+  readonly requestId: string;
+  readonly outcome: RequestOutcome;
+}
+
 /** An operator's request for the agent of a resource on this node. Its `request-answer` comes within `timeoutMs`. */
 export interface AgentRequest {
   readonly id: string;

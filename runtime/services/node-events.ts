@@ -1,4 +1,4 @@
-// Builds the events for view, quorum and fencing changes.
+// Builds the events for view, quorum and fencing changes, and words the refusal of an unknown node.
 
 import type { EventCode } from "../kernel/event-codes.ts";
 import type { View } from "../kernel/membership/view.ts";
@@ -82,4 +82,8 @@ export function fenceEvent(target: string, action: string, why: string): Untimed
 export function failingEvent(node: string, { text: why }: Cause): UntimedEvent {
   const text = `${node} has ended without stopping its services, because ${why}`;
   return { kind: "view", code: "node-failing", text, severity: "error", node };
+}
+
+export function formatUnknownNode(node: string, nodes: readonly { readonly name: string }[]): string {
+  return `There is no node ${node} in this cluster. Use one of ${nodes.map(({ name }) => name).join(", ")}.`;
 }

@@ -3,7 +3,6 @@
 // Components exchange inputs within one step (router.ts), so no timer or host round trip lies between a result and the
 // next request.
 
-import { sanitizeValue } from "../kernel/cib/content.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import type { EventCoding } from "../kernel/event-codes.ts";
 import type { KernelInitial } from "../kernel/kernel.ts";
@@ -13,8 +12,9 @@ import type { ChangeRequest, LogSnapshot, QuorumState } from "../kernel/messages
 import { given } from "../kernel/objects.ts";
 import { momentAt } from "../model/cib/moment.ts";
 import { nodeName } from "../model/values/wording.ts";
-import { configuredRequest } from "./agent-requests.ts";
+import { parametersOn } from "./agent-requests.ts";
 import type { ArbiterStatus } from "./arbiter/monitor.ts";
+import { agentWrite } from "./attributes/attributes.ts";
 import type { PluginOutcome } from "./calls.ts";
 import { formatRebootNeeded } from "./controller/fencing/cut-off.ts";
 import type { TransitionStatus } from "./controller/transition/moves.ts";
@@ -63,9 +63,11 @@ class ClusterNode implements NodeMachine {
     this.#config = config;
     this.#name = this.#nameOf(config.self);
 
+    const emit = (effect: NodeEffect) => this.#emit(effect);
+    const send = (to: NodeId, message: ServiceMessage) => this.#send(to, message);
     this.#router = new Router(config, initial, {
-      emit: (effect) => this.#emit(effect),
-      send: (to, message) => this.#send(to, message),
+      emit,
+      send,
       respond: (to, requestId, outcome) => this.#requests.respond(to, requestId, outcome),
       report: (event) => this.#report(event),
       quorumChanged: (standing) => this.#quorumChanged(standing),
@@ -84,34 +86,23 @@ class ClusterNode implements NodeMachine {
       },
     });
 
-    this.#requests = new NodeRequests(config, this.#router, {
-      emit: (effect) => this.#emit(effect),
-      send: (to, message) => this.#send(to, message),
-    });
+    this.#requests = new NodeRequests(config, this.#router, { emit, send });
     this.#records = new SharedRecords({
       nodeName: this.#name,
       kernel: this.#router.kernel,
       change: (request) => this.#router.post({ part: "kernel", input: { type: "change", request } }),
       respond: (requestId, outcome) => this.#emit({ type: "request-answer", requestId, outcome }),
     });
-    this.#remoteCalls = new RemoteCalls({
-      name: this.#name,
-      nextCallId: () => this.#router.nextCallId(),
-      emit: (effect) => this.#emit(effect),
-    });
+    this.#remoteCalls = new RemoteCalls({ name: this.#name, nextCallId: () => this.#router.nextCallId(), emit });
 
     const options = () => ({
-      nowEpochSeconds: Math.floor((this.#nowMs + (this.#epochOffsetMs ?? 0)) / 1000),
+      nowEpochSeconds: Math.floor(this.#epochMs / 1000),
       md5Hex: config.md5Hex,
       ...given({ timeZoneOffsetMinutes: config.timeZoneOffsetMinutes }),
     });
     this.#shutdown = new Shutdown(config, this.#name, this.#router, options);
-    const name = this.#name;
     const { runId, schedule } = config;
-    this.#survivor = new FenceReaction(
-      { name, runId, schedule, options, emit: (effect) => this.#emit(effect) },
-      this.#router,
-    );
+    this.#survivor = new FenceReaction({ name: this.#name, runId, schedule, options, emit }, this.#router);
 
     this.#messages = new ServiceMessages(config, this.#router, {
       survivor: this.#survivor,
@@ -270,7 +261,7 @@ class ClusterNode implements NodeMachine {
         this.#setClock(input.epochMs, input.stalledMs);
         break;
       case "attribute":
-        this.#setOwnAttribute(input);
+        this.#router.post({ part: "attributes", input: agentWrite({ ...input, dampeningMs: input.dampeningMs ?? 0 }) });
         break;
       case "shutdown":
         this.#shutDown();
@@ -322,22 +313,11 @@ class ClusterNode implements NodeMachine {
     this.#remoteCalls.viewChanged(view);
   }
 
-  #setOwnAttribute({ name, value, dampeningMs = 0, increment }: Extract<NodeInput, { type: "attribute" }>): void {
-    // Agent output is sanitized rather than refused.
-    const sanitized = value === null ? null : sanitizeValue(value);
-    this.#router.post({
-      part: "attributes",
-      input: { type: "own", name: sanitizeValue(name), value: sanitized, dampeningMs, increment },
-    });
-  }
-
   #requestAgent(requested: AgentRequest): void {
-    const moment = momentAt(this.#nowMs + (this.#epochOffsetMs ?? 0), this.#config.timeZoneOffsetMinutes);
+    const moment = momentAt(this.#epochMs, this.#config.timeZoneOffsetMinutes);
     const { remote } = requested;
-    const input = {
-      type: "agent-request",
-      request: configuredRequest(requested, this.cib, moment, remote ?? this.#name),
-    } as const;
+    const parameters = parametersOn(remote ?? this.#name, requested.resource, this.cib, moment);
+    const input = { type: "agent-request", request: { ...requested, parameters } } as const;
     this.#router.post(
       remote === undefined ? { part: "executor", input } : { part: "connections", input: { ...input, remote } },
     );
@@ -398,7 +378,7 @@ class ClusterNode implements NodeMachine {
   }
 
   #requestShutdown(): void {
-    const value = `${Math.floor((this.#nowMs + (this.#epochOffsetMs ?? 0)) / 1000)}`;
+    const value = `${Math.floor(this.#epochMs / 1000)}`;
     const isAlone = this.standing?.view.members.length === 1;
     const dampeningMs = isAlone ? 0 : STOPPED_TOGETHER_MS;
     this.#router.post({ part: "attributes", input: { type: "own", name: "shutdown", value, dampeningMs } });
@@ -442,8 +422,12 @@ class ClusterNode implements NodeMachine {
   }
 
   #report(event: Omit<ClusterEvent, "epochMs"> & EventCoding): void {
-    const epochMs = Math.max(0, Math.round(this.#nowMs + (this.#epochOffsetMs ?? 0)));
+    const epochMs = Math.max(0, Math.round(this.#epochMs));
     this.#emit({ type: "event", event: { epochMs, ...event } });
+  }
+
+  get #epochMs(): number {
+    return this.#nowMs + (this.#epochOffsetMs ?? 0);
   }
 
   #nameOf(id: NodeId): string {

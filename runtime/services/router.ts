@@ -13,27 +13,29 @@ import { hasServices } from "../model/watchdog.ts";
 import type { AlertsEffect } from "./alerts/alerts.ts";
 import { toPluginCall } from "./arbiter/call.ts";
 import type { ArbiterMonitorEffect } from "./arbiter/monitor.ts";
-import type { AttributesEffect } from "./attributes/attributes.ts";
+import { type AttributesEffect, agentWrite } from "./attributes/attributes.ts";
 import type { PluginOutcome } from "./calls.ts";
 import { COMPONENTS, type ComponentInput, type Requester, type RouterDeps } from "./component-inputs.ts";
 import { Components } from "./components.ts";
 import type { ControllerEffect } from "./controller/controller.ts";
-import { splitOperationList } from "./controller/transition/operation-lists.ts";
+import { type OperationList, splitOperationList } from "./controller/transition/operation-lists.ts";
 import type { ExecutorEffect } from "./executor/executor.ts";
 import type { FencerEffect } from "./fencer/fencer.ts";
 import { HeldChanges } from "./held-changes.ts";
+import type { ServiceMessage } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import { fenceEvent } from "./node-events.ts";
-import type { Operation } from "./operation.ts";
 import type { ConnectionsEffect } from "./remote/effects.ts";
 import { isConnection } from "./remote/messages.ts";
-import { routeConnectionsEffect } from "./remote/routing.ts";
 import type { RosterEffect } from "./roster/roster.ts";
 import type { TicketsEffect, TicketsInput } from "./tickets/tickets.ts";
 import type { WatchdogsEffect } from "./watchdog/watchdogs.ts";
 
 /** Loop guard. */
 export const MAX_DELIVERIES_PER_STEP = 1_000_000;
+
+/** The effects of the components that request changes. The controller has further ones. */
+type RequesterEffect = AttributesEffect | ArbiterMonitorEffect | WatchdogsEffect | RosterEffect | TicketsEffect;
 
 const EXECUTING = ["connections", "executor"] as const;
 
@@ -122,19 +124,19 @@ export class Router extends Components {
         for (const effect of this.fencer.step(item.input, nowMs)) this.#fromFencer(effect);
         break;
       case "attributes":
-        for (const effect of this.attributes.step(item.input, nowMs)) this.#fromAttributes(effect);
+        for (const effect of this.attributes.step(item.input, nowMs)) this.#fromRequester("attributes", effect);
         break;
       case "alerts":
         for (const effect of this.alerts.step(item.input, nowMs)) this.#fromAlerts(effect);
         break;
       case "arbiter":
-        for (const effect of this.arbiter.step(item.input, nowMs)) this.#fromArbiter(effect);
+        for (const effect of this.arbiter.step(item.input, nowMs)) this.#fromRequester("arbiter", effect);
         break;
       case "watchdogs":
-        for (const effect of this.watchdogs.step(item.input, nowMs)) this.#fromWatchdogs(effect);
+        for (const effect of this.watchdogs.step(item.input, nowMs)) this.#fromRequester("watchdogs", effect);
         break;
       case "roster":
-        for (const effect of this.roster.step(item.input, nowMs)) this.#fromRoster(effect);
+        for (const effect of this.roster.step(item.input, nowMs)) this.#fromRequester("roster", effect);
         break;
       case "tickets":
         this.#stepTickets(item.input);
@@ -151,7 +153,7 @@ export class Router extends Components {
    * activated.
    */
   #stepTickets(input: TicketsInput): void {
-    for (const effect of this.tickets.step(input, this.nowMs)) this.#fromTickets(effect);
+    for (const effect of this.tickets.step(input, this.nowMs)) this.#fromRequester("tickets", effect);
   }
 
   #broadcastCib(cib: Element): void {
@@ -232,20 +234,8 @@ export class Router extends Components {
     else this.#deps.emit({ type: "change-answer", requestId, outcome });
   }
 
-  #change(requester: Requester, input: Extract<KernelInput, { type: "change" }>): void {
-    this.requesters.set(input.request.id, requester);
-    this.post({ part: "kernel", input });
-  }
-
   #fromController(effect: ControllerEffect): void {
     switch (effect.type) {
-      case "send":
-        this.#deps.send(effect.to, effect.message);
-        break;
-      case "change":
-        // Status edits are valid only in this view: in the next one, the members report for themselves.
-        this.#change("controller", { ...effect, thisViewOnly: true });
-        break;
       case "fenced":
         this.post({ part: "kernel", input: effect });
         break;
@@ -259,28 +249,25 @@ export class Router extends Components {
         this.post({ part: "fencer", input: effect });
         this.post({ part: "alerts", input: { type: "fence-outcome", record: effect.record, ok: true } });
         break;
-      case "request-answer":
-        this.#deps.respond(effect.to, effect.requestId, effect.outcome);
-        break;
       case "event":
       case "plan":
       case "disturbing-plan":
         this.#deps.emit(effect);
         break;
+      default:
+        this.#fromRequester("controller", effect);
     }
   }
 
   #fromExecutor(effect: ExecutorEffect): void {
-    const { standing: quorumState } = this.kernel;
     switch (effect.type) {
       case "operation-result":
         this.post({ part: "alerts", input: effect });
         this.#deps.emit(effect);
-        // Without a coordinator, the executor resends it later.
-        if (quorumState?.established === true) this.#deps.send(quorumState.coordinator, effect);
+        this.#sendToCoordinator(effect);
         break;
       case "operations-under-way":
-        if (quorumState?.established === true) this.#reportOperations(effect.operations, quorumState);
+        this.#reportOperations(effect);
         break;
       case "plugin-call":
         if (effect.kind === "resource-agent" && isConnection(effect.call.resource))
@@ -298,18 +285,39 @@ export class Router extends Components {
   }
 
   #fromConnections(effect: ConnectionsEffect): void {
-    routeConnectionsEffect(effect, {
-      emit: this.#deps.emit,
-      send: this.#deps.send,
-      standing: this.kernel.standing,
-      post: (item) => this.post(item),
-      setAttribute: (input) => this.#deliver({ part: "attributes", input }),
-    });
+    switch (effect.type) {
+      case "plugin-outcome":
+      case "recheck":
+        this.post({ part: "executor", input: effect });
+        break;
+      case "attribute":
+        // At once, so that no result overtakes the attributes that its agent has set.
+        this.#deliver({ part: "attributes", input: agentWrite(effect) });
+        break;
+      case "report":
+        this.#sendToCoordinator(effect.report);
+        break;
+      case "operation-result":
+        this.post({ part: "alerts", input: effect });
+        this.#sendToCoordinator(effect);
+        break;
+      case "operations-under-way":
+        this.#reportOperations(effect);
+        break;
+      default:
+        this.#deps.emit(effect);
+    }
   }
 
-  #reportOperations(operations: readonly Operation[], { view, coordinator }: QuorumState): void {
-    const list = { type: "operations-under-way", viewNumber: view.id.number, operations } as const;
-    for (const message of splitOperationList(list)) this.#deps.send(coordinator, message);
+  #reportOperations(list: Omit<OperationList, "viewNumber">): void {
+    const viewNumber = this.kernel.standing?.view.id.number ?? 0;
+    for (const message of splitOperationList({ ...list, viewNumber })) this.#sendToCoordinator(message);
+  }
+
+  /** Without a coordinator, the executor or session repeats the message in the next view. */
+  #sendToCoordinator(message: ServiceMessage): void {
+    const { standing } = this.kernel;
+    if (standing?.established === true) this.#deps.send(standing.coordinator, message);
   }
 
   #fromFencer(effect: FencerEffect): void {
@@ -369,32 +377,33 @@ export class Router extends Components {
     }
   }
 
-  #fromAttributes(effect: AttributesEffect): void {
-    if (effect.type === "send") this.#deps.send(effect.to, effect.message);
-    else if (effect.type === "change") this.#change("attributes", { ...effect, thisViewOnly: true });
-    else if (effect.type === "report") this.post({ part: "controller", input: effect.report });
-    else if (effect.report.type === "operation-result")
-      this.post({ part: "controller", input: { type: "result-held", result: effect.report.result } });
-  }
-
   #fromAlerts(effect: AlertsEffect): void {
     if (effect.type === "event") this.#deps.report(effect.event);
     else this.#deps.emit(effect);
   }
 
-  #fromArbiter(effect: ArbiterMonitorEffect): void {
-    if (effect.type === "event") this.#deps.report(effect.event);
-    else if (effect.type === "change") this.#change("arbiter", { ...effect, thisViewOnly: true });
-    else this.#deps.emit(effect);
-  }
-
-  #fromWatchdogs(effect: WatchdogsEffect): void {
+  #fromRequester(requester: Requester, effect: RequesterEffect): void {
     switch (effect.type) {
       case "send":
         this.#deps.send(effect.to, effect.message);
         break;
       case "change":
-        this.#change("watchdogs", { ...effect, thisViewOnly: true });
+        // Their edits are valid only in this view: in the next one, the members report for themselves.
+        this.requesters.set(effect.request.id, requester);
+        this.post({ part: "kernel", input: { ...effect, thisViewOnly: true } });
+        break;
+      case "request-answer":
+        this.#deps.respond(effect.to, effect.requestId, effect.outcome);
+        break;
+      case "report":
+        this.post({ part: "controller", input: effect.report });
+        break;
+      case "report-held":
+        if (effect.report.type === "operation-result")
+          this.post({ part: "controller", input: { type: "result-held", result: effect.report.result } });
+        break;
+      case "self-terminate":
+        this.#deps.selfTerminate(effect.code, effect.text, true);
         break;
       case "event":
         this.#deps.report(effect.event);
@@ -411,22 +420,6 @@ export class Router extends Components {
       default:
         this.#deps.emit(effect);
     }
-  }
-
-  #fromRoster(effect: RosterEffect): void {
-    if (effect.type === "roster") this.#deps.emit(effect);
-    else if (effect.type === "send") this.#deps.send(effect.to, effect.message);
-    else if (effect.type === "change") this.#change("roster", { ...effect, thisViewOnly: true });
-    else if (effect.type === "request-answer") this.#deps.respond(effect.to, effect.requestId, effect.outcome);
-    else if (effect.type === "event") this.#deps.report(effect.event);
-    else this.#deps.selfTerminate(effect.code, effect.text, true);
-  }
-
-  #fromTickets(effect: TicketsEffect): void {
-    if (effect.type === "save-tickets") this.#deps.emit(effect);
-    else if (effect.type === "change") this.#change("tickets", { ...effect, thisViewOnly: true });
-    else if (effect.type === "event") this.#deps.report(effect.event);
-    else if (this.kernel.standing !== undefined) this.#openGate(this.kernel.standing);
   }
 
   /** Withdraws the watchdog promise if services would keep running. Returns true if there is one to withdraw. */

@@ -4,7 +4,7 @@
 // With dampening, the first change starts a timer, and then the values of all nodes are written together: a network
 // failure changes the same attribute everywhere, and should cause one transition.
 
-import { sanitizeMessage } from "../../kernel/cib/content.ts";
+import { sanitizeMessage, sanitizeValue } from "../../kernel/cib/content.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -15,6 +15,7 @@ import { nodeState } from "../../model/cib/status-section.ts";
 import { compareText } from "../../model/values/text.ts";
 import type { Report } from "../controller/planning/background-plan.ts";
 import type { RequestOutcome, ServiceMessage } from "../messages.ts";
+import { formatUnknownNode } from "../node-events.ts";
 import type { NodeKey } from "../operation.ts";
 import { attributeEdit, incremented, transientAttribute } from "./edits.ts";
 import { HeldReports } from "./held-reports.ts";
@@ -33,12 +34,13 @@ export interface AttributesConfig {
 
 /** With `increment`, `value` is ignored. */
 type Write = Update & { readonly increment?: number | undefined };
+type OwnWrite = Omit<Write, "node"> & { readonly remote?: string };
 type SentUpdate = Update & { readonly from: NodeId; readonly receipt?: number };
 
 export type AttributesInput =
   | Tick
   /** Sets an attribute of this node, or of a remote node that it owns; null removes it. */
-  | (Omit<Write, "node"> & { readonly type: "own"; readonly remote?: string })
+  | (OwnWrite & { readonly type: "own" })
   /** Ends the dampening of the updates that this node holds. */
   | { readonly type: "flush" }
   /** A member's report to the controller, which must not overtake that member's updates. */
@@ -76,6 +78,11 @@ interface WaitingAttribute {
 }
 
 const BUSY = { code: "busy", reason: "Too many updates of attributes are pending. Try again later." } as const;
+
+/** What an agent writes is sanitized rather than refused. */
+export function agentWrite({ name, value, ...rest }: OwnWrite): AttributesInput {
+  return { ...rest, type: "own", name: sanitizeValue(name), value: value && sanitizeValue(value) };
+}
 
 export class Attributes implements Machine<AttributesInput, AttributesEffect> {
   readonly #config: AttributesConfig;
@@ -155,10 +162,7 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
   /** Why the node cannot have transient attributes, if so. */
   refusal(node: string): string | undefined {
     const id = this.#idOf(node);
-    if (id === undefined) {
-      const names = this.#config.nodes.map((candidate) => candidate.name).join(", ");
-      return `There is no node ${node} in this cluster. Use one of ${names}.`;
-    }
+    if (id === undefined) return formatUnknownNode(node, this.#config.nodes);
     if (this.#cib === undefined || nodeState(this.#cib, `${id}`) === undefined) {
       return `${node} has not been in the cluster yet, so it has no transient attributes. Start it first.`;
     }

@@ -12,6 +12,7 @@ import { nodeState, nodeStates } from "../../model/cib/status-section.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import { compareText } from "../../model/values/text.ts";
 import type { RequestOutcome } from "../messages.ts";
+import { formatUnknownNode } from "../node-events.ts";
 import { reportEdit, unobservedOn, withdrawalEdits } from "../start-records/reported.ts";
 import { type ControllerContext, type ExecutorNode, executorNodes } from "./effects.ts";
 import { isConfigured } from "./maintenance/kept-services.ts";
@@ -36,9 +37,7 @@ export function cleanUp(
   const { writer, config } = context;
   const nodes = executorNodes(context).filter((node) => request.node === undefined || node.name === request.node);
   if (nodes.length === 0) {
-    const names = config.nodes.map((node) => node.name).join(", ");
-    const reason = `There is no node ${request.node ?? ""} in this cluster. Use one of ${names}.`;
-    respond({ outcome: "refused", code: "no-such-node", reason });
+    respond({ outcome: "refused", code: "no-such-node", reason: formatUnknownNode(request.node ?? "", config.nodes) });
     return;
   }
 
@@ -107,11 +106,10 @@ function cleanUpNode(
   ];
 
   if (staying.size === 0) return { edits, skipped: [] };
+  const kept = `${[...staying].sort(compareText).join(", ")} on ${node.name}`;
   return {
     edits,
-    skipped: [
-      `Not ${release ? "released" : "probed again"}: ${[...staying].sort(compareText).join(", ")} on ${node.name}, because ${node.name} is offline.`,
-    ],
+    skipped: [`Not ${release ? "released" : "probed again"}: ${kept}, because ${node.name} is offline.`],
   };
 }
 

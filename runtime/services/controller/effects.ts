@@ -15,7 +15,7 @@ import type {
   OwnEvent,
   Plan,
   PlanRequest,
-  RequestOutcome,
+  RequestAnswer,
   ServiceMessage,
 } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
@@ -60,12 +60,7 @@ export type ControllerEffect =
   | { readonly type: "fenced"; readonly node: NodeId; readonly incarnation: Incarnation }
   /** An operator has confirmed that a node is off, which counts as a fence. */
   | { readonly type: "fence-confirmed"; readonly record: FenceRecord }
-  | {
-      readonly type: "request-answer";
-      readonly to: NodeId;
-      readonly requestId: string;
-      readonly outcome: RequestOutcome;
-    }
+  | RequestAnswer
   | { readonly type: "event"; readonly event: OwnEvent }
   | PlanRequest
   | DisturbingPlan;

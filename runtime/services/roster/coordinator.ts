@@ -27,7 +27,6 @@ export interface DecisionInput {
   readonly twoNode: boolean;
   readonly takesPeers: boolean;
   readonly isKeyOverdue: boolean;
-  readonly nameOf: (id: NodeId) => string;
   readonly isFencing: (node: string) => boolean;
 }
 

@@ -10,7 +10,7 @@ import type { QuorumConfig } from "../../kernel/quorum/types.ts";
 import { entryOf, isSameList, type NodeList } from "../../model/node-list.ts";
 import { keyStateOf, type Roster, replacementOf, rosterOf } from "../../model/records/roster.ts";
 import { nodeName } from "../../model/values/wording.ts";
-import type { ClusterEvent, RequestOutcome } from "../messages.ts";
+import type { ClusterEvent, RequestAnswer, RequestOutcome } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
 import type {
   Announcement,
@@ -54,12 +54,7 @@ export type RosterEffect =
   | RosterHostEffect
   | { readonly type: "send"; readonly to: NodeId; readonly message: RosterMessage }
   | { readonly type: "change"; readonly request: ChangeRequest }
-  | {
-      readonly type: "request-answer";
-      readonly to: NodeId;
-      readonly requestId: string;
-      readonly outcome: RequestOutcome;
-    }
+  | RequestAnswer
   | { readonly type: "event"; readonly event: UntimedEvent }
   /** This node was removed from the cluster, and exits. */
   | { readonly type: "self-terminate"; readonly code: EventCode; readonly text: string };
@@ -347,7 +342,6 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       twoNode,
       takesPeers,
       isKeyOverdue: this.#nowMs >= (this.#learnUntilMs ?? Number.POSITIVE_INFINITY),
-      nameOf: (id) => nodeName(this.#config.nodes, id),
       isFencing,
     };
   }
