@@ -3,28 +3,22 @@
 
 import type { Element } from "../kernel/cib/element.ts";
 import type { NodeId, View } from "../kernel/membership/view.ts";
+import { memoize } from "../kernel/objects.ts";
 import { hasRunningMember } from "../kernel/quorum/effective.ts";
 import { nodeState } from "../model/cib/status-section.ts";
 import { historiesOf } from "../model/history/entries.ts";
-import { isActive, isPromotedOn } from "./controller/status/history.ts";
+import { isActive, isPromoted } from "./controller/status/history.ts";
 
 type Side = readonly { readonly id: NodeId }[];
 
-/** By resource history. Cached, because two nodes compare after every change of the status. */
-const weights = new WeakMap<Element, number>();
+/**
+ * A promoted instance counts twice, so it decides between two sides that run the same clone. Cached, because two nodes
+ * compare after every change of the status.
+ */
+const historyWeight = memoize((history: Element) => (isActive(history) ? 1 + Number(isPromoted(history)) : 0));
 
-/** A promoted instance counts twice, so it decides between two sides that run the same clone. */
 function weightOn(cib: Element, id: NodeId): number {
-  let total = 0;
-  for (const history of historiesOf(nodeState(cib, `${id}`))) {
-    let weight = weights.get(history);
-    if (weight === undefined) {
-      weight = isActive(history) ? 1 + Number(isPromotedOn(cib, `${id}`, history.attributes["id"] ?? "")) : 0;
-      weights.set(history, weight);
-    }
-    total += weight;
-  }
-  return total;
+  return historiesOf(nodeState(cib, `${id}`)).reduce((sum, history) => sum + historyWeight(history), 0);
 }
 
 export function runsMoreServices(cib: Element, side: Side, other: Side): boolean {

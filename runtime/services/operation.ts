@@ -10,6 +10,15 @@ export type NodeKey = NodeId | string;
 
 export interface Operation extends Infer<typeof operationSchema> {}
 
+export function isProbeOperation({ action, intervalMs }: Operation): boolean {
+  return action === "monitor" && intervalMs === 0;
+}
+
+export function sameParameters(left: Operation["parameters"], right: Operation["parameters"]): boolean {
+  const names = Object.keys(left);
+  return names.length === Object.keys(right).length && names.every((name) => left[name] === right[name]);
+}
+
 /** A subset of Pacemaker's op-status. `cancelled` operations never started and leave no history. */
 export type OperationStatus = OperationResult["status"];
 

@@ -15,7 +15,15 @@ import { formatLineage, type Lineage, parseLineage } from "../../kernel/quorum/l
 import { nodeName } from "../../model/values/wording.ts";
 import type { PluginCall, PluginOutcome } from "../calls.ts";
 import type { WantedVoters } from "../controller/effects.ts";
-import { arbiterEdit, committedArbiter, committedVoters, formatVoters, votesBetween } from "../controller/voters.ts";
+import {
+  arbiterEdit,
+  committedArbiter,
+  committedVoters,
+  formatVoters,
+  hasMajority,
+  totalVotes,
+  votesBetween,
+} from "../controller/voters.ts";
 import type { UntimedEvent } from "../node-events.ts";
 
 /** Health check interval, normally and after a failure. */
@@ -243,9 +251,8 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     const { self, wanted } = this.#config;
     if (quorumState?.established !== true || !quorumState.primary || quorumState.coordinator !== self) return false;
     const votes = committedVoters(cib);
-    if (votes === undefined) return false;
-    const ours = quorumState.view.members.reduce((sum, { id }) => sum + (votes.get(id) ?? 0), 0);
-    return ours * 2 > Math.max(sumOf(votes), wanted?.expectedVotes(cib) ?? 0);
+    const members = quorumState.view.members.map(({ id }) => id);
+    return votes !== undefined && hasMajority(votes, members, wanted?.expectedVotes(cib));
   }
 
   /** Why the arbiter cannot have a vote now, if so. */
@@ -254,7 +261,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     const votes = committedVoters(this.#cib);
     if (wanted === undefined || votes === undefined || votesBetween(votes, wanted.votes) > 0)
       return "the votes of the nodes are about to change";
-    const all = Math.max(sumOf(votes), wanted.expectedVotes(this.#cib) ?? 0);
+    const all = Math.max(totalVotes(votes), wanted.expectedVotes(this.#cib) ?? 0);
     return all % 2 === 0 ? undefined : `the number of votes (${all}) is odd, so there can be no tie`;
   }
 
@@ -271,10 +278,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
           "its register is ahead of the cluster: a vote was granted but not used, or this cluster was restored from a backup",
         );
     } else if (obstacle === undefined) this.#setUp(read, nowMs);
-    else if (this.#lastReported !== obstacle) {
-      this.#lastReported = obstacle;
-      this.#emit("arbiter-idle", `The arbiter that is configured has no vote: ${obstacle}.`, "info");
-    }
+    else this.#emitOnce("arbiter-idle", `The arbiter that is configured has no vote: ${obstacle}.`, "info");
   }
 
   #setUp(read: { readonly text: string; readonly tag: string } | undefined, nowMs: number): void {
@@ -287,24 +291,15 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
       this.#nextMs = nowMs + CHECK_INTERVAL_MS;
       const whose = this.#held === undefined ? "something else" : `the cluster ${this.#held.cluster}`;
       const text = `The arbiter's register belongs to ${whose}, so it is left alone and the arbiter gets no vote. Give this cluster a register of its own.`;
-      if (this.#lastReported === text) return;
-      this.#lastReported = text;
-      this.#emit("arbiter-foreign", text, "error");
+      this.#emitOnce("arbiter-foreign", text, "error");
       return;
     }
 
     this.#count += 1;
     const register = `${cluster}-${quorumState.primaryNumber}-${runId.slice(0, 8)}-${this.#count}`;
     const members = quorumState.view.members.map(({ id }) => id);
-    const { primaryNumber } = quorumState;
-    const text = formatLineage({
-      cluster,
-      register,
-      number: primaryNumber,
-      members,
-      base: primaryNumber,
-      claim: SET_UP,
-    });
+    const { primaryNumber: number } = quorumState;
+    const text = formatLineage({ cluster, register, number, members, base: number, claim: SET_UP });
 
     const expected = read === undefined ? {} : { expectedTag: read.tag };
     const setUp = { register, replacement: { verb: "replace", ...expected, text } } as const;
@@ -320,9 +315,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     this.#nextMs = nowMs + CHECK_INTERVAL_MS;
     const text =
       'The arbiter\'s register ignores the precondition of a write, so both sides of a network partition could get its vote (split brain). It gets none. Use a server that obeys If-Match and If-None-Match for PUT, such as "systole arbiter".';
-    if (this.#lastReported === text) return;
-    this.#lastReported = text;
-    this.#emit("arbiter-unfit", text, "error");
+    this.#emitOnce("arbiter-unfit", text, "error");
   }
 
   #grantVote(register: string): void {
@@ -357,6 +350,11 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     this.#soon(RETRY_MS, nowMs);
   }
 
+  #emitOnce(code: EventCode, text: string, severity: UntimedEvent["severity"]): void {
+    if (text !== this.#lastReported) this.#emit(code, text, severity);
+    this.#lastReported = text;
+  }
+
   #emit(code: EventCode, text: string, severity: UntimedEvent["severity"]): void {
     this.#effects.push({ type: "event", event: event(code, text, severity) });
   }
@@ -371,8 +369,4 @@ function event(code: EventCode, text: string, severity: UntimedEvent["severity"]
 
 function wantedText({ wanted }: ArbiterMonitorConfig): string {
   return wanted === undefined ? "" : formatVoters(wanted.votes);
-}
-
-function sumOf(votes: ReadonlyMap<NodeId, number>): number {
-  return [...votes.values()].reduce((sum, count) => sum + count, 0);
 }

@@ -11,10 +11,9 @@ import { configSection } from "../../model/cib/sections.ts";
 import { nodeState, nodeStates } from "../../model/cib/status-section.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import { compareText } from "../../model/values/text.ts";
-import type { RequestOutcome } from "../messages.ts";
 import { formatUnknownNode } from "../node-events.ts";
 import { reportEdit, unobservedOn, withdrawalEdits } from "../start-records/reported.ts";
-import { type ControllerContext, type ExecutorNode, executorNodes } from "./effects.ts";
+import { type ControllerContext, type ExecutorNode, executorNodes, type Respond } from "./effects.ts";
 import { isConfigured } from "./maintenance/kept-services.ts";
 import { activeResources, historyOf } from "./status/history.ts";
 import { clearFailureEdits, forgetResourceEdits } from "./status/results.ts";
@@ -28,12 +27,8 @@ export interface Cleanup {
   readonly release?: true;
 }
 
-/** `answer` is called on commit, or with the refusal. */
-export function cleanUp(
-  request: Cleanup,
-  context: ControllerContext,
-  respond: (outcome: RequestOutcome) => void,
-): void {
+/** `respond` is called on commit, or with the refusal. */
+export function cleanUp(request: Cleanup, context: ControllerContext, respond: Respond = () => {}): void {
   const { writer, config } = context;
   const nodes = executorNodes(context).filter((node) => request.node === undefined || node.name === request.node);
   if (nodes.length === 0) {

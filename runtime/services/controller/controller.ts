@@ -29,9 +29,10 @@ import {
   type ControllerEffect,
   nodeName,
   nodeNamed,
+  type Respond,
 } from "./effects.ts";
 import { cutOffBefore, hasStaleBoot, hasUncommittedMark, lastBootEdits } from "./fencing/cut-off.ts";
-import { Fences, lastIncarnation } from "./fencing/fences.ts";
+import { type FenceRequest, Fences, lastIncarnation } from "./fencing/fences.ts";
 import { OpenIncarnations, uncleanBefore } from "./fencing/incarnations.ts";
 import type { ControllerInput } from "./inputs.ts";
 import { restartServicesIfDue } from "./maintenance/cluster-restart.ts";
@@ -190,7 +191,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
         break;
       case "fence-dropped":
         this.#fences.dropped(input.target);
-        this.#engine.fenceDropped(input.target);
+        this.#engine.fences.dropped(input.target);
         this.#planning.atOnce(`${input.target} has rejoined`);
         break;
       case "still-alive":
@@ -328,16 +329,14 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   #setCib(cib: Element): void {
     const before = this.#configuration;
-    this.#configuration = configurationAt(
-      cib,
-      momentAt(this.#nowMs + this.#epochOffsetMs, this.#config.timeZoneOffsetMinutes),
-    );
+    const moment = momentAt(this.#nowMs + this.#epochOffsetMs, this.#config.timeZoneOffsetMinutes);
+    this.#configuration = configurationAt(cib, moment);
     if (this.#configuration !== before) {
       const isByRule = this.#configuration.element === before.element;
       if (isByRule && this.#isActing()) this.#planning.afterChange("a date rule has changed its result", this.#nowMs);
       this.#engine.retryNow();
-      if (this.#engine.waitsToFence && (isByRule || fenceSetup(cib) !== fenceSetup(this.#cib)))
-        this.#engine.fenceDevicesChanged();
+      const { retries } = this.#engine.fences;
+      if (retries.hasFailures && (isByRule || fenceSetup(cib) !== fenceSetup(this.#cib))) retries.resetBackoff();
     }
     this.#cib = cib;
     this.#incarnations.cib(cib);
@@ -352,12 +351,9 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   }
 
   #onResponse(requestId: string, outcome: ChangeOutcome): void {
-    const written = this.#writer?.onResponse(requestId, outcome);
-    if (written?.written !== "mine" || written.warning === undefined) return;
-    const { warning } = written;
-    this.#withContext((context) =>
-      context.report({ kind: "disk", code: "status-lost", text: warning, severity: "error" }),
-    );
+    const text = this.#writer?.onResponse(requestId, outcome);
+    if (text === undefined) return;
+    this.#context()?.report({ kind: "disk", code: "status-lost", text, severity: "error" });
     this.#planning.later("a part of the status could not be written", this.#nowMs);
   }
 
@@ -372,36 +368,36 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       const target = ok && record.action !== "on" ? nodeNamed(this.#config, record.target) : undefined;
       if (target !== undefined && context.incarnationOf(target.id) === undefined)
         this.#recovery?.run((log) => log.nodeLost(target, before, context));
-      this.#engine.fenceEnded(record, ok, context);
+      this.#engine.fences.ended(this.#engine.run, record, ok, context);
       if (this.#engine.run === undefined) context.replan(`${record.target} was fenced`);
     });
   }
 
   #request(from: NodeId, request: ServiceRequest): void {
-    if (!this.#isActing()) {
+    const context = this.#context();
+    const respond = (outcome: RequestOutcome) =>
+      this.#effects.push({ type: "request-answer", to: from, requestId: request.id, outcome });
+
+    if (context === undefined) {
       const reason = "This node is not the coordinator of an established view. Try again in a moment.";
-      this.#respond(from, request.id, { outcome: "refused", code: "no-coordinator", reason });
-      return;
+      respond({ outcome: "refused", code: "no-coordinator", reason });
+    } else if (request.request === "cleanup") {
+      this.#engine.retryNow();
+      cleanUp(request, context, respond);
+    } else if (request.request === "fence-confirm") {
+      this.#confirmFence(request, context, respond);
+    } else if (request.request === "fence") {
+      this.#fences.request(request, context, respond);
     }
-    this.#withContext((context) => {
-      if (request.request === "cleanup") {
-        this.#engine.retryNow();
-        cleanUp(request, context, (outcome) => this.#respond(from, request.id, outcome));
-      } else if (request.request === "fence-confirm") {
-        this.#confirmFence(from, request.id, request.node, request.who, context);
-      } else if (request.request === "fence") {
-        this.#fences.request(from, request.id, request, context);
-      }
-    });
   }
 
-  #confirmFence(from: NodeId, requestId: string, target: string, who: string, context: ControllerContext): void {
+  #confirmFence(request: FenceRequest, context: ControllerContext, respond: Respond): void {
     // For a node that has rejoined, the confirmation refers to its earlier incarnation.
     const confirmedIncarnation = (id: NodeId) => {
       const member = this.#quorumState?.view.members.find((candidate) => candidate.id === id);
       return member === undefined ? this.#lastIncarnationOf(id) : member.incarnation - 1;
     };
-    const record = this.#fences.confirm(from, requestId, target, who, context, confirmedIncarnation);
+    const record = this.#fences.confirm(request, context, respond, confirmedIncarnation);
     if (record === undefined) return;
     this.#fenceEnded(record, true);
     this.#effects.push({ type: "fence-confirmed", record });
@@ -410,10 +406,6 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   #lastIncarnationOf(id: NodeId): Incarnation {
     const state = this.#writer === undefined ? undefined : nodeState(this.#writer.working, `${id}`);
     return lastIncarnation(this.#quorumState, state, id);
-  }
-
-  #respond(to: NodeId, requestId: string, outcome: RequestOutcome): void {
-    this.#effects.push({ type: "request-answer", to, requestId, outcome });
   }
 
   // --- reconciliation ---

@@ -16,6 +16,7 @@ import type {
   Plan,
   PlanRequest,
   RequestAnswer,
+  RequestOutcome,
   ServiceMessage,
 } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
@@ -93,6 +94,9 @@ export interface ControllerContext {
   /** The node was lost or fenced. `before`: the CIB that still has its history. */
   onLoss(node: ExecutorNode, before: Element): void;
 }
+
+/** Answers one request. */
+export type Respond = (outcome: RequestOutcome) => void;
 
 /** A member or a remote node. */
 export interface ExecutorNode {

@@ -5,35 +5,25 @@ import { OCF, ocfResultText, withoutDegradation } from "../../model/cib/ocf-code
 import { counted, listed, plural } from "../../model/values/wording.ts";
 import { isFoundActive } from "../executor/history.ts";
 import { isSurvivedReload } from "../executor/run.ts";
-import type { OperationResult } from "../operation.ts";
+import { isProbeOperation, type OperationResult } from "../operation.ts";
 import type { GraphAction, TransitionGraph } from "../transition.ts";
 import { isProbe } from "./transition/operations.ts";
 
-const VERBS: Readonly<Record<string, string>> = {
-  start: "starts",
-  stop: "stops",
-  promote: "is being promoted",
-  demote: "is being demoted",
-  migrate_to: "begins its outgoing migration",
-  migrate_from: "begins its incoming migration",
-  "reload-agent": "reloads its parameters",
-  reload: "reloads its parameters",
-};
-
-const DONE: Readonly<Record<string, string>> = {
-  start: "runs",
-  stop: "has stopped",
-  promote: "is promoted",
-  demote: "is demoted",
-  migrate_to: "has finished its outgoing migration",
-  migrate_from: "has finished its incoming migration",
-  "reload-agent": "has reloaded its parameters",
-  reload: "has reloaded its parameters",
+/** How the log tells that an operation has begun, and that it has succeeded. */
+const VERBS: Readonly<Record<string, { readonly begun: string; readonly done: string }>> = {
+  start: { begun: "starts", done: "runs" },
+  stop: { begun: "stops", done: "has stopped" },
+  promote: { begun: "is being promoted", done: "is promoted" },
+  demote: { begun: "is being demoted", done: "is demoted" },
+  migrate_to: { begun: "begins its outgoing migration", done: "has finished its outgoing migration" },
+  migrate_from: { begun: "begins its incoming migration", done: "has finished its incoming migration" },
+  "reload-agent": { begun: "reloads its parameters", done: "has reloaded its parameters" },
+  reload: { begun: "reloads its parameters", done: "has reloaded its parameters" },
 };
 
 /** Undefined for probes, monitors and notifications, which are not logged. */
 export function formatAction(action: GraphAction): string | undefined {
-  const verb = VERBS[action.operation];
+  const verb = VERBS[action.operation]?.begun;
   if (verb === undefined || action.primitive === undefined) return undefined;
   const because = action.cause?.text ? ` because ${action.cause.text}` : "";
   return `${action.primitive.id} ${verb} on ${action.node ?? "?"}${because}`;
@@ -46,11 +36,11 @@ export function formatResult(result: OperationResult, node: string, failed: bool
   const tookMs = Math.round(result.execTimeMs);
   if (isSurvivedReload(result)) return `reload of ${subject} on ${node} failed, and it keeps running${detail(result)}`;
   if (!failed) {
-    const done = DONE[operation.action];
+    const done = VERBS[operation.action]?.done;
     return done === undefined ? undefined : `${subject} ${done} on ${node} (${operation.action} took ${tookMs} ms)`;
   }
   if (isFoundActive(result)) return `A ${formatProbe(result, node)}`;
-  if (operation.action === "monitor" && operation.intervalMs === 0) {
+  if (isProbeOperation(operation)) {
     return `probe of ${subject} on ${node}: ${formatExitCode(result)}${detail(result)}`;
   }
   const what = result.status === "timeout" ? "timed out" : `failed: ${formatExitCode(result)}`;

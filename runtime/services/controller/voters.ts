@@ -11,9 +11,10 @@
 
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import type { CibEdit, CibPath, PathStep, QuorumState } from "../../kernel/messages.ts";
+import type { CibEdit, CibPath, QuorumState } from "../../kernel/messages.ts";
 import { memoize } from "../../kernel/objects.ts";
-import { configSection } from "../../model/cib/sections.ts";
+import { idOf } from "../../model/cib/elements.ts";
+import { CRM_CONFIG, configSection } from "../../model/cib/sections.ts";
 import { isUnfenced } from "../../model/cib/unfenced-mode.ts";
 import { foundingActivations } from "../../model/records/activation.ts";
 import { type ControllerConfig, type ControllerContext, nodeName } from "./effects.ts";
@@ -69,15 +70,11 @@ function readPair(config: Element, name: string): { readonly path: CibPath; read
     for (const pair of set.children) {
       const { id = "", value } = pair.attributes;
       if (pair.attributes["name"] !== name || value === undefined) continue;
-      return { path: [...CRM_CONFIG, stepTo(set), { name: pair.name, id }], value };
+      return { path: [...CRM_CONFIG, { name: set.name, id: idOf(set) }, { name: pair.name, id }], value };
     }
   }
   return undefined;
 }
-
-const CRM_CONFIG: CibPath = [{ name: "configuration" }, { name: "crm_config" }];
-
-const stepTo = (element: Element): PathStep => ({ name: element.name, id: element.attributes["id"] ?? "" });
 
 export function votersText(cib: Element): string | undefined {
   return textsOf(cib)?.voters;
@@ -96,9 +93,7 @@ export function committedPair(cib: Element): NodeId[] | undefined {
 
 /** Grants the arbiter's vote, or revokes it if `register` is undefined. */
 export function arbiterEdit(cib: Element, register: string | undefined): CibEdit | undefined {
-  const pair = { name: "nvpair", id: `${SET}-arbiter` };
-  const path = [...CRM_CONFIG, { name: "cluster_property_set", id: SET }, pair];
-  if (register !== undefined) return { edit: "set", path, attributes: { name: ARBITER, value: register } };
+  if (register !== undefined) return propertyEdit(ARBITER, "arbiter", register);
   const config = configSection(cib, "crm_config");
   const present = config === undefined ? undefined : readPair(config, ARBITER);
   return present === undefined ? undefined : { edit: "delete", path: present.path };
@@ -134,15 +129,18 @@ export function nextVoters(
     const then = wanted.get(id) ?? 0;
     if (now === then || (then > now && !present.includes(id))) continue;
     const next = new Map(committed).set(id, now + Math.sign(then - now));
-    const sum = sumOf([...next.values()]);
-    const ours = sumOf(present.map((member) => next.get(member) ?? 0));
-    if (ours * 2 > Math.max(sum, expectedVotes ?? 0) && sum <= (expectedVotes ?? sum)) return next;
+    if (hasMajority(next, present, expectedVotes) && totalVotes(next) <= (expectedVotes ?? Infinity)) return next;
   }
   return undefined;
 }
 
-function sumOf(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value, 0);
+export function totalVotes(votes: Votes, ids: Iterable<NodeId> = votes.keys()): number {
+  return [...ids].reduce((sum, id) => sum + (votes.get(id) ?? 0), 0);
+}
+
+/** The arbiter's vote does not count. */
+export function hasMajority(votes: Votes, ids: readonly NodeId[], expectedVotes = 0): boolean {
+  return totalVotes(votes, ids) * 2 > Math.max(totalVotes(votes), expectedVotes);
 }
 
 /** On the coordinator of a primary view: takes the next step once the previous one is committed. */
@@ -170,7 +168,8 @@ export function reconcileVoters(
   const next = nextVoters(committed, wanted.votes, present, wanted.expectedVotes(committedCib));
   const step = stepTowards(committed, next, pair, wanted.twoNode === true || isUnfenced(committedCib));
 
-  const edits = [...(step.pair === pair ? [] : [pairEdit(step.pair)]), ...(step.votes ? [votersEdit(step.votes)] : [])];
+  const edits = step.pair === pair ? [] : [propertyEdit(PAIR, "pair", step.pair)];
+  if (step.votes !== undefined) edits.push(votersEdit(step.votes));
   if (edits.length > 0) context.writer.write(edits);
 
   if (step.votes === undefined) return;
@@ -192,19 +191,18 @@ export function stepTowards(
     return twoNode && ids.length === 2 ? ids.sort((a, b) => a - b).join(" ") : undefined;
   });
 
-  if (reaches !== undefined && sumOf([...committed.values()]) > 2)
+  if (reaches !== undefined && totalVotes(committed) > 2)
     return pair === reaches ? { votes: next, pair: undefined } : { votes: undefined, pair: reaches };
   if (pair !== undefined || next === undefined) return { votes: undefined, pair: undefined };
   return { votes: next, pair: leaves };
 }
 
-function pairEdit(pair: string | undefined): CibEdit {
-  const path = [...CRM_CONFIG, { name: "cluster_property_set", id: SET }, { name: "nvpair", id: `${SET}-pair` }];
-  return pair === undefined ? { edit: "delete", path } : { edit: "set", path, attributes: { name: PAIR, value: pair } };
+/** `suffix` ends the id of the pair. An undefined value deletes it. */
+function propertyEdit(name: string, suffix: string, value: string | undefined): CibEdit {
+  const path = [...CRM_CONFIG, { name: "cluster_property_set", id: SET }, { name: "nvpair", id: `${SET}-${suffix}` }];
+  return value === undefined ? { edit: "delete", path } : { edit: "set", path, attributes: { name, value } };
 }
 
 function votersEdit(votes: Votes): CibEdit {
-  const path = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: SET }];
-  const attributes = { name: VOTERS, value: formatVoters(votes) };
-  return { edit: "set", path: [...path, { name: "nvpair", id: `${SET}-voters` }], attributes };
+  return propertyEdit(VOTERS, "voters", formatVoters(votes));
 }

@@ -17,7 +17,7 @@ import { type Author, entryElement, type NewEntry } from "../../model/history/en
 import { isReload } from "../../model/history/failed-reload.ts";
 import { recordedReload } from "../../model/history/reload.ts";
 import type { ParameterNotes } from "../calls.ts";
-import type { Operation, OperationResult, OperationStatus } from "../operation.ts";
+import { isProbeOperation, type Operation, type OperationResult, type OperationStatus } from "../operation.ts";
 import { isSurvivedReload } from "./run.ts";
 
 /** That of Pacemaker 2.1.5. */
@@ -52,9 +52,8 @@ export function isFailure(result: OperationResult): boolean {
  * do, but nothing has failed.
  */
 export function isFoundActive({ operation, status, rc }: OperationResult): boolean {
-  const isProbe = operation.action === "monitor" && operation.intervalMs === 0;
   const code = withoutDegradation(rc);
-  return isProbe && status === "done" && (code === OCF.ok || code === OCF.promoted);
+  return isProbeOperation(operation) && status === "done" && (code === OCF.ok || code === OCF.promoted);
 }
 
 /** Recurring monitors end with any deliberate state change. */
@@ -186,7 +185,7 @@ export function isPending(attributes: Element["attributes"]): boolean {
 }
 
 /** The scheduler must know that these are pending. For other operations, the existing history is accurate enough. */
-const ACTIVATING = new Set(["start", "promote", "migrate_from"]);
+export const ACTIVATING: ReadonlySet<string> = new Set(["start", "promote", "migrate_from"]);
 
 /** Adds a pending entry, if the operation activates the resource. */
 export function recordPending(

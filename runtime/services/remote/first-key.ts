@@ -6,31 +6,26 @@
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import type { CibEdit } from "../../kernel/messages.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
-import { nodeStatePath } from "../../model/cib/status-section.ts";
 import { remoteKeyRecords } from "../../model/records/cluster-secrets.ts";
 import { INCARNATION } from "../../model/status/nodes.ts";
 import { activeResources } from "../controller/status/history.ts";
-import { ISSUED_EPOCH, issuedEpoch, remoteState } from "./node-state.ts";
+import { ISSUED_EPOCH, issuedEpoch, remoteState, stateEdit } from "./node-state.ts";
 
 /** Completes the change that stores a key. Not for a restored record, whose node may run anything. */
 export function withUnusedNodes(previous: Element, next: Element): Element {
   const edits = [...remoteKeyRecords(next).keys()]
     .filter((name) => !remoteKeyRecords(previous).has(name) && remoteNodes(next).get(name)?.kind === "remote")
     .filter((name) => activeResources(next, name).length === 0)
-    .map((name): CibEdit => {
-      const attributes = {
-        uname: name,
-        remote_node: "true",
+    .map((name) =>
+      stateEdit(name, {
         in_ccm: "false",
         expected: "down",
         node_fenced: remoteState(next, name)?.attributes["node_fenced"] ?? "0",
         [ISSUED_EPOCH]: `${issuedEpoch(next, name)}`,
         [INCARNATION]: null,
-      };
-      return { edit: "set", path: nodeStatePath(name), attributes };
-    });
+      }),
+    );
 
   const edited = applyEdits(next, edits);
   return edits.length > 0 && edited.ok ? edited.cib : next;

@@ -2,7 +2,8 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import { nodeState, nodeStates } from "../../model/cib/status-section.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { nodeState, nodeStatePath, nodeStates } from "../../model/cib/status-section.ts";
 
 /** MEMBER.INCARNATION.EPOCH of the attached owner. */
 export const OWNER = "systole-owner";
@@ -23,6 +24,10 @@ export function formatOwner({ member, incarnation, epoch }: RemoteOwner): string
 export function remoteState(cib: Element, name: string): Element | undefined {
   const state = nodeState(cib, name);
   return state?.attributes["remote_node"] === "true" ? state : undefined;
+}
+
+export function stateEdit(name: string, attributes: Readonly<Record<string, string | null>>): CibEdit {
+  return { edit: "set", path: nodeStatePath(name), attributes: { uname: name, remote_node: "true", ...attributes } };
 }
 
 export function remoteStates(cib: Element): Element[] {

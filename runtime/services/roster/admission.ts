@@ -3,7 +3,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
-import { configuredNode } from "../../model/cib/sections.ts";
+import { configuredNode, NODES } from "../../model/cib/sections.ts";
 import { nodeState, nodeStatePath } from "../../model/cib/status-section.ts";
 import { entryOf } from "../../model/node-list.ts";
 import { isVacant, type Roster, rosterOf } from "../../model/records/roster.ts";
@@ -43,7 +43,7 @@ export function isUnstarted(cib: Element, roster: Roster, id: NodeId): boolean {
 function removalEdits(cib: Element, { id }: ConfiguredNode): CibEdit[] {
   const edits: CibEdit[] = [];
   if (configuredNode(cib, `${id}`) !== undefined)
-    edits.push({ edit: "delete", path: [{ name: "configuration" }, { name: "nodes" }, { name: "node", id: `${id}` }] });
+    edits.push({ edit: "delete", path: [...NODES, { name: "node", id: `${id}` }] });
   if (nodeState(cib, `${id}`) !== undefined) edits.push({ edit: "delete", path: nodeStatePath(`${id}`) });
   return edits;
 }

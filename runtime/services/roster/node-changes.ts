@@ -26,7 +26,7 @@ import { linksIn, outdatedEntries, type Roster } from "../../model/records/roste
 import { sameText } from "../../model/values/text.ts";
 import { activeResources } from "../controller/status/history.ts";
 import { isDown } from "../controller/status/node-states.ts";
-import { committedArbiter, committedVoters } from "../controller/voters.ts";
+import { committedArbiter, committedVoters, hasMajority } from "../controller/voters.ts";
 import { isUnstarted } from "./admission.ts";
 import type { Refusal, RosterCommand } from "./contract.ts";
 
@@ -211,9 +211,8 @@ export function whyNotDown(cib: Element, { id, name }: NodeEntry): string | unde
 /** True if the other members would lose quorum without this node. */
 function isNeeded(id: NodeId, roster: Roster, { cib, members, expectedVotes }: ClusterFacts): boolean {
   const votes = committedVoters(cib) ?? new Map(roster.nodes.map((node) => [node.id, votesOf(node)]));
-  const sum = (ids: Iterable<NodeId>) => [...ids].reduce((total, each) => total + (votes.get(each) ?? 0), 0);
   const others = members.filter((each) => each !== id);
-  return (votes.get(id) ?? 0) > 0 && sum(others) * 2 <= Math.max(sum(votes.keys()), expectedVotes ?? 0);
+  return (votes.get(id) ?? 0) > 0 && !hasMajority(votes, others, expectedVotes);
 }
 
 /** The name's previous id, or one that was never used. */

@@ -12,6 +12,7 @@ import { UNSTARTABLE } from "../../model/records/resource-report.ts";
 import { type AgentCall, type AgentOutcome, DELETED_PROBE } from "../calls.ts";
 import { isNative, isPermanentError } from "../executor/ocf.ts";
 import { parametersAsStarted } from "../executor/outdated.ts";
+import { sameParameters } from "../operation.ts";
 import type { Attempt, Invocation, Steps } from "./invocation.ts";
 import { hasFound, readingOf, withOutcome, withoutBlindStop, withoutRefusal } from "./readings.ts";
 import { cloneMetaOf, identityOf, metaFor, recordedType, type StartRecord, type StartRecords } from "./records.ts";
@@ -402,11 +403,6 @@ function configuredAs(call: AgentCall): StartRecord {
   const { resource, parameters } = call;
   const clone = given({ cloneMeta: cloneMetaOf(call) });
   return { type: recordedType(resource), parameters, permissions: {}, ...clone, by: "start" };
-}
-
-function sameParameters(one: AgentCall["parameters"], other: AgentCall["parameters"]): boolean {
-  const names = Object.keys(one);
-  return names.length === Object.keys(other).length && names.every((name) => one[name] === other[name]);
 }
 
 function isSame(one: StartRecord, other: StartRecord): boolean {

@@ -13,8 +13,15 @@ import { caseTwinOf } from "../../../model/node-list.ts";
 import type { FenceAction, FenceRecord } from "../../fencer/fencer.ts";
 import { areStorageDevices, unfencingTasks } from "../../fencer/storage-fencing.ts";
 import type { RequestOutcome } from "../../messages.ts";
+import { formatUnknownNode } from "../../node-events.ts";
 import { remoteState } from "../../remote/node-state.ts";
-import { type ControllerConfig, type ControllerContext, type ControllerEffect, nodeNamed } from "../effects.ts";
+import {
+  type ControllerConfig,
+  type ControllerContext,
+  type ControllerEffect,
+  nodeNamed,
+  type Respond,
+} from "../effects.ts";
 import { recordFence } from "../remote/sessions.ts";
 import { type ConfiguredNode, downEdits, INCARNATION, listedNode } from "../status/node-states.ts";
 import { unfencedEdits } from "../transition/cluster-actions.ts";
@@ -24,6 +31,8 @@ import type { OpenIncarnations } from "./incarnations.ts";
 /** For a fence requested before the first plan. */
 export const DEFAULT_STONITH_TIMEOUT_MS = 60_000;
 export const MAX_WAITING_REQUESTS = 256;
+
+export type FenceRequest = { readonly node: string; readonly who: string };
 
 export class Fences {
   /** The stonith timeout of the last plan. */
@@ -43,7 +52,7 @@ export class Fences {
   readonly #unmarked = new Map<NodeId, { readonly incarnation: Incarnation; readonly device: string | undefined }>();
   /** The last incarnation of each node whose fence has ended during this term as coordinator. */
   readonly #witnessed = new Map<NodeId, Incarnation>();
-  readonly #waiting: { readonly target: string; readonly requestId: string; readonly from: NodeId }[] = [];
+  readonly #waiting: { readonly target: string; readonly respond: Respond }[] = [];
 
   constructor(config: ControllerConfig, incarnations: OpenIncarnations, emit: (effect: ControllerEffect) => void) {
     this.#config = config;
@@ -96,7 +105,7 @@ export class Fences {
   #respondToWaiting(target: string, outcome: RequestOutcome): void {
     for (const waiting of this.#waiting.filter((candidate) => candidate.target === target)) {
       this.#waiting.splice(this.#waiting.indexOf(waiting), 1);
-      this.#respond(waiting.from, waiting.requestId, outcome);
+      waiting.respond(outcome);
     }
   }
 
@@ -158,38 +167,41 @@ export class Fences {
     } else if (ok && node !== undefined && context.incarnationOf(node.id) === undefined) {
       writer.write(downEdits(writer.working, node));
     }
-    reportFence(record, ok, context);
+
+    const { target, action, durationMs = 0 } = record;
+    const code = !ok ? "fence-failed" : action === "on" ? "switched-on" : "fenced";
+    const text = formatFence(record, ok, writer.working);
+    context.report({ kind: "fence", code, text, severity: ok ? "info" : "error", node: target, durationMs });
   }
 
   /** An operator's fence request. */
   request(
-    from: NodeId,
-    requestId: string,
-    request: { readonly node: string; readonly action: FenceAction; readonly who: string },
+    request: FenceRequest & { readonly action: FenceAction },
     context: ControllerContext,
+    respond: Respond,
   ): void {
     const { node: target, action, who } = request;
-    if (this.#refuseUnknown(from, requestId, target, context)) return;
+    if (this.#refuseUnknown(target, context, respond)) return;
     const node = nodeNamed(this.#config, target);
     const { host, bundle = host } = remoteNodes(context.writer.working).get(target) ?? {};
     if (host !== undefined) {
       // A device that does not know the guest may read it as off.
       const reason = `Nothing was fenced: ${target} runs in ${host}, which no fence device controls. Run "systole resource stop ${bundle}", or fence the node that runs it.`;
-      this.#respond(from, requestId, { outcome: "refused", code: "fence-failed", reason });
+      respond({ outcome: "refused", code: "fence-failed", reason });
       return;
     }
     const twin = node && caseTwinOf(this.#config.nodes, node);
     if (twin !== undefined && configuredNode(context.writer.lastCommitted, `${node?.id}`) === undefined) {
       const reason = `Fence devices cannot tell ${target} from ${twin.name}, so nothing was fenced. Run "systole member remove ${target}".`;
-      this.#respond(from, requestId, { outcome: "refused", code: "no-such-node", reason });
+      respond({ outcome: "refused", code: "no-such-node", reason });
       return;
     }
     if (this.#waiting.length >= MAX_WAITING_REQUESTS) {
       const reason = `${MAX_WAITING_REQUESTS} fence requests are already pending. Try again later.`;
-      this.#respond(from, requestId, { outcome: "refused", code: "busy", reason });
+      respond({ outcome: "refused", code: "busy", reason });
       return;
     }
-    this.#waiting.push({ target, requestId, from });
+    this.#waiting.push({ target, respond });
     const { timeoutMs } = this;
     const why = `${who} asked for it`;
     context.emit({ type: "fence", target, action, timeoutMs, delayMs: 0, byHand: true, why, code: "operator" });
@@ -197,22 +209,20 @@ export class Fences {
 
   /** An operator's confirmation that a node is off. Refused for an active member. */
   confirm(
-    from: NodeId,
-    requestId: string,
-    target: string,
-    who: string,
+    { node: target, who }: FenceRequest,
     context: ControllerContext,
+    respond: Respond,
     lastIncarnationOf: (id: NodeId) => Incarnation,
   ): FenceRecord | undefined {
-    if (this.#refuseUnknown(from, requestId, target, context)) return undefined;
+    if (this.#refuseUnknown(target, context, respond)) return undefined;
     const node = nodeNamed(this.#config, target);
     if (context.incarnationOf(node?.id ?? target) !== undefined) {
       const reason = `${target} is ${node === undefined ? "connected to" : "a member of"} the cluster now, so it is not off. To power it off, fence it.`;
-      this.#respond(from, requestId, { outcome: "refused", code: "node-is-up", reason });
+      respond({ outcome: "refused", code: "node-is-up", reason });
       return undefined;
     }
     if (node !== undefined) this.#targets.set(target, lastIncarnationOf(node.id));
-    this.#respond(from, requestId, { outcome: "done", text: `${target} counts as off, as confirmed by ${who}.` });
+    respond({ outcome: "done", text: `${target} counts as off, as confirmed by ${who}.` });
     const epochMs = Math.round(context.epochMs);
     const device = `the word of ${who}`;
     const cause = { code: "confirmed", text: "confirmed by hand" };
@@ -228,23 +238,17 @@ export class Fences {
     this.#witnessed.clear();
     this.#remoteTargets.clear();
     this.#unmarked.clear();
-    for (const { requestId, from } of this.#waiting.splice(0)) {
+    for (const { respond } of this.#waiting.splice(0)) {
       const reason =
         'Another node has become the coordinator, so this may be done or still under way. Check "systole status" before you retry.';
-      this.#respond(from, requestId, { outcome: "refused", code: "coordinator-changed", reason });
+      respond({ outcome: "refused", code: "coordinator-changed", reason });
     }
   }
 
-  #refuseUnknown(from: NodeId, requestId: string, target: string, { writer }: ControllerContext): boolean {
+  #refuseUnknown(target: string, { writer }: ControllerContext, respond: Respond): boolean {
     if (this.#config.nodes.some((node) => node.name === target) || isRemote(writer.working, target)) return false;
-    const names = this.#config.nodes.map((node) => node.name).join(", ");
-    const reason = `There is no node ${target} in this cluster. Use one of ${names}.`;
-    this.#respond(from, requestId, { outcome: "refused", code: "no-such-node", reason });
+    respond({ outcome: "refused", code: "no-such-node", reason: formatUnknownNode(target, this.#config.nodes) });
     return true;
-  }
-
-  #respond(to: NodeId, requestId: string, outcome: RequestOutcome): void {
-    this.#emit({ type: "request-answer", to, requestId, outcome });
   }
 }
 
@@ -264,37 +268,19 @@ export function lastIncarnation(
   return Math.max(...incarnations, Number(state?.attributes[INCARNATION] ?? 0));
 }
 
-function reportFence(record: FenceRecord, ok: boolean, context: ControllerContext): void {
-  const tookMs = record.durationMs ?? 0;
+function formatFence(record: FenceRecord, ok: boolean, cib: Element): string {
+  const { target, device = "the device", durationMs = 0, text = "no reason given", cause } = record;
+  const confirmation = `${device} confirmed it after ${Math.round(durationMs)} ms`;
   if (record.action === "on") {
-    const by = record.device ?? "the device";
-    const isUnfencing = areStorageDevices(context.writer.working, record.device);
-    const text = ok
-      ? `${record.target} is ${isUnfencing ? "unfenced" : "on"}: ${by} confirmed it after ${Math.round(tookMs)} ms`
-      : `${record.target} could not be ${isUnfencing ? "unfenced" : "powered on"}: ${record.text ?? "no reason given"}. Resources that require it do not start there`;
-    const code = ok ? "switched-on" : "fence-failed";
-    context.report({
-      kind: "fence",
-      code,
-      text,
-      severity: ok ? "info" : "error",
-      node: record.target,
-      durationMs: tookMs,
-    });
-    return;
+    const isUnfencing = areStorageDevices(cib, record.device);
+    return ok
+      ? `${target} is ${isUnfencing ? "unfenced" : "on"}: ${confirmation}`
+      : `${target} could not be ${isUnfencing ? "unfenced" : "powered on"}: ${text}. Resources that require it do not start there`;
   }
 
-  const text = ok
-    ? `${record.target} is off: ${record.device ?? "the device"} confirmed it after ${Math.round(tookMs)} ms${record.cause === undefined ? "" : ` (${record.cause.text})`}`
-    : `fencing of ${record.target} failed (${record.text ?? "no reason given"}); its resources are not recovered until it is confirmed off. Repair the device, or power ${record.target} off and confirm it with "systole fence confirm ${record.target}"`;
-  context.report({
-    kind: "fence",
-    code: ok ? "fenced" : "fence-failed",
-    text,
-    severity: ok ? "info" : "error",
-    node: record.target,
-    durationMs: tookMs,
-  });
+  return ok
+    ? `${target} is off: ${confirmation}${cause === undefined ? "" : ` (${cause.text})`}`
+    : `fencing of ${target} failed (${text}); its resources are not recovered until it is confirmed off. Repair the device, or power ${target} off and confirm it with "systole fence confirm ${target}"`;
 }
 
 function fenceResponse(record: FenceRecord, ok: boolean): RequestOutcome {

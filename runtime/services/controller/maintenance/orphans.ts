@@ -8,6 +8,7 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import { reverted } from "../../../kernel/cib/history.ts";
 import type { CibEdit, LogSnapshot } from "../../../kernel/messages.ts";
+import { idOf } from "../../../model/cib/elements.ts";
 import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { baseId, primitivesIn } from "../../../model/cib/resources.ts";
 import { configSection } from "../../../model/cib/sections.ts";
@@ -76,13 +77,11 @@ function successorEdits(state: Element, last: LastDefinitions, context: Controll
   // A remote node also leaves them running for reasons that only the plan knows, such as the maintenance of its owner.
   const mayLeaveAll = isDown(state) || remoteState(cib, nodeId) !== undefined;
   const left = mayLeaveAll ? activeResources(cib, nodeId) : unmanagedServices(cib, configurationOf(context), nodeId);
-  const failed = historiesOf(state).flatMap((history) =>
-    hasFailedToStop(history) ? (history.attributes["id"] ?? []) : [],
-  );
+  const failed = historiesOf(state).filter(hasFailedToStop).map(idOf);
   const orphans = [...left, ...failed].filter((id) => !isConfigured(cib, id));
   const eras = [...new Set(orphans.flatMap((id) => last.get(baseId(id))?.contemporaries ?? []))];
 
-  const configured = primitivesIn(configSection(cib, "resources")).map(({ attributes }) => attributes["id"] ?? "");
+  const configured = primitivesIn(configSection(cib, "resources")).map(idOf);
   const added = configured.filter((id) => eras.some((contemporaries) => !contemporaries.has(id)));
   const list = added.slice(0, MAX_SUCCESSORS).join(" ");
   if (list === (state.attributes[SUCCESSORS] ?? "")) return [];

@@ -7,7 +7,6 @@
 
 import { childNamed, type Element, sameElement } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
-import { given } from "../../../kernel/objects.ts";
 import { nodeState, nodeStatePath } from "../../../model/cib/status-section.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { type KeptState, keptStateOf } from "../../../model/records/kept-state.ts";
@@ -16,10 +15,11 @@ import { KEPT_STATE, nodeRecord, nodeRecordEdits } from "../../../model/records/
 import { PREFLIGHT_ATTRIBUTE } from "../../../model/records/preflight.ts";
 import { REPORT_PREFIX } from "../../../model/records/resource-report.ts";
 import { attributeEdit, transientAttribute, transientPairs } from "../../attributes/edits.ts";
+import { identityIn } from "../../start-records/reported.ts";
 import type { GraphAction } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";
 import { Related } from "../planning/related.ts";
-import { activeResources, historyOf } from "../status/history.ts";
+import { activeResources, isActive } from "../status/history.ts";
 import { type ConfiguredNode, INCARNATION, isLeaving, statusBoot } from "../status/node-states.ts";
 import { isProbe } from "../transition/operations.ts";
 
@@ -58,10 +58,7 @@ function keptStateText(cib: Element, id: string): string | undefined {
     .map(({ attributes: { name = "", value = "" } }): [string, string] => [name, value])
     .filter(([name]) => survives(name));
   const incarnation = Number(nodeState(cib, id)?.attributes[INCARNATION] ?? 0);
-  const agents = services.map((service) => {
-    const { class: agentClass = "", provider, type = "" } = historyOf(cib, id, service)?.attributes ?? {};
-    return { id: service, class: agentClass, ...given({ provider }), type };
-  });
+  const agents = historiesOf(nodeState(cib, id)).filter(isActive).map(identityIn);
   return JSON.stringify({ incarnation, boot: statusBoot(cib, id), services, agents, attributes } satisfies KeptState);
 }
 

@@ -44,7 +44,7 @@ function cleanUpMissing({ kind, name }: LockedPlugin, context: ControllerContext
   if (!isPluginKind(kind)) return;
   for (const { nodeName: node, history } of historyPlaces(context.writer.working)) {
     if (KINDS[kind].usedBy(history) === name && wasNeverInstalled(history))
-      cleanUp({ resource: idOf(history), node }, context, () => {});
+      cleanUp({ resource: idOf(history), node }, context);
   }
 }
 

@@ -2,8 +2,10 @@
 // wait for unrelated operations.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { append } from "../../../kernel/objects.ts";
 import { recordedIds } from "../../../model/cib/implicit-resources.ts";
 import { baseId, isResource } from "../../../model/cib/resources.ts";
+import { RESOURCE_ATTRIBUTES } from "../../../model/cib/sections.ts";
 
 export class Related {
   readonly #parents = new Map<string, string>();
@@ -38,10 +40,7 @@ export class Related {
   }
 
   #addMember(owner: string | undefined, member: string | undefined): void {
-    if (owner === undefined || member === undefined) return;
-    const members = this.#members.get(owner);
-    if (members === undefined) this.#members.set(owner, [member]);
-    else members.push(member);
+    if (owner !== undefined && member !== undefined) append(this.#members, owner, member);
   }
 
   #addConstraint(constraint: Element): void {
@@ -49,7 +48,7 @@ export class Related {
     if (constraint.name !== "rsc_colocation" && constraint.name !== "rsc_order") return;
     const sets = childrenNamed(constraint, "resource_set");
     const named = [
-      ...["rsc", "with-rsc", "first", "then"].map((name) => constraint.attributes[name]),
+      ...RESOURCE_ATTRIBUTES.map((name) => constraint.attributes[name]),
       ...sets.map((set) => set.attributes["id-ref"]),
       ...sets.flatMap((set) => set.children.map((reference) => reference.attributes["id"])),
     ];

@@ -25,21 +25,18 @@ import {
   ownerOf,
   remoteState,
   remoteStates,
+  stateEdit,
 } from "../../remote/node-state.ts";
 import { recordElement, unobservedOn } from "../../start-records/reported.ts";
 import { cleanUp } from "../cleanup.ts";
 import { type ControllerContext, configurationOf, nodeName } from "../effects.ts";
 import { unmanagedServices } from "../maintenance/unmanaged.ts";
 import { externalFailureEdits } from "../status/external-failure.ts";
-import { activeResources, historyOf, historyPath, isActive, isHealthyOn } from "../status/history.ts";
+import { activeResources, callIdOf, historyOf, historyPath, isActive, isHealthyOn } from "../status/history.ts";
 import { forgetEdits, INCARNATION } from "../status/node-states.ts";
 import { forgetFailureEdits, forgetResourceEdits } from "../status/results.ts";
 
 const DOWN = { in_ccm: "false", expected: "down", [OWNER]: null, [LEFT_RUNNING]: null } as const;
-
-function stateEdit(name: string, attributes: Readonly<Record<string, string | null>>): CibEdit {
-  return { edit: "set", path: nodeStatePath(name), attributes: { uname: name, remote_node: "true", ...attributes } };
-}
 
 /**
  * The epoch for a new connection, and the edit that must be committed before it is used. The clock covers a status that
@@ -106,7 +103,7 @@ function recordAttach(
   const kept = isSameDaemon ? historiesOf(state) : [];
   // Start records end with a boot. Services that were left running keep their attributes, such as promotion scores.
   const isFresh = isTakeover && !isSameDaemon && report.recorded.length === 0;
-  const forgotten = isFresh && state !== undefined ? forgetEdits(state, remote) : [];
+  const forgotten = isFresh ? forgetEdits(state, remote) : [];
   const inherited = isTakeover ? [inheritedEdit(report, kept), ...pastBreakEdits(remote, member, context)] : [];
   // It was the former daemon that asked to leave.
   const stays = isFresh || isSameDaemon ? undefined : attributeEdit(cib, remote, "shutdown", null);
@@ -153,19 +150,18 @@ function inheritedEdit(
  * goes with that monitor.
  */
 function withoutMonitors(history: Element): Element {
-  const callId = (entry: Element): number => Number(entry.attributes["call-id"] ?? 0);
-  const newest = (entries: readonly Element[]): number => Math.max(0, ...entries.map(callId));
+  const newest = (entries: readonly Element[]): number => Math.max(0, ...entries.map(callIdOf));
   const isFailedMonitor = (entry: Element): boolean => entry.attributes["interval"] !== "0" && !isRecurring(entry);
 
   const monitoredId = newest(history.children.filter(isRecurring));
   const operatedId = newest(history.children.filter(({ attributes }) => attributes["interval"] === "0"));
   const isOver = (entry: Element): boolean =>
-    isFailedMonitor(entry) && callId(entry) > operatedId && callId(entry) < monitoredId;
+    isFailedMonitor(entry) && callIdOf(entry) > operatedId && callIdOf(entry) < monitoredId;
   const entries = history.children.filter((entry) => !isRecurring(entry) && !isOver(entry));
 
-  const ids = [...new Set(entries.map(callId).filter((id) => id > 0))].sort((a, b) => a - b);
+  const ids = [...new Set(entries.map(callIdOf).filter((id) => id > 0))].sort((a, b) => a - b);
   const renumbered = entries.map((entry) =>
-    callId(entry) > 0 ? withAttributes(entry, { "call-id": `${ids.indexOf(callId(entry)) + 1}` }) : entry,
+    callIdOf(entry) > 0 ? withAttributes(entry, { "call-id": `${ids.indexOf(callIdOf(entry)) + 1}` }) : entry,
   );
   return withChildren(history, renumbered);
 }
@@ -239,7 +235,7 @@ function recordOff(name: string, context: ControllerContext): void {
     node_fenced: epochSeconds(context),
     [ISSUED_EPOCH]: `${issuedEpoch(before, name) + 1}`,
   };
-  writer.write([...(state === undefined ? [] : forgetEdits(state, name)), stateEdit(name, attributes)]);
+  writer.write([...forgetEdits(state, name), stateEdit(name, attributes)]);
   context.onLoss({ id: name, name }, before);
 }
 
@@ -256,7 +252,7 @@ function admit(name: string, member: NodeId, context: ControllerContext): void {
   const history = historyOf(writer.working, `${member}`, name);
   const hasFailed = transientAttribute(writer.working, `${member}`, failedStartAttribute(name)) !== undefined;
   if (hasFailed && (history === undefined || !isActive(history)))
-    cleanUp({ resource: name, node: nodeName(context.config, member), operation: "start_0" }, context, () => {});
+    cleanUp({ resource: name, node: nodeName(context.config, member), operation: "start_0" }, context);
 }
 
 /** Call after the result of an operation of a connection is written. */
@@ -269,7 +265,7 @@ export function recordConnectionResult(result: OperationResult, before: Element,
   if (action === "start" && isFailure(result) && state !== undefined && isUnused(state))
     awaitDaemon(resource.id, `${resource.id} is not reachable`, context);
   if (owner?.member !== result.node && isSessionGone(result, before))
-    cleanUp({ resource: resource.id, node: nodeName(context.config, result.node) }, context, () => {});
+    cleanUp({ resource: resource.id, node: nodeName(context.config, result.node) }, context);
   if (owner?.member !== result.node || owner.incarnation !== result.incarnation) return;
 
   if (action === "stop" && !isFailure(result)) recordStop(resource.id, owner.epoch, context);
@@ -295,7 +291,7 @@ function takeBackMigration({ node, operation }: OperationResult, context: Contro
   const { writer, config } = context;
   const { id } = operation.resource;
   for (const name of [operation.meta["migrate_source"] ?? "", nodeName(config, node)])
-    cleanUp({ resource: id, node: name }, context, () => {});
+    cleanUp({ resource: id, node: name }, context);
 
   const edit = attributeEdit(writer.working, `${node}`, failedStartAttribute(id), "INFINITY");
   if (edit !== undefined) writer.write([edit]);
@@ -381,14 +377,8 @@ function recordStop(name: string, epoch: number, context: ControllerContext): vo
   ];
   context.writer.report(edits, undefined);
 
-  if (isConnected(state))
-    context.report({
-      kind: "view",
-      code: "remote-left",
-      text: `${name} is disconnected`,
-      severity: "info",
-      node: name,
-    });
+  const text = `${name} is disconnected`;
+  if (isConnected(state)) context.report({ kind: "view", code: "remote-left", text, severity: "info", node: name });
 }
 
 function epochSeconds({ epochMs }: ControllerContext): string {

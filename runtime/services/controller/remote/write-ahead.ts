@@ -5,7 +5,7 @@
 
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
-import { isPending, recordPending } from "../../executor/history.ts";
+import { ACTIVATING, isPending, recordPending } from "../../executor/history.ts";
 import type { Operation } from "../../operation.ts";
 import { EPOCH_META, isConnection } from "../../remote/messages.ts";
 import { ownerOf, remoteState } from "../../remote/node-state.ts";
@@ -17,8 +17,6 @@ import { forgetResourceEdits } from "../status/results.ts";
 import type { PendingOperation, PendingOperations } from "../transition/pending-operations.ts";
 import { mayHideServices } from "../transition/probes.ts";
 import { nextEpoch } from "./sessions.ts";
-
-const ACTIVATING: ReadonlySet<string> = new Set(["start", "promote", "migrate_from"]);
 
 /**
  * False while the commit that the operation needs is impossible, while that of the node's owner is outstanding, or
@@ -49,11 +47,7 @@ function awaitsFindings(
   pending: PendingOperations,
   context: ControllerContext,
 ): boolean {
-  if (isConnection(resource)) {
-    const isProbeThere = ({ node, operation }: PendingOperation): boolean =>
-      node === resource.id && operation.action === "monitor" && operation.intervalMs === 0;
-    return action === "stop" && pending.all.some(isProbeThere);
-  }
+  if (isConnection(resource)) return action === "stop" && pending.isProbing(resource.id);
   if (!ACTIVATING.has(action) || resource.class === "stonith" || !skipsProbes(configurationOf(context))) return false;
 
   // Without probes, only the start records tell what runs there.

@@ -33,8 +33,12 @@ export function activeResources(cib: Element, nodeId: string): string[] {
 }
 
 export function isPromotedOn(cib: Element, nodeId: string, resource: string): boolean {
+  return isPromoted(historyOf(cib, nodeId, resource));
+}
+
+export function isPromoted(history: Element | undefined): boolean {
   let promoted = false;
-  for (const entry of byCallId(historyOf(cib, nodeId, resource))) {
+  for (const entry of byCallId(history)) {
     const { operation } = entry.attributes;
     const rc = recordedResult(entry);
     if (operation === "promote" || rc === OCF.promoted || rc === OCF.failedPromoted) promoted = true;

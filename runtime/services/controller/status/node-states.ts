@@ -4,12 +4,13 @@
 // or returns.
 
 import { childNamed, type Element, element, withAttributes } from "../../../kernel/cib/element.ts";
+import { stepOf } from "../../../kernel/cib/version.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
 import type { CibEdit, QuorumState } from "../../../kernel/messages.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten } from "../../../model/cib/moment.ts";
 import { nodeAttributes } from "../../../model/cib/node-attributes.ts";
-import { configuredNode, configuredNodes } from "../../../model/cib/sections.ts";
+import { configuredNode, configuredNodes, NODES } from "../../../model/cib/sections.ts";
 import { nodeState, nodeStatePath } from "../../../model/cib/status-section.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { isLocked, SHUTDOWN_LOCK } from "../../../model/records/shutdown-lock.ts";
@@ -92,8 +93,7 @@ function memberUpdate(state: Element | undefined, node: ConfiguredNode, incarnat
   // Fast path: this runs after every step.
   if (sameIncarnation && isRecordedOnline(state, node, expected)) return NOTHING_CHANGES;
   const wanted = { uname: node.name, ...ONLINE, expected, [INCARNATION]: `${incarnation}` };
-  const edits: CibEdit[] = [];
-  if (state !== undefined && !sameIncarnation) edits.push(...forgetEdits(state, id));
+  const edits = sameIncarnation ? [] : forgetEdits(state, id);
   edits.push({ edit: "set", path: nodeStatePath(id), attributes: wanted });
   const before = state?.attributes[INCARNATION];
   const restarted = before !== undefined && !sameIncarnation && state?.attributes["in_ccm"] === "true";
@@ -199,8 +199,7 @@ function leftEdits(cib: Element, node: ConfiguredNode): CibEdit[] {
   const id = `${node.id}`;
   if (activeResources(cib, id).length === 0) return [...downEdits(cib, node), ...keepLockEdits(cib, id)];
   const transient = transientPairs(cib, id).filter((pair) => pair.attributes["name"] !== "maintenance");
-  const forgotten = transient.map((pair) => attributeEdit(cib, id, pair.attributes["name"] ?? "", null));
-  const edits = forgotten.filter((edit) => edit !== undefined);
+  const edits = transient.flatMap((pair) => attributeEdit(cib, id, pair.attributes["name"] ?? "", null) ?? []);
   return [...edits, { edit: "set", path: nodeStatePath(id), attributes: { uname: node.name, ...DOWN } }];
 }
 
@@ -210,21 +209,13 @@ export const DOWN = { in_ccm: "false", crmd: "offline", join: "down", expected: 
 export function downEdits(cib: Element, node: ConfiguredNode): CibEdit[] {
   const id = `${node.id}`;
   const attributes = { uname: node.name, ...DOWN };
-  const state = nodeState(cib, id);
-  return [...(state === undefined ? [] : forgetEdits(state, id)), { edit: "set", path: nodeStatePath(id), attributes }];
+  return [...forgetEdits(nodeState(cib, id), id), { edit: "set", path: nodeStatePath(id), attributes }];
 }
 
 /** Deletes the history and the attributes. */
-export function forgetEdits(state: Element, id: string): CibEdit[] {
-  const edits: CibEdit[] = [];
-  for (const name of ["lrm", "transient_attributes"]) {
-    const part = childNamed(state, name);
-    if (part === undefined) continue;
-    const partId = part.attributes["id"];
-    const step = partId === undefined ? { name } : { name, id: partId };
-    edits.push({ edit: "delete", path: [...nodeStatePath(id), step] });
-  }
-  return edits;
+export function forgetEdits(state: Element | undefined, id: string): CibEdit[] {
+  const parts = ["lrm", "transient_attributes"].flatMap((name) => childNamed(state, name) ?? []);
+  return parts.map((part) => ({ edit: "delete", path: [...nodeStatePath(id), stepOf(part)] }));
 }
 
 export function listedNode(cib: Element, name: string): ConfiguredNode | undefined {
@@ -241,7 +232,6 @@ function listedAs(cib: Element, name: string): Element | undefined {
  * fence or fence the wrong machine. An imported CIB may use other ids; its settings follow the name.
  */
 export function missingNodes(cib: Element, nodes: readonly ConfiguredNode[]): CibEdit[] {
-  const parent = [{ name: "configuration" }, { name: "nodes" }];
   const wrong = nodes.filter(({ id, name }) => {
     const { uname = "", type } = configuredNode(cib, `${id}`)?.attributes ?? {};
     return !sameText(uname, name) || type === "remote";
@@ -254,7 +244,7 @@ export function missingNodes(cib: Element, nodes: readonly ConfiguredNode[]): Ci
     const renamed = moved.includes(`${id}`) ? undefined : configuredNode(cib, `${id}`);
     const before = listedAs(cib, name) ?? renamed ?? element("node");
     const type = before.attributes["type"] === "remote" ? undefined : before.attributes["type"];
-    return { edit: "put", parent, element: withAttributes(before, { uname: name, type, id: `${id}` }) };
+    return { edit: "put", parent: NODES, element: withAttributes(before, { uname: name, type, id: `${id}` }) };
   });
-  return [...moved.map((id): CibEdit => ({ edit: "delete", path: [...parent, { name: "node", id }] })), ...puts];
+  return [...moved.map((id): CibEdit => ({ edit: "delete", path: [...NODES, { name: "node", id }] })), ...puts];
 }

@@ -19,7 +19,7 @@ import type { OperationResult } from "../../operation.ts";
 import { withdrawalEdits } from "../../start-records/reported.ts";
 import type { ExecutorNode } from "../effects.ts";
 import { historyOf, historyPath } from "./history.ts";
-import { withShutdownLock } from "./shutdown-locks.ts";
+import { putEdits, withShutdownLock } from "./shutdown-locks.ts";
 
 /** Empty if the history has a newer result. */
 export function historyEdits(
@@ -36,11 +36,9 @@ export function historyEdits(
     const entry = childNamed(previous, ENTRY, id);
     if (entry !== undefined && Number(entry.attributes["call-id"]) > result.callId) return [];
   }
-  const parent = historyPath(`${node.id}`);
   const history = recordResult(previous, result, node.name, digest);
   return [
-    { edit: "set", path: parent, attributes: {} },
-    { edit: "put", parent, element: withShutdownLock(history, result, cib, configuration) },
+    ...putEdits(`${node.id}`, withShutdownLock(history, result, cib, configuration)),
     ...withdrawalEdits(cib, `${node.id}`, resource),
   ];
 }

@@ -23,7 +23,7 @@ import { transientAttribute } from "../../attributes/edits.ts";
 import type { OperationResult } from "../../operation.ts";
 import { historyOf, historyPath, isActive } from "./history.ts";
 
-function putEdits(nodeId: string, history: Element): CibEdit[] {
+export function putEdits(nodeId: string, history: Element): CibEdit[] {
   const parent = historyPath(nodeId);
   return [
     { edit: "set", path: parent, attributes: {} },

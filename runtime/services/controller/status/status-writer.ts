@@ -34,10 +34,6 @@ interface Batch {
   readonly attempts: number;
 }
 
-export type WriteResult =
-  | { readonly written: "mine"; readonly warning?: string; readonly lost?: boolean }
-  | { readonly written: "not-mine" };
-
 export class StatusWriter {
   readonly #idPrefix: string;
   readonly #who: string;
@@ -149,16 +145,17 @@ export class StatusWriter {
     this.#workingTree = withEdits(cib, editsOf(this.#waiting));
   }
 
-  onResponse(id: string, outcome: ChangeOutcome): WriteResult {
+  /** Returns a warning if the edits are given up. */
+  onResponse(id: string, outcome: ChangeOutcome): string | undefined {
     const batch = this.#batch;
-    if (batch?.id !== id) return { written: "not-mine" };
+    if (batch?.id !== id) return undefined;
     this.#batch = undefined;
 
     if (outcome.outcome === "refused" && batch.items.length > 1) {
       this.#attempts = 0;
       this.#sendSingly = batch.items.length;
       this.#waiting = [...batch.items, ...this.#waiting];
-      return { written: "mine" };
+      return undefined;
     }
 
     if (outcome.outcome === "done") {
@@ -166,13 +163,13 @@ export class StatusWriter {
       this.#sendSingly = Math.max(0, this.#sendSingly - 1);
       for (const item of batch.items) item.onCommit?.();
       while (this.#waiting[0]?.edits.length === 0) this.#waiting.shift()?.onCommit?.();
-      return { written: "mine" };
+      return undefined;
     }
 
     if (batch.attempts < MAX_WRITE_ATTEMPTS) {
       this.#attempts = batch.attempts;
       this.#waiting = [...batch.items, ...this.#waiting];
-      return { written: "mine" };
+      return undefined;
     }
 
     this.#attempts = 0;
@@ -180,7 +177,7 @@ export class StatusWriter {
       for (const { edits } of batch.items) if (edits.length > 0) this.#refused.add(JSON.stringify(edits));
     this.#sendSingly = Math.max(0, this.#sendSingly - 1);
     this.#workingTree = withEdits(this.#committedTree, editsOf(this.#waiting));
-    return { written: "mine", lost: true, warning: `The status could not be written: ${outcome.reason}` };
+    return `The status could not be written: ${outcome.reason}`;
   }
 }
 

@@ -58,9 +58,7 @@ export function clusterAction(
 
 /** Digests of the unfencing parameters. Unfencing is repeated when they change. */
 export function digestAttributes(action: GraphAction): Readonly<Record<string, string>> {
-  const all = metaOf(action, "digests_all");
-  const secure = metaOf(action, "digests_secure");
-  return { ...given({ "#digests-all": all }), ...given({ "#digests-secure": secure }) };
+  return given({ "#digests-all": metaOf(action, "digests_all"), "#digests-secure": metaOf(action, "digests_secure") });
 }
 
 /** Marks a node as unfenced, for resources that require it. */

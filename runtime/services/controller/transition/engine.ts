@@ -10,8 +10,7 @@ import type { NodeIncarnation } from "../../../kernel/messages.ts";
 import { propertiesIn } from "../../../model/cib/properties.ts";
 import { keepsServicesWithoutQuorum } from "../../../model/standstill.ts";
 import { isFailure } from "../../executor/history.ts";
-import type { FenceRecord } from "../../fencer/fencer.ts";
-import type { Operation, OperationResult } from "../../operation.ts";
+import { isProbeOperation, type Operation, type OperationResult } from "../../operation.ts";
 import type { GraphAction, TransitionGraph } from "../../transition.ts";
 import { type ControllerContext, configurationOf, type ExecutorNode, executorNamed, nodeName } from "../effects.ts";
 import type { ControllerInput } from "../inputs.ts";
@@ -45,7 +44,7 @@ type Wanted = (action: GraphAction) => boolean;
 
 export class TransitionEngine {
   readonly pendingOperations = new PendingOperations();
-  readonly #fences = new PlannedFences();
+  readonly fences = new PlannedFences();
   run: TransitionRun | undefined;
   #related = new Related({ name: "cib", attributes: {}, children: [] });
   readonly #operationRetries = new OperationRetries();
@@ -69,9 +68,9 @@ export class TransitionEngine {
   /** Starts a new transition and aborts the previous one. */
   begin(graph: TransitionGraph, number: number, reason: string, context: ControllerContext): void {
     if (this.run !== undefined) this.#aborted.add(this.run, context.writer.working);
-    this.run = new TransitionRun(this.#fences.retries.unblockShutdowns(graph), number, reason);
+    this.run = new TransitionRun(this.fences.retries.unblockShutdowns(graph), number, reason);
     this.#operations.clear();
-    this.#fences.transitionBegan(this.run);
+    this.fences.transitionBegan(this.run);
     this.#offsets = {
       start: graph.attributes["failed-start-offset"] ?? "INFINITY",
       stop: graph.attributes["failed-stop-offset"] ?? "INFINITY",
@@ -90,13 +89,8 @@ export class TransitionEngine {
     this.pendingOperations.viewChanged();
     this.#sync.begin(members, nowMs);
     this.#recorded.clear();
-    this.#fences.retries.clear();
+    this.fences.retries.clear();
     this.#preNotifications.clear();
-  }
-
-  /** True after a failed fence. */
-  get waitsToFence(): boolean {
-    return this.#fences.retries.hasFailures;
   }
 
   /** Resets the backoff after an operator's change. */
@@ -104,14 +98,10 @@ export class TransitionEngine {
     this.#operationRetries.clear();
   }
 
-  fenceDevicesChanged(): void {
-    this.#fences.retries.resetBackoff();
-  }
-
   clear(): void {
     this.run = undefined;
     this.pendingOperations.clear();
-    this.#fences.clear();
+    this.fences.clear();
     this.#sync.clear();
     this.#recorded.clear();
     this.#held.clear();
@@ -123,7 +113,7 @@ export class TransitionEngine {
 
   deadlineMs(nowMs: number): number | undefined {
     const retryMs = this.isOver ? undefined : this.#operationRetries.deadlineMs(nowMs);
-    const fenceMs = this.#fences.retries.deadlineMs(this.run?.fenceTargets ?? [], nowMs);
+    const fenceMs = this.fences.retries.deadlineMs(this.run?.fenceTargets ?? [], nowMs);
     return earliest(this.pendingOperations.deadlineMs(), this.#sync.deadlineMs, fenceMs, retryMs);
   }
 
@@ -174,13 +164,11 @@ export class TransitionEngine {
 
   /** True if a probe of the node is pending or planned. */
   isProbing(node: NodeId): boolean {
-    const isItsProbe = ({ node: on, operation: { action, intervalMs } }: PendingOperation) =>
-      on === node && action === "monitor" && intervalMs === 0;
-    return this.#probes?.arePendingOn(`${node}`) === true || this.pendingOperations.all.some(isItsProbe);
+    return this.#probes?.arePendingOn(`${node}`) === true || this.pendingOperations.isProbing(node);
   }
 
   delaysUnfencing(action: GraphAction): boolean {
-    return this.run !== undefined && this.#fences.delaysUnfencing(this.run, action);
+    return this.run !== undefined && this.fences.delaysUnfencing(this.run, action);
   }
 
   #tryStart(run: TransitionRun, action: GraphAction, members: number, context: ControllerContext): boolean {
@@ -214,7 +202,7 @@ export class TransitionEngine {
     // The start of a fence device logs in to it. On a device that takes one login at a time, that would break the
     // fence.
     const logsIn = action.primitive.class === "stonith" && action.operation === "start";
-    if (logsIn && this.#fences.isFencing) return false;
+    if (logsIn && this.fences.isFencing) return false;
     if (this.#probes?.mayMakeNeedless(action) && !areStopsUrgent(context)) return false;
     if (this.#probes?.areCutOffBy(action)) return false;
     if (ACTIVATING.has(action.operation)) {
@@ -302,7 +290,7 @@ export class TransitionEngine {
   }
 
   #tryCluster(run: TransitionRun, action: GraphAction, context: ControllerContext): boolean {
-    if (action.operation === "stonith") return this.#fences.tryStart(run, action, context);
+    if (action.operation === "stonith") return this.fences.tryStart(run, action, context);
     if (action.primitive !== undefined && this.#isHeld(action.primitive.id)) return false;
     const node = nodeOf(action, context);
     if (action.operation === "do_shutdown" && node !== undefined && !this.#mayLeave(run, node)) return false;
@@ -319,14 +307,6 @@ export class TransitionEngine {
   #mayLeave(run: TransitionRun, node: ExecutorNode): boolean {
     if (this.pendingOperations.migratesTo(node.name)) return false;
     return !this.pendingOperations.othersOn(run.number, node.id) && !run.isBusyOn(`${node.id}`);
-  }
-
-  fenceDropped(target: string): void {
-    this.#fences.dropped(target);
-  }
-
-  fenceEnded(record: FenceRecord, ok: boolean, context: ControllerContext): void {
-    this.#fences.ended(this.run, record, ok, context);
   }
 
   result(result: OperationResult, context: ControllerContext): void {
@@ -377,8 +357,7 @@ export class TransitionEngine {
     context: ControllerContext,
     onCommit: (() => void) | undefined,
   ): boolean {
-    const isProbed = result.operation.action === "monitor" && result.operation.intervalMs === 0;
-    if (isFailure(result) && !isProbed) this.#operationRetries.failed(result, context.nowMs);
+    if (isFailure(result) && !isProbeOperation(result.operation)) this.#operationRetries.failed(result, context.nowMs);
     return writeResult(result, pending, this.#offsets, context, onCommit);
   }
 

@@ -1,5 +1,6 @@
 // Progress of a transition, including the resources that it moves between nodes.
 
+import { memoize } from "../../../kernel/objects.ts";
 import type { GraphAction } from "../../transition.ts";
 import type { TransitionRun } from "./run.ts";
 
@@ -27,9 +28,7 @@ export function progressOf(run: TransitionRun): TransitionStatus {
 type Pair = readonly [end: GraphAction, begin: GraphAction];
 
 /** Cached, because every status request reads it. */
-const known = new WeakMap<TransitionRun, readonly Pair[]>();
-
-function pairsOf(run: TransitionRun): readonly Pair[] {
+const pairsOf = memoize((run: TransitionRun): readonly Pair[] => {
   const ending = new Map<string, GraphAction>();
   for (const { action } of run.graph.synapses) {
     const { primitive, operation } = action;
@@ -43,12 +42,10 @@ function pairsOf(run: TransitionRun): readonly Pair[] {
     const begins = action.operation === (end?.operation === "migrate_to" ? "migrate_from" : "start");
     return end !== undefined && begins ? [[end, action]] : [];
   });
-}
+});
 
 function movesOf(run: TransitionRun): ResourceMove[] {
-  const pairs = known.get(run) ?? pairsOf(run);
-  known.set(run, pairs);
-  return pairs.flatMap(([end, action]): ResourceMove[] => {
+  return pairsOf(run).flatMap(([end, action]): ResourceMove[] => {
     const resource = action.primitive?.id ?? "";
     const isLive = end.operation === "migrate_to";
     const { node: from = "" } = end;

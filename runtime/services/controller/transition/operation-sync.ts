@@ -3,7 +3,7 @@
 
 import type { NodeId } from "../../../kernel/membership/view.ts";
 
-/** A member that is silent for this long is hung or of another release, and is not waited for. */
+/** A member that is silent for this long is hung, and is not waited for. */
 export const OPERATION_SYNC_MS = 2000;
 
 export class OperationSync {

@@ -3,7 +3,7 @@
 import { given } from "../../../kernel/objects.ts";
 import { formatTransitionKey, operationKey } from "../../../model/cib/operation-key.ts";
 import { parseIntervalMs } from "../../../model/values/duration.ts";
-import type { Operation } from "../../operation.ts";
+import { type Operation, sameParameters } from "../../operation.ts";
 import { attributesOnNode, type GraphAction } from "../../transition.ts";
 
 const META = "CRM_meta_";
@@ -79,9 +79,7 @@ export function sameOperation(one: Operation, other: Operation): boolean {
   // Notifications differ in their content.
   if (one.action === "notify" || one.operationKey !== other.operationKey || one.action !== other.action) return false;
   if (one.resource.id !== other.resource.id || one.timeoutMs !== other.timeoutMs) return false;
-  const names = Object.keys(one.parameters);
-  if (names.length !== Object.keys(other.parameters).length) return false;
-  return names.every((name) => one.parameters[name] === other.parameters[name]);
+  return sameParameters(one.parameters, other.parameters);
 }
 
 export function isProbe(action: GraphAction): boolean {

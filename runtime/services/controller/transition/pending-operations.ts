@@ -3,7 +3,7 @@
 
 import { earliest } from "../../../kernel/machine.ts";
 import type { Incarnation } from "../../../kernel/membership/view.ts";
-import type { NodeKey, Operation, OperationResult } from "../../operation.ts";
+import { isProbeOperation, type NodeKey, type Operation, type OperationResult } from "../../operation.ts";
 import type { GraphAction, TransitionGraph } from "../../transition.ts";
 import type { Related } from "../planning/related.ts";
 import { sameOperation } from "./operations.ts";
@@ -155,6 +155,10 @@ export class PendingOperations {
       (pending) => pending.node === node && pending.operation.action.startsWith("migrate_"),
     );
     return migrations.length >= migrationLimit;
+  }
+
+  isProbing(node: NodeKey): boolean {
+    return this.all.some((pending) => pending.node === node && isProbeOperation(pending.operation));
   }
 
   migratesTo(name: string): boolean {

@@ -94,10 +94,6 @@ export class TransitionRun {
     return this.#startedCount === 0 && this.#ready.size === 0;
   }
 
-  get isComplete(): boolean {
-    return this.#confirmedCount === this.#steps.size;
-  }
-
   action(id: number): GraphAction | undefined {
     return this.#steps.get(id)?.synapse.action;
   }

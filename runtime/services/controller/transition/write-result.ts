@@ -3,7 +3,7 @@
 import { parseTransitionKey } from "../../../model/cib/operation-key.ts";
 import { isFailure, isFoundActive } from "../../executor/history.ts";
 import { isSurvivedReload } from "../../executor/run.ts";
-import type { OperationResult } from "../../operation.ts";
+import { isProbeOperation, type OperationResult } from "../../operation.ts";
 import { isConnection } from "../../remote/messages.ts";
 import { type ControllerContext, configurationOf, nodeName } from "../effects.ts";
 import { formatResult } from "../messages.ts";
@@ -23,7 +23,6 @@ export function writeResult(
   const node = { id: result.node, name: nodeName(config, result.node) };
   const ignored = pending?.operation.meta["on_fail"] === "ignore" || result.operation.action === "notify";
   const failed = isFailure(result) && !ignored;
-  const isProbed = result.operation.action === "monitor" && result.operation.intervalMs === 0;
 
   const before = writer.working;
   const history = historyEdits(writer.working, node, result, config.digest, configurationOf(context));
@@ -40,7 +39,7 @@ export function writeResult(
   const { action, resource } = result.operation;
   const isBad = (failed && !isFoundActive(result)) || isSurvivedReload(result);
   const code = isBad ? `${action}-failed` : `${action}-done`;
-  const severity = isBad && !isProbed ? "warning" : "info";
+  const severity = isBad && !isProbeOperation(result.operation) ? "warning" : "info";
   const about = { node: node.name, resource: resource.id, durationMs: result.execTimeMs };
   if (text !== undefined) context.reportOperation({ code, text, severity, ...about });
 

@@ -5,7 +5,7 @@ import { type Element, element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { cachedPerConfiguration } from "../../../model/cib/configuration.ts";
 import { remoteNodesIn } from "../../../model/cib/remote-nodes.ts";
-import { configuredNode } from "../../../model/cib/sections.ts";
+import { configuredNode, NODES } from "../../../model/cib/sections.ts";
 import { nodeRecord, WATCHDOG_PROMISE } from "../../../model/records/node-records.ts";
 import { promiseEdits } from "../../../model/watchdog.ts";
 import type { RemoteEndpoint } from "../../remote/contract.ts";
@@ -29,7 +29,7 @@ export function recordEdits(cib: Element, node: string, totalMs: number | undefi
   if (promise === undefined || configuredNode(cib, node) !== undefined) return promiseEdits(cib, node, promise);
 
   const entry = element("node", { type: "remote", id: node, uname: node });
-  const listing: CibEdit = { edit: "put", parent: [{ name: "configuration" }, { name: "nodes" }], element: entry };
+  const listing: CibEdit = { edit: "put", parent: NODES, element: entry };
   const listed = applyEdits(cib, [listing]);
   return listed.ok ? [listing, ...promiseEdits(listed.cib, node, promise)] : [];
 }

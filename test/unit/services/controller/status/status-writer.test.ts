@@ -77,9 +77,9 @@ test("a failed write is retried in order, and finally dropped with a message", (
     const request = writer.flush(0, 0);
     assert(request !== undefined, `attempt ${attempt}`);
     assert.deepEqual(request.edits, [join("a")]);
-    const written = writer.onResponse(request.id, UNKNOWN);
-    if (attempt < MAX_WRITE_ATTEMPTS) assert.equal("warning" in written, false);
-    else assert.match("warning" in written ? (written.warning ?? "") : "", /the view has changed/);
+    const warning = writer.onResponse(request.id, UNKNOWN);
+    if (attempt < MAX_WRITE_ATTEMPTS) assert.equal(warning, undefined);
+    else assert.match(warning ?? "", /the view has changed/);
   }
   assert.equal(valueIn(writer.working), undefined, "what is not written is not so");
   assert.equal(writer.flush(0, 0), undefined);
@@ -107,8 +107,8 @@ test("an edit that no longer applies does not take the rest of its batch with it
     if (edited.ok) tree = edited.cib;
     if (edited.ok) writer.committed(tree);
     const refused = { outcome: "refused", code: "bad-edit", reason: "node 2 has no state" } as const;
-    const written = writer.onResponse(request.id, edited.ok ? DONE : refused);
-    if ("warning" in written && written.warning !== undefined) warnings.push(written.warning);
+    const warning = writer.onResponse(request.id, edited.ok ? DONE : refused);
+    if (warning !== undefined) warnings.push(warning);
   }
   assert(writer.isSettled);
   assert.deepEqual(receipts, ["a", "b"]);
@@ -124,7 +124,7 @@ test("a report that was not committed does not outlive its view, another edit do
   writer.write([join("decided here")], () => receipts.push("write"));
   writer.viewChanged(CIB);
   assert.equal(valueIn(writer.working), "decided here");
-  assert.deepEqual(writer.onResponse(first?.id ?? "", UNKNOWN), { written: "not-mine" });
+  assert.equal(writer.onResponse(first?.id ?? "", UNKNOWN), undefined);
   const second = writer.flush(0, 0);
   assert.deepEqual(second?.edits, [join("decided here")]);
   writer.onResponse(second?.id ?? "", DONE);

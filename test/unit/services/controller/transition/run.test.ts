@@ -45,7 +45,7 @@ test("actions start when everything before them is confirmed; pseudo actions nee
   assert.deepEqual(ids(transitionRun), [3]);
   transitionRun.start(3);
   transitionRun.confirm(3);
-  assert(transitionRun.isComplete);
+  assert.equal(transitionRun.confirmed, transitionRun.size);
   assert(transitionRun.isOver);
 });
 
@@ -62,7 +62,7 @@ test("actions that depend on a failed one do not run, unless it may fail", () =>
   transitionRun.start(3);
   transitionRun.confirm(3);
   assert(transitionRun.isOver);
-  assert.equal(transitionRun.isComplete, false);
+  assert(transitionRun.confirmed < transitionRun.size);
   const lenient = new TransitionRun(graph({ id: 1, canFail: true }, { id: 2, after: [1] }), 1, "test");
   lenient.start(1);
   lenient.fail(1);
