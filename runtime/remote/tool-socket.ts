@@ -9,6 +9,7 @@ import { listenForGroups } from "../api/listen.ts";
 import { API_VERSION } from "../client/responses/compiled.ts";
 import { given } from "../kernel/objects.ts";
 import { FEATURE_LEVEL } from "../kernel/release.ts";
+import { tryParseJson } from "../model/values/text.ts";
 import { errorText, SystoleError } from "../os/errors.ts";
 import { LineReader, writeLine } from "../protocol/control/lines.ts";
 import type { Hello } from "../protocol/control/schema.ts";
@@ -73,12 +74,8 @@ function serve(socket: Socket, options: ToolSocketOptions): void {
 }
 
 function parseRequest(line: string): Type.Static<typeof requestSchema> | undefined {
-  try {
-    const request: unknown = JSON.parse(line);
-    return Check(requestSchema, request) ? request : undefined;
-  } catch {
-    return undefined;
-  }
+  const request = tryParseJson(line);
+  return Check(requestSchema, request) ? request : undefined;
 }
 
 async function respond(method: string, params: unknown, { hello, describeState, runTool }: ToolSocketOptions) {

@@ -13,6 +13,7 @@ import type { QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
 import { runsServices } from "../../kernel/quorum/unfenced.ts";
 import { makeResolver } from "../../model/cib/attribute-sets.ts";
+import { idOf, subtree } from "../../model/cib/elements.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { holdOf } from "../../model/records/cluster-stop.ts";
@@ -43,7 +44,7 @@ import {
 import { Outages } from "./outages.ts";
 import { Recipient } from "./recipient.ts";
 import { REMOTE_NODE_ID, RemoteNodeAlerts } from "./remote-nodes.ts";
-import { alertsSection, hasRules, isWanted, readSinks, type Sink } from "./sinks.ts";
+import { alertsSection, isWanted, readSinks, type Sink } from "./sinks.ts";
 import { formatTimestamp } from "./timestamp.ts";
 
 /** Further recipients are ignored. */
@@ -206,7 +207,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     const [code, severity] = change.atRisk
       ? (["failover-at-risk", "warning"] as const)
       : (["failover-risk-ended", "info"] as const);
-    this.#effects.push({ type: "event", event: { kind: "note", code, text: change.text, severity } });
+    this.#report({ kind: "note", code, text: change.text, severity });
     if (runsServices(this.#quorumState)) this.#emit(riskChanged(this.#nodeOf(this.#config.self), change), nowMs);
   }
 
@@ -265,15 +266,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       const alert = healthChanged(change, node);
       const [code, severity] =
         change.degraded === undefined ? (["recovered", "info"] as const) : (["degraded", "warning"] as const);
-      const event = {
-        kind: "operation",
-        code,
-        text: alert.text,
-        severity,
-        node,
-        resource: change.resource,
-      };
-      this.#effects.push({ type: "event", event });
+      this.#report({ kind: "operation", code, text: alert.text, severity, node, resource: change.resource });
       this.#emit(alert, nowMs);
     }
   }
@@ -284,13 +277,13 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     const section = alertsSection(cib);
     if (section === this.#section) return;
     this.#section = section;
-    this.#hasRules = section !== undefined && hasRules(section);
+    this.#hasRules = subtree(section).some(({ name }) => name === "rule");
     const count = this.#readSinks(nowMs);
     if (count > MAX_RECIPIENTS) this.#reportTooMany(count);
     const wanted = new Set(this.#sinks.map(({ id }) => id));
     for (const [id, recipient] of [...this.#recipients]) {
       // A recipient disabled by a date rule keeps its queue.
-      if (wanted.has(id) || (this.#hasRules && namesId(section, id))) continue;
+      if (wanted.has(id) || (this.#hasRules && subtree(section).map(idOf).includes(id))) continue;
       this.#recipients.delete(id);
       const { callId } = recipient;
       const why = `the alert ${id} is not configured any more`;
@@ -302,22 +295,15 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   /** Returns the number of configured recipients, before the limit. */
   #readSinks(nowMs: number): number {
     const cib = this.#cib;
-    const section = this.#section;
-    if (cib === undefined || section === undefined) {
-      this.#sinks = [];
-      return 0;
-    }
-    const all = readSinks(section, { ...this.#momentAt(nowMs), resolve: makeResolver(cib) });
+    const all =
+      cib && this.#section ? readSinks(this.#section, { ...this.#momentAt(nowMs), resolve: makeResolver(cib) }) : [];
     this.#sinks = all.slice(0, MAX_RECIPIENTS);
     return all.length;
   }
 
   #reportTooMany(count: number): void {
     const text = `The CIB has ${count} recipients of alerts, and only the first ${MAX_RECIPIENTS} are notified. Use one recipient that forwards to the others.`;
-    this.#effects.push({
-      type: "event",
-      event: { kind: "alert", code: "alert-recipients", text, severity: "warning" },
-    });
+    this.#report({ kind: "alert", code: "alert-recipients", text, severity: "warning" });
   }
 
   #recipientOf(sink: Sink): Recipient {
@@ -327,7 +313,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       sender: this.#sender,
       nextCallId: this.#config.nextCallId,
       call: (call) => this.#effects.push({ type: "plugin-call", kind: "alert", call }),
-      emit: (event) => this.#effects.push({ type: "event", event }),
+      emit: (event) => this.#report(event),
     });
     this.#recipients.set(sink.id, recipient);
     return recipient;
@@ -366,6 +352,10 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     }
   }
 
+  #report(event: UntimedEvent): void {
+    this.#effects.push({ type: "event", event });
+  }
+
   #clusterName(nowMs: number): string | undefined {
     return (this.#cib && propertiesOf(this.#cib, this.#momentAt(nowMs)).clusterName) ?? this.#config.cluster;
   }
@@ -377,9 +367,4 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   #nodeOf(id: NodeId): NamedNode {
     return this.#config.nodes.find((node) => node.id === id) ?? { id, name: `node ${id}` };
   }
-}
-
-/** True if the section has an alert or recipient with this id, enabled or not. */
-function namesId(section: Element | undefined, id: string): boolean {
-  return section?.children.some((child) => child.attributes["id"] === id || namesId(child, id)) ?? false;
 }

@@ -4,6 +4,7 @@ import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { nodeAttributes } from "../../model/cib/node-attributes.ts";
+import { configuredNode } from "../../model/cib/sections.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
 import { compareText } from "../../model/values/text.ts";
 
@@ -15,8 +16,7 @@ export interface AttributeChange {
 
 /** Permanent, then transient attributes; the latter take precedence. */
 function sourcesOf(cib: Element, nodeId: string): readonly (Element | undefined)[] {
-  const nodes = childNamed(childNamed(cib, "configuration"), "nodes");
-  return [childNamed(nodes, "node", nodeId), childNamed(nodeState(cib, nodeId), "transient_attributes")];
+  return [configuredNode(cib, nodeId), childNamed(nodeState(cib, nodeId), "transient_attributes")];
 }
 
 /** Sorted by name. */

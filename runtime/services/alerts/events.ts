@@ -10,31 +10,16 @@ import { degradationText } from "../../model/status/reports.ts";
 import { formatResult } from "../controller/messages.ts";
 import { expectedRc, isFailure, isFoundActive } from "../executor/history.ts";
 import type { FenceRecord } from "../fencer/types.ts";
-import type { OperationResult } from "../operation.ts";
+import { isProbeOperation, type OperationResult } from "../operation.ts";
 import type { HealthChange } from "./degradations.ts";
 import type { Outage } from "./outages.ts";
 
-type CommonField = "text" | "kind" | "node";
-type Facts<Alert, Own extends keyof Alert> = Pick<Alert, Own | Extract<CommonField, keyof Alert>>;
+/** What the sender adds for each recipient. */
+type Envelope = "deliveryId" | "sequence" | "epochMs" | "timestamp" | "cluster" | "sender" | "recipient";
+type Facts<Alert> = Omit<Alert, Envelope>;
 
 /** The part of an alert that is the same for every recipient. */
-export type AlertEvent =
-  | Facts<NodeAlert, "nodeId" | "state" | "cause" | "primary" | "atRisk">
-  | Facts<FencingAlert, "action" | "ok" | "device" | "by" | "durationMs" | "reason">
-  | Facts<
-      ResourceAlert,
-      | "resource"
-      | "operation"
-      | "intervalMs"
-      | "rc"
-      | "targetRc"
-      | "status"
-      | "ok"
-      | "execTimeMs"
-      | "reason"
-      | "degraded"
-    >
-  | Facts<AttributeAlert, "nodeId" | "name" | "value">;
+export type AlertEvent = Facts<NodeAlert> | Facts<FencingAlert> | Facts<ResourceAlert> | Facts<AttributeAlert>;
 
 export interface NamedNode {
   readonly id: number;
@@ -48,15 +33,8 @@ const CAUSES: Readonly<Record<DepartureCause, string>> = {
   unreachable: "not all other nodes can reach it",
 };
 
-export function nodeJoined({ id, name }: NamedNode): AlertEvent {
-  return {
-    kind: "node",
-    node: name,
-    nodeId: id,
-    state: "member",
-    primary: true,
-    text: `${name} is a member of the cluster`,
-  };
+export function nodeJoined({ id, name }: NamedNode, text = `${name} is a member of the cluster`): AlertEvent {
+  return { kind: "node", node: name, nodeId: id, state: "member", primary: true, text };
 }
 
 /** `primary`: whether the sender's partition may act. */
@@ -90,7 +68,7 @@ export function operationEnded(result: OperationResult, node: string): AlertEven
   if (status === "cancelled") return undefined;
   const { action, intervalMs } = operation;
   const failed = isFailure(result);
-  if (!failed && action === "monitor" && intervalMs === 0) return undefined;
+  if (!failed && isProbeOperation(operation)) return undefined;
   // Alerts leave the cluster, so they do not quote a service's output.
   const reason = withoutOutput(result.reason);
   const text = formatResult({ ...result, reason }, node, failed);

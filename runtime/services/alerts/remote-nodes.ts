@@ -3,7 +3,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { OWNER, remoteStates } from "../remote/node-state.ts";
-import type { AlertEvent } from "./events.ts";
+import { type AlertEvent, nodeJoined } from "./events.ts";
 
 /** As in Pacemaker's alerts. */
 export const REMOTE_NODE_ID = 0;
@@ -38,8 +38,7 @@ export class RemoteNodeAlerts {
 }
 
 function joined(node: string): AlertEvent {
-  const text = `The remote node ${node} is connected`;
-  return { kind: "node", node, nodeId: REMOTE_NODE_ID, state: "member", primary: true, text };
+  return nodeJoined({ id: REMOTE_NODE_ID, name: node }, `The remote node ${node} is connected`);
 }
 
 function lost(node: string, hasLeft: boolean): AlertEvent {

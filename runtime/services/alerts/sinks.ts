@@ -43,10 +43,6 @@ export function alertsSection(cib: Element): Element | undefined {
   return childNamed(childNamed(cib, "configuration"), "alerts");
 }
 
-export function hasRules(element: Element): boolean {
-  return element.name === "rule" || element.children.some(hasRules);
-}
-
 function settings(owners: readonly Element[], set: string, input: RuleInput): ReadonlyMap<string, string> {
   const values = new Map<string, string>();
   for (const owner of owners) readSets(owner, set, values, input);
@@ -97,19 +93,13 @@ function sinkOf(alert: Element, recipient: Element | undefined, input: RuleInput
 
 /** The enabled recipients, in document order. */
 export function readSinks(section: Element | undefined, input: RuleInput): Sink[] {
-  const sinks: Sink[] = [];
-  for (const alert of childrenNamed(section, "alert")) {
-    // A recipient cannot enable a disabled alert.
-    if (!isEnabled(alert, input)) continue;
+  // A recipient cannot enable a disabled alert.
+  const alerts = childrenNamed(section, "alert").filter((alert) => isEnabled(alert, input));
+  return alerts.flatMap((alert) => {
     const recipients = childrenNamed(alert, "recipient");
-    const wanted = recipients.filter((recipient) => isEnabled(recipient, input));
-    const read = recipients.length === 0 ? [undefined] : wanted;
-    for (const recipient of read) {
-      const sink = sinkOf(alert, recipient, input);
-      if (sink !== undefined) sinks.push(sink);
-    }
-  }
-  return sinks;
+    const wanted = recipients.length === 0 ? [undefined] : recipients.filter((part) => isEnabled(part, input));
+    return wanted.flatMap((recipient) => sinkOf(alert, recipient, input) ?? []);
+  });
 }
 
 export function isWanted(sink: Sink, kind: SelectedKind, attribute: string | undefined): boolean {

@@ -60,7 +60,7 @@ export function exitStatusOf(outcome: AgentOutcome, wasPromoted: boolean): ExitS
   }
 }
 
-function stateCode(state: "running" | "promoted" | "stopped" | "failed", wasPromoted: boolean): number {
+export function stateCode(state: "running" | "promoted" | "stopped" | "failed", wasPromoted: boolean): number {
   if (state === "running") return OCF.ok;
   if (state === "promoted") return OCF.promoted;
   if (state === "stopped") return OCF.notRunning;

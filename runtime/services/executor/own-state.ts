@@ -11,6 +11,7 @@
 import { indexOfChild } from "../../kernel/cib/child-index.ts";
 import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import { mapChildren } from "../../model/cib/sections.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
 import { ENTRY } from "../../model/history/entries.ts";
 import { RELEASE } from "../../model/status/nodes.ts";
@@ -58,12 +59,11 @@ export function ownNodeState(
 export function mergeNodeState(recorded: Element, own: Element): Element {
   if (recorded.attributes[INCARNATION] !== own.attributes[INCARNATION]) return own;
 
-  const ownResources = childNamed(childNamed(own, "lrm"), "lrm_resources");
+  const ownLrm = childNamed(own, "lrm");
+  const ownResources = childNamed(ownLrm, "lrm_resources");
   const lrm = childNamed(recorded, "lrm");
-  if (lrm === undefined) {
-    const ownLrm = childNamed(own, "lrm");
+  if (lrm === undefined)
     return ownLrm === undefined ? recorded : withChildren(recorded, [...recorded.children, ownLrm]);
-  }
 
   const recordedResources = childNamed(lrm, "lrm_resources");
   const newest = newestCallId(recordedResources);
@@ -85,11 +85,7 @@ export function mergeNodeState(recorded: Element, own: Element): Element {
     return ownResources === undefined ? recorded : replaced(recorded, lrm, withChildren(lrm, [ownResources]));
   }
   const histories = withChildren(recordedResources, remembered);
-  return replaced(
-    recorded,
-    lrm,
-    withRecords(replaced(lrm, recordedResources, histories), [lrm, childNamed(own, "lrm")]),
-  );
+  return replaced(recorded, lrm, withRecords(replaced(lrm, recordedResources, histories), [lrm, ownLrm]));
 }
 
 /** Lists what may be running by either of the `sources`, but has no history in the merged <lrm>. */
@@ -115,15 +111,12 @@ function withRecords(merged: Element, sources: readonly (Element | undefined)[])
  */
 function withoutEnded(resource: Element, reported: Element): Element {
   if (!resource.children.some((entry) => isPending(entry.attributes) || isRecurring(entry))) return resource;
-  const entries = resource.children.map((entry) => {
+  const entries = resource.children.flatMap((entry) => {
     const own = childNamed(reported, ENTRY, entry.attributes["id"] ?? "");
-    if (isPending(entry.attributes)) return own;
-    return isRecurring(entry) && own === undefined ? undefined : entry;
+    if (isPending(entry.attributes)) return own ?? [];
+    return isRecurring(entry) && own === undefined ? [] : entry;
   });
-  return withChildren(
-    resource,
-    entries.filter((entry) => entry !== undefined),
-  );
+  return withChildren(resource, entries);
 }
 
 /** The node's history if it has newer entries, without old ones that the status has dropped. */
@@ -150,10 +143,7 @@ function newestCallId(resources: Element | undefined): number {
 }
 
 function replaced(parent: Element, child: Element, by: Element): Element {
-  return withChildren(
-    parent,
-    parent.children.map((candidate) => (candidate === child ? by : candidate)),
-  );
+  return mapChildren(parent, (candidate) => (candidate === child ? by : candidate));
 }
 
 /** `unobserved`: the resources that may be running, but have no history. */

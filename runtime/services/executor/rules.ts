@@ -48,8 +48,11 @@ export function promotedAfter(before: boolean, operation: Operation, exit: ExitS
   return operation.action === "notify" ? before : false;
 }
 
+/** The verbs that can make a service run, or run as the primary. */
+export const ACTIVATIONS: ReadonlySet<AgentVerb> = new Set(["start", "promote", "migrateFrom"]);
+
 export function activates(operation: Operation, verb: AgentVerb): boolean {
-  return operation.resource.class !== "stonith" && (verb === "start" || verb === "promote" || verb === "migrateFrom");
+  return operation.resource.class !== "stonith" && ACTIVATIONS.has(verb);
 }
 
 /** True if the resource may be running after the operation. */

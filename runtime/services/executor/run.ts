@@ -17,8 +17,8 @@ import { backoff } from "../../kernel/backoff.ts";
 import { isPlainState, OCF } from "../../model/cib/ocf-codes.ts";
 import { isReload } from "../../model/history/failed-reload.ts";
 import type { AgentCall, AgentOutcome, AgentVerb, Outdated, ResourceIdentity } from "../calls.ts";
-import type { Operation, OperationResult } from "../operation.ts";
-import { type ExitStatus, exitStatusOf, isNative, isPermanentError, stateAfter, verbOf } from "./ocf.ts";
+import { isProbeOperation, type Operation, type OperationResult } from "../operation.ts";
+import { type ExitStatus, exitStatusOf, isNative, isPermanentError, stateAfter, stateCode, verbOf } from "./ocf.ts";
 
 /** For an operation without a configured timeout. */
 export const DEFAULT_OPERATION_TIMEOUT_MS = 20_000;
@@ -42,6 +42,8 @@ export type Next =
   | { readonly next: "call"; readonly verb: AgentVerb; readonly timeoutMs: number }
   | { readonly next: "pause"; readonly untilMs: number }
   | { readonly next: "end"; readonly exit: ExitStatus };
+
+const SUCCESS: Next = { next: "end", exit: { rc: OCF.ok, status: "done", reason: "" } };
 
 type AgentState = Extract<AgentOutcome, { outcome: "state" }>["state"];
 
@@ -161,24 +163,21 @@ export class OperationRun {
       this.#rcBefore = exitStatusOf(outcome, true).rc;
       return this.#act(nowMs);
     }
-    if (outcome.outcome === "state" && outcome.state === "running") {
-      return { next: "end", exit: { rc: OCF.ok, status: "done", reason: "" } };
-    }
+    if (outcome.outcome === "state" && outcome.state === "running") return SUCCESS;
     if (isPermanentError(outcome)) return { next: "end", exit: exitStatusOf(outcome, this.#wasPromoted) };
     return this.#act(nowMs);
   }
 
   #afterAction(outcome: AgentOutcome, nowMs: number): Next {
     const { action } = this.operation;
-    if (action === "notify") return { next: "end", exit: { rc: OCF.ok, status: "done", reason: "" } };
-    if (outcome.outdated !== undefined && action === "monitor" && this.operation.intervalMs === 0) {
+    if (action === "notify") return SUCCESS;
+    if (outcome.outdated !== undefined && isProbeOperation(this.operation)) {
       this.outdated = outcome.outdated;
       const { state } = outcome.outdated;
       return { next: "end", exit: exitStatusOf(state ? { outcome: "state", state } : outcome, this.#wasPromoted) };
     }
     // The host answers this itself if the resource was never started.
-    if (outcome.outcome === "state" && action === "stop" && outcome.state === "stopped")
-      return { next: "end", exit: { rc: OCF.ok, status: "done", reason: "" } };
+    if (outcome.outcome === "state" && action === "stop" && outcome.state === "stopped") return SUCCESS;
     if (this.#native && isReload(action)) return this.#afterReload(outcome, nowMs);
     if (!this.#native || (stateAfter(action) === undefined && action !== "monitor"))
       return { next: "end", exit: exitStatusOf(outcome, this.#wasPromoted) };
@@ -192,7 +191,7 @@ export class OperationRun {
   }
 
   #afterReload(outcome: AgentOutcome, nowMs: number): Next {
-    if (outcome.outcome === "done") return { next: "end", exit: { rc: OCF.ok, status: "done", reason: "" } };
+    if (outcome.outcome === "done") return SUCCESS;
     const exit = exitStatusOf(outcome, this.#wasPromoted);
     // An agent that cannot reload takes the change by a restart.
     if (outcome.outcome === "error" && outcome.code === "unimplemented") return { next: "end", exit };
@@ -222,9 +221,7 @@ export class OperationRun {
 
   #afterReadBack(outcome: AgentOutcome, nowMs: number): Next {
     const { action } = this.operation;
-    if (outcome.outcome === "state" && this.#isReached(outcome.state)) {
-      return { next: "end", exit: { rc: OCF.ok, status: "done", reason: "" } };
-    }
+    if (outcome.outcome === "state" && this.#isReached(outcome.state)) return SUCCESS;
     if (this.#failedStop !== undefined && outcome.outcome !== "unknown") return { next: "end", exit: this.#failedStop };
     if (isPermanentError(outcome)) return { next: "end", exit: exitStatusOf(outcome, this.#wasPromoted) };
     this.#lastRead = outcome.outcome === "state" ? outcome.state : (outcome.reason ?? outcome.outcome);
@@ -281,16 +278,8 @@ export function observedAfter(operation: Operation, exit: ExitStatus, nowMs: num
     return known ? { rc: exit.rc, atMs: nowMs } : undefined;
   }
   if (!isNative(operation.resource) || exit.rc !== OCF.ok) return undefined;
-  switch (stateAfter(operation.action)) {
-    case "running":
-      return { rc: OCF.ok, atMs: nowMs };
-    case "stopped":
-      return { rc: OCF.notRunning, atMs: nowMs };
-    case "promoted":
-      return { rc: OCF.promoted, atMs: nowMs };
-    case undefined:
-      return undefined;
-  }
+  const state = stateAfter(operation.action);
+  return state && { rc: stateCode(state, false), atMs: nowMs };
 }
 
 /** True for a failed reload that left the service running. */

@@ -239,10 +239,10 @@ function topologyFor(configuration: Configuration, target: string): readonly Ele
 }
 
 /** A fingerprint of the devices, the topology and the stonith-* properties. */
-export function fenceSetup(cib: Element, moment: Moment = lastWritten(cib)): string {
-  const configuration = configurationAt(cib, moment);
+export function fenceSetup(cib: Element): string {
+  const configuration = configurationAt(cib, lastWritten(cib));
   const properties = [...propertiesIn(configuration).values].filter(([name]) => /^(stonith|fencing)-/.test(name));
-  const devices = readDevices(cib, moment).map((device) => ({ ...device, byNode: [...(device.byNode ?? [])] }));
+  const devices = readDevices(cib).map((device) => ({ ...device, byNode: [...(device.byNode ?? [])] }));
   return JSON.stringify([devices, childNamed(configuration.element, "fencing-topology") ?? null, properties]);
 }
 

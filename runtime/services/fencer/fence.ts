@@ -8,7 +8,7 @@ import type { OffTiming } from "../calls.ts";
 import type { Cause } from "../transition.ts";
 import { type FenceAction, type FenceDevice, readDevices, readLevels, serves } from "./devices.ts";
 import type { Switching } from "./switching.ts";
-import type { AnnouncedFence, FenceOrder, FenceRecord, Task } from "./types.ts";
+import { type AnnouncedFence, deviceIds, type FenceOrder, type FenceRecord, type Task } from "./types.ts";
 
 /** Ends when it is confirmed; the power-on of a reboot is separate (power-ons.ts). */
 export interface Fence {
@@ -89,9 +89,7 @@ export function formatProgress(fence: Fence, nowMs: number): string {
 }
 
 export function recordOf(fence: Fence, state: FenceRecord["state"], durationMs: number | undefined): FenceRecord {
-  const device = levelOf(fence)
-    .map((task) => task.device.id)
-    .join(",");
+  const device = deviceIds(levelOf(fence));
   return {
     target: fence.target,
     action: fence.action,
@@ -146,16 +144,12 @@ export function levelsFor(
 ): Task[][] {
   const devices = readDevices(cib, moment);
   const levels = readLevels(cib, target, moment);
-  if (levels.length === 0) return devices.filter(isUsable).map((device) => [{ device, level: 0 }]);
-  const usableLevels: Task[][] = [];
-  for (const level of levels) {
-    const tasks: Task[] = [];
-    for (const id of level.devices) {
-      const device = devices.find((candidate) => candidate.id === id);
-      if (device !== undefined && serves(device, target)) tasks.push({ device, level: level.index });
-    }
+  if (levels.length === 0) return devices.filter(isUsable).map((device) => [{ device }]);
+
+  return levels.flatMap(({ devices: ids }) => {
+    const found = ids.flatMap((id) => devices.find((device) => device.id === id) ?? []);
+    const tasks = found.filter((device) => serves(device, target)).map((device) => ({ device }));
     // Skip a level with a missing device, or with one for other nodes, which would switch the wrong machine.
-    if (tasks.length === level.devices.length && tasks.length > 0) usableLevels.push(tasks);
-  }
-  return usableLevels;
+    return tasks.length === ids.length && tasks.length > 0 ? [tasks] : [];
+  });
 }

@@ -6,7 +6,7 @@ import { WATCHDOG } from "../../model/watchdog.ts";
 import type { Fence } from "./fence.ts";
 import { isStorageLevel } from "./storage-fencing.ts";
 import { type DeviceTrust, formatFalseOff } from "./trust.ts";
-import type { StillAlive, Task } from "./types.ts";
+import { deviceIds, type StillAlive, type Task } from "./types.ts";
 
 /** Time for a node that survived its fence to terminate. After that it is treated like any member. */
 export const SURVIVOR_MS = 15_000;
@@ -38,7 +38,7 @@ export class FencedNodes {
   ): readonly (StillAlive | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation })[] {
     const off = this.#fenced.get(target);
     if (off?.incarnation !== incarnation) return [];
-    const device = off.level.map((task) => task.device.id).join(",");
+    const device = deviceIds(off.level);
     const about = { type: "still-alive", node, incarnation, device } as const;
     // It stopped its resources instead of being reset.
     if (onlyWatchdogs(off.level)) return [];
@@ -64,7 +64,7 @@ export class FencedNodes {
     );
     return back.map(([target, { node, incarnation, level }]) => {
       this.#fenced.delete(target);
-      const device = level.map((task) => task.device.id).join(",");
+      const device = deviceIds(level);
       const text = `${target} runs nothing and is back`;
       return { type: "still-alive", node, incarnation, device, text, isStaying: true };
     });

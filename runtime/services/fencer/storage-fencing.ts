@@ -34,7 +34,7 @@ export function unfencingTasks(cib: Element, target: string, moment?: Moment): T
   const devices = readDevices(cib, moment)
     .map((device) => deviceOn(device, target))
     .filter((device) => device.cutsOff && canFence(device, target));
-  return devices.map((device) => ({ device, level: 0 }));
+  return devices.map((device) => ({ device }));
 }
 
 /**

@@ -5,6 +5,7 @@ import type { FencerEffect } from "./contract.ts";
 import { type Fence, levelOf } from "./fence.ts";
 import { SURVIVOR_MS } from "./fenced-nodes.ts";
 import { formatCutOff, isStorageLevel } from "./storage-fencing.ts";
+import { deviceIds } from "./types.ts";
 
 /**
  * Undefined for power fencing, or after the time limit. A coordinator that is its own target terminates, and the next
@@ -22,7 +23,7 @@ export function requestTermination(
   fence.endsByMs ??= nowMs + SURVIVOR_MS;
   if (nowMs >= fence.endsByMs) return undefined;
   fence.phase = "silence";
-  const device = level.map((task) => task.device.id).join(",");
+  const device = deviceIds(level);
   const text = formatCutOff(device, fence.target);
   return [
     ...(isFirst ? [{ type: "still-alive", node, incarnation, device, text, isStaying: false } as const] : []),

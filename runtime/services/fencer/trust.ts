@@ -5,21 +5,17 @@
 
 import type { FenceDevice } from "./devices.ts";
 import { formatCutOff, isStorageLevel } from "./storage-fencing.ts";
-import type { Task } from "./types.ts";
+import { deviceIds, type Task } from "./types.ts";
 
 export class DeviceTrust {
   /** By device id: its configuration at that time, and the target. */
   readonly #distrusted = new Map<string, { readonly setup: string; readonly target: string }>();
 
-  distrust(level: readonly Task[], target: string): void {
-    for (const { device } of level) this.#distrusted.set(device.id, { setup: setupOf(device), target });
-  }
-
   /** Distrusts the level's devices, unless they only fence storage, and returns the message. */
   contradicted(level: readonly Task[], target: string): string {
-    const devices = level.map(({ device }) => device.id).join(",");
+    const devices = deviceIds(level);
     if (isStorageLevel(level)) return formatCutOff(devices, target);
-    this.distrust(level, target);
+    for (const { device } of level) this.#distrusted.set(device.id, { setup: setupOf(device), target });
     return formatFalseOff(devices, target);
   }
 

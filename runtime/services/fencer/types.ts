@@ -34,7 +34,11 @@ export interface FenceRecord extends Infer<typeof fenceRecordSchema> {}
 /** One device of a fencing level. */
 export interface Task {
   readonly device: FenceDevice;
-  readonly level: number;
+}
+
+/** The devices of a level, as records and messages name them. */
+export function deviceIds(level: readonly Task[]): string {
+  return level.map(({ device }) => device.id).join(",");
 }
 
 /** These devices reported the incarnation as off, but it is alive. */

@@ -210,8 +210,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
     if (endpoint === undefined)
       return { outcome: "error", code: "not-configured", reason: "Its port must be a number from 1 to 65535." };
     const epoch = Number(meta[EPOCH_META]);
-    if (!Number.isSafeInteger(epoch))
-      return exit(OCF.genericError, "The coordinator runs an older version of Systole. Upgrade all nodes.");
+    if (!Number.isSafeInteger(epoch)) return exit(OCF.genericError, "The coordinator has issued no epoch for it.");
 
     this.#close(remote, "the connection is started again");
     const session = this.#open(endpoint, epoch);

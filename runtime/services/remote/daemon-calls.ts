@@ -2,6 +2,7 @@
 // next owner replays its operation.
 
 import type { AgentCall, AgentOutcome, PluginAbort, PluginCall } from "../calls.ts";
+import { ACTIVATIONS } from "../executor/rules.ts";
 import type { Diagnosis, Operation } from "../operation.ts";
 import type { DaemonMessage, OwnerMessage } from "./contract.ts";
 
@@ -11,9 +12,6 @@ export interface DaemonCallsDeps {
   send(message: DaemonMessage): void;
   allowsActivation(needsLease: boolean): boolean;
 }
-
-/** The verbs that can make a service run, or run as the primary. */
-export const ACTIVATIONS: ReadonlySet<AgentCall["verb"]> = new Set(["start", "promote", "migrateFrom"]);
 
 interface Call {
   /** With the daemon's own id, because those of two owners may be equal. */

@@ -9,7 +9,7 @@ import type { Attempt } from "./invocation.ts";
  * The OCF exit codes for wrong arguments and for a missing program. The scheduler takes a probe with either as "not
  * running".
  */
-const UNUSABLE: ReadonlySet<number> = new Set([2, 5]);
+const UNUSABLE: ReadonlySet<number> = new Set([OCF.invalidParameter, OCF.notInstalled]);
 
 /** `failed` is the agent's own verdict. `unknown`: it gave none. */
 export type Reading = "active" | "stopped" | "failed" | "unknown";

@@ -1,10 +1,11 @@
 // Keeps the ticket records in step with a client's change, on the coordinator, so that no client of any release can
 // change a ticket without them.
 
-import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { ProposedChange } from "../../kernel/cib/replication.ts";
 import { statusOf } from "../../kernel/cib/version.ts";
 import type { ChangeRequest, CibEdit } from "../../kernel/messages.ts";
+import { mapChildren } from "../../model/cib/sections.ts";
 import { editsTickets, namedAttributes } from "../../model/edits/ticket.ts";
 import {
   changedRecord,
@@ -75,10 +76,7 @@ export function admitTickets({ request, previous, next }: ProposedChange, admitt
 
 export function withStatus(cib: Element, status: Element): Element {
   const old = childNamed(cib, "status");
-  return withChildren(
-    cib,
-    cib.children.map((child) => (child === old ? status : child)),
-  );
+  return mapChildren(cib, (child) => (child === old ? status : child));
 }
 
 /** `source`: the record before the request. `isSet`: the request has set `expires`. */

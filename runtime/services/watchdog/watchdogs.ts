@@ -82,11 +82,11 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
 
   get problems(): readonly string[] {
     const own = this.#own.isUsed && this.#own.problem !== undefined ? [this.#own.problemText] : [];
-    return [...own, ...this.#remote.problems];
+    return [...own, ...this.#remote.grants.problems];
   }
 
   ownsLink(id: LinkId): boolean {
-    return this.#remote.ownsLink(id);
+    return this.#remote.grants.ownsLink(id);
   }
 
   /** Restricts the view's permission to activate resources to a held lease. */
@@ -137,7 +137,7 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
       case "link-opened":
       case "link-message":
       case "link-closed":
-        this.#remote.receive(input, nowMs);
+        this.#remote.grants.receive(input, nowMs);
         return [];
       case "lease-withhold":
       case "lease-withheld":
@@ -151,7 +151,7 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
         return [];
       case "answer":
         this.#own.onResponse(input.requestId, input.outcome, nowMs);
-        this.#remote.onResponse(input.requestId, input.outcome);
+        this.#remote.grants.onResponse(input.requestId, input.outcome);
         return [];
       case "retreat":
         this.#own.withdraw();

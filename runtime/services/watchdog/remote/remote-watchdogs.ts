@@ -3,14 +3,13 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
-import type { ChangeOutcome, QuorumState } from "../../../kernel/messages.ts";
+import type { QuorumState } from "../../../kernel/messages.ts";
 import type { QuorumConfig } from "../../../kernel/quorum/types.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten, type Moment } from "../../../model/cib/moment.ts";
 import { isConnected } from "../../../model/cib/remote-nodes.ts";
 import { formatUnarmed, promiseOfNode } from "../../../model/watchdog.ts";
 import type { DeviceCall, DeviceOutcome } from "../../calls.ts";
-import type { LinkId, LinkInput } from "../../remote/contract.ts";
 import type { LeaseMessage } from "../../remote/messages.ts";
 import { issuedEpoch, ownerOf } from "../../remote/node-state.ts";
 import { strandedRemoteNodes } from "../stranded.ts";
@@ -28,8 +27,8 @@ export type RemoteWatchdogsEffect =
   | { readonly type: "outcome"; readonly id: number; readonly outcome: DeviceOutcome };
 
 export class RemoteWatchdogs {
+  readonly grants: LeaseGrants;
   readonly #config: RemoteWatchdogsConfig;
-  readonly #grants: LeaseGrants;
   readonly #waits: RemoteWaits;
   /** The last epoch at the end of each node's wait. It reads as off until it has an owner with a later one. */
   readonly #offEpochs = new Map<string, number>();
@@ -39,26 +38,18 @@ export class RemoteWatchdogs {
   constructor(config: RemoteWatchdogsConfig, cib: Element) {
     this.#config = config;
     this.#situation = { cib, moment: lastWritten(cib), standing: undefined, stranded: [] };
-    this.#grants = new LeaseGrants(config, this.#situation, (effect) => this.#effects.push(effect));
+    this.grants = new LeaseGrants(config, this.#situation, (effect) => this.#effects.push(effect));
     this.#waits = new RemoteWaits(config);
   }
 
   get deadlineMs(): number | undefined {
-    return earliest(this.#grants.deadlineMs, this.#waits.deadlineMs);
-  }
-
-  get problems(): string[] {
-    return this.#grants.problems;
+    return earliest(this.grants.deadlineMs, this.#waits.deadlineMs);
   }
 
   /** True if a watchdog would reset a remote node once this member leaves. */
   get wouldStrand(): boolean {
     const { cib, stranded } = this.#situation;
     return stranded.some((node) => recordOf(cib, node) !== undefined && isConnected(cib, node));
-  }
-
-  ownsLink(id: LinkId): boolean {
-    return this.#grants.ownsLink(id);
   }
 
   isTarget({ verb, target = "" }: DeviceCall): boolean {
@@ -74,10 +65,6 @@ export class RemoteWatchdogs {
     this.#update({ ...this.#situation, standing });
   }
 
-  receive(input: LinkInput, nowMs: number): void {
-    this.#grants.receive(input, nowMs);
-  }
-
   message(from: NodeId, message: LeaseMessage, nowMs: number): void {
     if (message.type === "lease-withheld") {
       this.#waits.confirm(from, message);
@@ -85,7 +72,7 @@ export class RemoteWatchdogs {
     }
 
     const { remote, forMs, callId, viewNumber } = message;
-    this.#grants.withhold(remote, { member: from, callId, viewNumber, untilMs: nowMs + forMs }, nowMs);
+    this.grants.withhold(remote, { member: from, callId, viewNumber, untilMs: nowMs + forMs }, nowMs);
     this.#effects.push({ type: "send", to: from, message: { type: "lease-withheld", callId, viewNumber } });
   }
 
@@ -105,14 +92,10 @@ export class RemoteWatchdogs {
     this.#effects.push(...this.#waits.abort(callId, this.#situation.standing));
   }
 
-  onResponse(requestId: string, outcome: ChangeOutcome): void {
-    this.#grants.onResponse(requestId, outcome);
-  }
-
   /** `holdsLease`: this member's own watchdog lease, if it needs one. Returns the effects since the last call. */
   settle(holdsLease: boolean, nowMs: number): RemoteWatchdogsEffect[] {
     const { cib, standing } = this.#situation;
-    this.#grants.settle(holdsLease && standing?.established === true && standing.primary && standing.quorate, nowMs);
+    this.grants.settle(holdsLease && standing?.established === true && standing.primary && standing.quorate, nowMs);
 
     const { sends, ended } = this.#waits.settle(cib, standing, nowMs);
     this.#effects.push(...sends);
@@ -126,7 +109,7 @@ export class RemoteWatchdogs {
   #update(situation: GrantsSituation): void {
     const { cib, standing, moment } = situation;
     this.#situation = { ...situation, stranded: strandedRemoteNodes(cib, standing, this.#config.quorum, moment) };
-    this.#grants.update(this.#situation);
+    this.grants.update(this.#situation);
   }
 
   #respond(id: number, outcome: DeviceOutcome): void {

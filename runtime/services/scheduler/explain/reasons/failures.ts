@@ -1,7 +1,7 @@
 // Reasons that lie in the operation history: failures, fail counts and changed definitions.
 
 import { given } from "../../../../kernel/objects.ts";
-import { ocfResultText } from "../../../../model/cib/ocf-codes.ts";
+import { ocfResultText, STATUS } from "../../../../model/cib/ocf-codes.ts";
 import { RESTART_REQUESTED } from "../../../../model/edits/restart.ts";
 import { digestText, filterForDigest } from "../../../../model/history/digest-text.ts";
 import { oneLine } from "../../../../model/one-line.ts";
@@ -16,14 +16,13 @@ import type { Reason } from "../../result.ts";
 import { cause } from "./cause.ts";
 import { on, phrase } from "./phrase.ts";
 
-const TIMED_OUT = 2;
 /** `systole status` shows the full exit reason. */
 const MAX_EXIT_REASON_CHARACTERS = 300;
 /** The operations whose digests tell with which parameters a resource runs. */
 const CONFIGURING: ReadonlySet<string | undefined> = new Set(["start", "monitor", "promote", "migrate_from"]);
 
 function formatError({ result, status, entry }: Failure): string {
-  const kind = status === TIMED_OUT ? "timed out" : ocfResultText(result);
+  const kind = status === STATUS.timedOut ? "timed out" : ocfResultText(result);
   const exitReason = oneLine(entry.attributes["exit-reason"] ?? "", MAX_EXIT_REASON_CHARACTERS).replace(/\.$/, "");
   return exitReason === "" ? kind : `${exitReason} (${kind})`;
 }

@@ -3,6 +3,7 @@
 import { childNamed, childrenNamed, type Element, element } from "../../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../../kernel/messages.ts";
 import { CONSTRAINTS, configSection } from "../../../../model/cib/sections.ts";
+import { TICKETS } from "../../../../model/cib/status-section.ts";
 import { commandLine } from "../../../../model/command-line.ts";
 import { clearEdits, moveEdits, onlyNodeOf } from "../../../../model/edits/move.ts";
 import { stepTo } from "../../../../model/edits/plan.ts";
@@ -91,13 +92,12 @@ function removal(constraint: Element): Proposal {
 
 export function grantTickets(subject: Subject): Proposal[] {
   const ids = new Set(concerning(subject, "rsc_ticket").flatMap(({ attributes }) => attributes["ticket"] ?? []));
-  const parent = [{ name: "status" }, { name: "tickets" }];
   return [...ids].flatMap((id) => {
     const state = childNamed(childNamed(childNamed(subject.cib, "status"), "tickets"), "ticket_state", id);
     const set = (attributes: Element["attributes"]): CibEdit[] =>
       state === undefined
-        ? [{ edit: "put", parent, element: element("ticket_state", { id, ...attributes }) }]
-        : [{ edit: "set", path: [...parent, stepTo(state)], attributes }];
+        ? [{ edit: "put", parent: TICKETS, element: element("ticket_state", { id, ...attributes }) }]
+        : [{ edit: "set", path: [...TICKETS, stepTo(state)], attributes }];
 
     const { granted, standby } = state?.attributes ?? {};
     return [
