@@ -1,9 +1,10 @@
 // Reasons that lie in the operation history: failures, fail counts and changed definitions.
 
 import { given } from "../../../../kernel/objects.ts";
-import { ocfResultText, STATUS } from "../../../../model/cib/ocf-codes.ts";
+import { ocfResultText } from "../../../../model/cib/ocf-codes.ts";
 import { RESTART_REQUESTED } from "../../../../model/edits/restart.ts";
 import { digestText, filterForDigest } from "../../../../model/history/digest-text.ts";
+import { STATUS } from "../../../../model/history/entries.ts";
 import { oneLine } from "../../../../model/one-line.ts";
 import { formatRoughDuration, millisecondsToSeconds } from "../../../../model/values/duration.ts";
 import { formatScore, INFINITY } from "../../../../model/values/score.ts";

@@ -258,10 +258,10 @@ function promotionScoreReason(cluster: Cluster, { primitive, service }: Instance
   const name = `master-${primitive.id}`;
   const about = { resource: service.id, node, element: nodeAttributeElement(cluster, node, name) };
   if (score === undefined) {
-    const text = phrase`it is not promoted, having no promotion score ${on(node)} (node attribute ${named(node)})`;
+    const text = phrase`it is not promoted, having no promotion score ${on(node)} (node attribute ${name})`;
     return cause("no-promotion-score", text, about);
   }
-  const text = phrase`its agent gives it promotion score ${formatScore(score)} (${named(node)}) ${on(node)}`;
+  const text = phrase`its agent gives it promotion score ${formatScore(score)} (${name}) ${on(node)}`;
   return cause("promotion-score", text, { ...about, score });
 }
 
