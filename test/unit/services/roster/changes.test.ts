@@ -188,7 +188,6 @@ test("the key does not change while a member's file lists a node that is yet to 
       twoNode: false,
       takesPeers: true,
       isKeyOverdue: false,
-      nameOf: String,
       isFencing: () => false,
     });
   assert.ok("edits" in decide(ALL));
@@ -228,7 +227,6 @@ test("neither a command nor the files leave the roster without votes", () => {
       twoNode: false,
       takesPeers: true,
       isKeyOverdue: false,
-      nameOf: String,
       isFencing: () => false,
     });
   assert.ok("refused" in decide({ command: "add", node: voteless(1) }, [1, 2]));

@@ -108,7 +108,7 @@ test("two nodes accept a new address, a replacement and a third node", () => {
     { command: "add" as const, node: node(3) },
   ];
   for (const command of commands) {
-    const modes = { twoNode: true, takesPeers: true, isKeyOverdue: false, nameOf: String, isFencing: () => false };
+    const modes = { twoNode: true, takesPeers: true, isKeyOverdue: false, isFencing: () => false };
     const situation = { roster: PAIR, keys: {}, facts: factsWith(DOWN), files: new Map(), ...modes };
     assert.equal("refused" in commandedChange(command, situation), false, command.command);
   }

@@ -124,8 +124,9 @@ test("a report that was not committed does not outlive its view, another edit do
   writer.write([join("decided here")], () => receipts.push("write"));
   writer.viewChanged(CIB);
   assert.equal(valueIn(writer.working), "decided here");
-  assert.equal(writer.onResponse(first?.id ?? "", UNKNOWN), undefined);
   const second = writer.flush(0, 0);
+  writer.onResponse(first?.id ?? "", UNKNOWN);
+  assert.equal(writer.flush(0, 0), undefined, "the late response is not taken for that of the second batch");
   assert.deepEqual(second?.edits, [join("decided here")]);
   writer.onResponse(second?.id ?? "", DONE);
   assert.deepEqual(receipts, ["write"], "so the node reports its result again");
