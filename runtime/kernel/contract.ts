@@ -43,8 +43,6 @@ export interface KernelConfig {
   readonly persistTimeoutMs?: number;
   /** A member whose main thread hangs stops its heartbeats after this time. */
   readonly mainSilenceMs?: number;
-  /** A change still pending after this time is answered "unknown", or refused if it was never sent. Default 10,000. */
-  readonly requestTimeoutMs?: number;
 }
 
 /** State recovered from the store. `cib` is the empty CIB if the store is empty or damaged. */
@@ -64,8 +62,6 @@ export interface Kernel extends Machine<KernelInput, KernelEffect> {
   readonly cib: Element;
   /** Undefined before the first view. */
   readonly standing: QuorumState | undefined;
-  /** Count of messages dropped as stale, from non-members, or over a limit. */
-  readonly dropped: number;
   /** Initial value for the membership worker; updates come as the effect `chain`. */
   readonly chain: ChainPosition;
   /** A snapshot of the persisted log. */

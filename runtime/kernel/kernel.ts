@@ -63,14 +63,13 @@ export function createKernel(config: KernelConfig, initial: KernelInitial): Kern
 type Failure = { readonly code: EventCode; readonly text: string } | Extract<KernelInput, { type: "persist-failed" }>;
 
 class NodeKernel implements Kernel {
-  dropped = 0;
   standing: QuorumState | undefined;
   chain: ChainPosition;
   readonly #config: KernelConfig;
   readonly #persistTimeoutMs: number;
   readonly #digestOf: (element: Element) => string;
   readonly #log: DurableLog;
-  readonly #pendingChanges: PendingChanges;
+  readonly #pendingChanges = new PendingChanges(REQUEST_TIMEOUT_MS);
   readonly #carried: CarriedState;
   readonly #recentStatus = new Map<string, CibVersion>();
   readonly #early = new EarlyMessages();
@@ -91,7 +90,6 @@ class NodeKernel implements Kernel {
     this.#persistTimeoutMs = config.persistTimeoutMs ?? PERSIST_TIMEOUT_MS;
     this.#digestOf = createDigest(config.hash);
     this.#log = new DurableLog(initial);
-    this.#pendingChanges = new PendingChanges(config.requestTimeoutMs ?? REQUEST_TIMEOUT_MS);
     const shown = composeCib(this.#log.document, statusOf(initial.cib), 0, { quorate: false, coordinator: 0 });
     this.#carried = { shown, lastView: undefined, sequence: 0, fenced: [], startOverride: false, nodeState: undefined };
     this.chain = { primaryNumber: initial.position.adoptedPrimary, seniority: 0 };
@@ -231,10 +229,7 @@ class NodeKernel implements Kernel {
 
   #install(view: View): void {
     const isNewer = this.#view === undefined || compareViewIds(view.id, this.#view.id) > 0;
-    if (!isNewer || !view.members.some((member) => member.id === this.#config.self)) {
-      this.dropped += 1;
-      return;
-    }
+    if (!isNewer || !view.members.some((member) => member.id === this.#config.self)) return;
 
     if (this.#replication !== undefined) this.#carried.sequence = this.#replication.committedSequence;
     this.#view = view;
@@ -268,13 +263,10 @@ class NodeKernel implements Kernel {
   #receive(from: NodeId, message: KernelMessage): void {
     const order = this.#view === undefined ? 1 : compareViewIds(message.view, this.#view.id);
     if (order > 0) {
-      this.dropped += this.#early.keep(from, message);
+      this.#early.keep(from, message);
       return;
     }
-    if (order < 0 || !this.#view?.members.some((member) => member.id === from)) {
-      this.dropped += 1;
-      return;
-    }
+    if (order < 0 || !this.#view?.members.some((member) => member.id === from)) return;
     this.#dispatch(from, message);
   }
 
@@ -396,10 +388,7 @@ class NodeKernel implements Kernel {
   }
 
   #persisted(id: number): void {
-    if (!this.#log.persisted(id)) {
-      this.dropped += 1;
-      return;
-    }
+    if (!this.#log.persisted(id)) return;
     this.#formation?.persisted();
     this.#replication?.persisted();
   }

@@ -325,12 +325,8 @@ export interface ConfigurationProblem {
 export type KernelEffect =
   | { readonly type: "send"; readonly to: NodeId; readonly message: KernelMessage }
   | { readonly type: "persist"; readonly id: number; readonly records: readonly StoreRecord[] }
-  /** The committed CIB, and the sections that changed. */
-  | {
-      readonly type: "cib";
-      readonly cib: Element;
-      readonly changed: { readonly configuration: boolean; readonly status: boolean };
-    }
+  /** The committed CIB. */
+  | { readonly type: "cib"; readonly cib: Element }
   | { readonly type: "standing"; readonly standing: QuorumState }
   | { readonly type: "answer"; readonly requestId: string; readonly outcome: ChangeOutcome }
   | { readonly type: "chain"; readonly chain: ChainPosition }

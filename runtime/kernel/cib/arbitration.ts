@@ -4,6 +4,7 @@
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome } from "../messages.ts";
 import { ArbiterClaim } from "../quorum/claim.ts";
+import { formatSuccessor } from "../quorum/lineage.ts";
 import type { ArbiterVote } from "../quorum/types.ts";
 import type { Outlet } from "./replication.ts";
 
@@ -12,6 +13,7 @@ export interface ArbitrationDeps {
   readonly view: View;
   readonly outlet: Pick<Outlet, "callArbiter" | "emit">;
   readonly nowMs: () => number;
+  readonly nameOf: (id: NodeId) => string;
 }
 
 export interface VoteRequest {
@@ -65,7 +67,8 @@ export class Arbitration {
     if (state === undefined) return undefined;
 
     const vote = { register: this.#register, number: state.state === "granted" ? state.number : 0, text: state.text };
-    return "advisesOverride" in state ? { ...vote, advisesOverride: true } : vote;
+    if (!("successor" in state)) return vote;
+    return { ...vote, text: formatSuccessor(state.successor, this.#deps.nameOf), advisesOverride: true };
   }
 
   get worthWaiting(): boolean {

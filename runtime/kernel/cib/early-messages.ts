@@ -9,18 +9,13 @@ const MAX_EARLY_MESSAGES = 4096;
 export class EarlyMessages {
   readonly #bySender = new Map<NodeId, KernelMessage[]>();
 
-  /** Buffers a message, keeping only those of the sender's newest view. Returns the number dropped. */
-  keep(from: NodeId, message: KernelMessage): number {
+  /** Buffers a message, keeping only those of the sender's newest view. */
+  keep(from: NodeId, message: KernelMessage): void {
     const kept = this.#bySender.get(from);
     const [first] = kept ?? [];
     const order = first === undefined ? 1 : compareViewIds(message.view, first.view);
-    if (kept === undefined || order > 0) {
-      this.#bySender.set(from, [message]);
-      return kept?.length ?? 0;
-    }
-    if (order < 0 || kept.length >= MAX_EARLY_MESSAGES) return 1;
-    kept.push(message);
-    return 0;
+    if (kept === undefined || order > 0) this.#bySender.set(from, [message]);
+    else if (order === 0 && kept.length < MAX_EARLY_MESSAGES) kept.push(message);
   }
 
   /** Removes the messages of this or an older view, in FIFO order per sender. */

@@ -66,7 +66,8 @@ export class Offering {
   constructor(deps: OfferingDeps, states: MemberStates) {
     this.#deps = deps;
     this.#states = states;
-    this.#arbitration = new Arbitration(deps);
+    const quorum = () => deps.quorum((this.log ?? deps.log).document);
+    this.#arbitration = new Arbitration({ ...deps, nameOf: (id) => nameOf(quorum(), id) });
   }
 
   /** The selected log; undefined until all states have arrived. */

@@ -36,7 +36,7 @@ import { applyRequest } from "./precondition.ts";
 import { recordCompleted } from "./recent-requests.ts";
 import { bytesOf, bytesOfChanges, fitsOneMessage, MAX_CIB_BYTES, MEASURED_EVERY_BYTES } from "./size.ts";
 import { mayAppendTentatively } from "./tentative.ts";
-import { durableDocument, formatLastWritten, statusOf, versionOf, withVersion } from "./version.ts";
+import { durableDocument, formatLastWritten, versionOf, withVersion } from "./version.ts";
 
 /** More are refused with the code "busy". */
 const MAX_PENDING_ENTRIES = 4096;
@@ -126,7 +126,7 @@ export class Replication {
   #unmeasuredBytes = 0;
   #stallReported = 0;
 
-  /** `shown` is the previously published CIB, used to report what changed. */
+  /** `shown` is the previously published CIB. */
   constructor(
     deps: ReplicationDeps,
     start: { readonly tree: Element; readonly index: number; readonly shown: Element },
@@ -158,15 +158,9 @@ export class Replication {
   }
 
   #publish(tree: Element): void {
-    const before = this.committed;
-    if (tree === before) return;
+    if (tree === this.committed) return;
     this.committed = tree;
-    const configuration = childNamed(tree, "configuration") !== childNamed(before, "configuration");
-    this.#deps.outlet.emit({
-      type: "cib",
-      cib: tree,
-      changed: { configuration, status: statusOf(tree) !== statusOf(before) },
-    });
+    this.#deps.outlet.emit({ type: "cib", cib: tree });
   }
 
   // --- coordinator: ordering ---

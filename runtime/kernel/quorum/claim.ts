@@ -33,7 +33,8 @@ export interface ClaimDeps extends Omit<Half, "override"> {
 export type ClaimState =
   | { readonly state: "asking"; readonly text: string }
   | { readonly state: "granted"; readonly number: number; readonly text: string }
-  | { readonly state: "refused" | "unreachable"; readonly text: string; readonly advisesOverride?: true };
+  /** `successor`: another partition has got the vote, and only an override helps. */
+  | { readonly state: "refused" | "unreachable"; readonly text: string; readonly successor?: Lineage };
 
 export class ArbiterClaim {
   state: ClaimState = { state: "asking", text: "Waiting for the arbiter's response." };
@@ -125,8 +126,7 @@ export class ArbiterClaim {
     const verdict = evaluateLineage(held, { ...this.#deps, override: this.#override });
     if (!verdict.granted) {
       this.#pause("refused", verdict.reason, REFUSED_RETRY_MS, nowMs);
-      if (verdict.code === "others-went-on")
-        this.state = { state: "refused", text: verdict.reason, advisesOverride: true };
+      if (verdict.code === "others-went-on") this.state = { state: "refused", text: verdict.reason, successor: held };
       return;
     }
     const { members, name } = this.#deps;

@@ -61,10 +61,15 @@ export function evaluateLineage(held: Lineage, half: Half): LineageVerdict {
   const isOld = half.adopted < held.base;
   if (overlaps && !isOld) return { granted: true, base: held.base, above: 0 };
   if (half.override) return { granted: true, base: half.adopted, above: numberAfterRecovery(held.number) };
-  const reason =
-    `The arbiter has given its vote to another partition since: node ${held.members.join(", node ")} continued in primary view ${held.number}, which ` +
-    `this partition has not seen, so its committed changes would be lost. Bring one of these nodes back. If they are gone for good: start this node again, and run "${START_OVERRIDE_COMMAND}" here.`;
-  return { granted: false, code: "others-went-on", reason };
+  return { granted: false, code: "others-went-on", reason: formatSuccessor(held, (id) => `node ${id}`) };
+}
+
+/** Why a half is refused after another partition has got the vote. */
+export function formatSuccessor(held: Lineage, nameOf: (id: NodeId) => string): string {
+  return (
+    `The arbiter has given its vote to another partition since: ${held.members.map(nameOf).join(", ")} continued in primary view ${held.number}, which ` +
+    `this partition has not seen, so its committed changes would be lost. Bring one of these nodes back. If they are gone for good: start this node again, and run "${START_OVERRIDE_COMMAND}" here.`
+  );
 }
 
 export function formatLineage({ cluster, register, number, members, base, claim }: Lineage): string {

@@ -48,8 +48,7 @@ export function evaluateQuorum(
   const missing = resumption?.resumes
     ? [unseenPeer(config, view, states, resumption.peer)]
     : findMissing(config, view, states, outvoted);
-  const lacking =
-    arbiter === "none" ? voteObstacle(config, view, count) : arbiterObstacle(config, arbiter, count, vote);
+  const lacking = arbiter === "none" ? voteObstacle(config, view, count) : arbiterObstacle(arbiter, count, vote);
   const byOverride = recovered && arbiter === "none" && lacking !== undefined;
   const isWhole =
     lacking !== undefined && !byOverride && count.votes > 0 && continuesRecoveredView(config, view, states);
@@ -232,14 +231,12 @@ function arbiterDecides(
 }
 
 function arbiterObstacle(
-  config: EffectiveQuorum,
   arbiter: QuorumVerdict["arbiter"],
   count: VoteCount,
   vote: ArbiterVote | undefined,
 ): string | undefined {
   if (arbiter === "granted") return undefined;
-  const arbiterResult = vote?.text ?? "It has not been asked yet.";
-  const text = arbiterResult.replace(/\bnode (\d+)\b/g, (_, id) => nameOf(config, Number(id)));
+  const text = vote?.text ?? "It has not been asked yet.";
   return `No quorum: exactly half, ${count.votes} of ${count.expectedVotes} expected votes, is here, and the arbiter has not given its vote. ${text}`;
 }
 

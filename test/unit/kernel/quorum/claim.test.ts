@@ -147,9 +147,10 @@ it("a refusal that advises the override says so in the vote", () => {
   const view = { id: { number: 9, proposer: 1 }, members, departures: [] };
   const calls: string[] = [];
   const outlet = { callArbiter: (id: string) => void calls.push(id), emit: () => {} };
-  const arbitration = new Arbitration({ self: 1, view, outlet, nowMs: () => 0 });
+  const arbitration = new Arbitration({ self: 1, view, outlet, nowMs: () => 0, nameOf: (id) => `n${id}` });
 
   arbitration.request({ register: "r1", number: 5, intact: [1, 2], adopted: 3, startOverride: false });
   arbitration.outcome(calls[0] ?? "", read({ ...FREE, number: 9, members: [3, 4] }));
   assert.equal(arbitration.vote?.advisesOverride, true);
+  assert.match(arbitration.vote?.text ?? "", /since: n3, n4 continued/);
 });

@@ -288,7 +288,7 @@ describe("options that can lose changes", () => {
 
 describe("quorum with an arbiter", () => {
   const four = config(4, { arbiter: "r1" });
-  const word = (number: number, register = "r1") => ({ register, number, text: "node 2 went on." });
+  const word = (number: number, register = "r1") => ({ register, number, text: "node2 went on." });
   const reported = states([3, 4], [1, 2, 3, 4]);
 
   it("the verdict says whether its reason advises recovery", () => {
