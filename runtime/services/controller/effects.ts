@@ -15,6 +15,7 @@ import type {
   OwnEvent,
   Plan,
   PlanRequest,
+  RequestAnswer,
   RequestOutcome,
   ServiceMessage,
 } from "../messages.ts";
@@ -60,12 +61,7 @@ export type ControllerEffect =
   | { readonly type: "fenced"; readonly node: NodeId; readonly incarnation: Incarnation }
   /** An operator has confirmed that a node is off, which counts as a fence. */
   | { readonly type: "fence-confirmed"; readonly record: FenceRecord }
-  | {
-      readonly type: "request-answer";
-      readonly to: NodeId;
-      readonly requestId: string;
-      readonly outcome: RequestOutcome;
-    }
+  | RequestAnswer
   | { readonly type: "event"; readonly event: OwnEvent }
   | PlanRequest
   | DisturbingPlan;
@@ -98,6 +94,9 @@ export interface ControllerContext {
   /** The node was lost or fenced. `before`: the CIB that still has its history. */
   onLoss(node: ExecutorNode, before: Element): void;
 }
+
+/** Answers one request. */
+export type Respond = (outcome: RequestOutcome) => void;
 
 /** A member or a remote node. */
 export interface ExecutorNode {

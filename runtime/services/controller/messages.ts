@@ -1,47 +1,32 @@
 // Formats the controller's log messages.
 
+import type { CibPath } from "../../kernel/messages.ts";
 import { OCF, ocfResultText, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import { counted, listed, plural } from "../../model/values/wording.ts";
 import { isFoundActive } from "../executor/history.ts";
 import { isSurvivedReload } from "../executor/run.ts";
-import type { OperationResult } from "../operation.ts";
+import { isProbeOperation, type OperationResult } from "../operation.ts";
 import type { GraphAction, TransitionGraph } from "../transition.ts";
 import { isProbe } from "./transition/operations.ts";
 
-const VERBS: Readonly<Record<string, string>> = {
-  start: "starts",
-  stop: "stops",
-  promote: "is being promoted",
-  demote: "is being demoted",
-  migrate_to: "begins its outgoing migration",
-  migrate_from: "begins its incoming migration",
-  "reload-agent": "reloads its parameters",
-  reload: "reloads its parameters",
-};
-
-const DONE: Readonly<Record<string, string>> = {
-  start: "runs",
-  stop: "has stopped",
-  promote: "is promoted",
-  demote: "is demoted",
-  migrate_to: "has finished its outgoing migration",
-  migrate_from: "has finished its incoming migration",
-  "reload-agent": "has reloaded its parameters",
-  reload: "has reloaded its parameters",
+/** How the log tells that an operation has begun, and that it has succeeded. */
+const VERBS: Readonly<Record<string, { readonly begun: string; readonly done: string }>> = {
+  start: { begun: "starts", done: "runs" },
+  stop: { begun: "stops", done: "has stopped" },
+  promote: { begun: "is being promoted", done: "is promoted" },
+  demote: { begun: "is being demoted", done: "is demoted" },
+  migrate_to: { begun: "begins its outgoing migration", done: "has finished its outgoing migration" },
+  migrate_from: { begun: "begins its incoming migration", done: "has finished its incoming migration" },
+  "reload-agent": { begun: "reloads its parameters", done: "has reloaded its parameters" },
+  reload: { begun: "reloads its parameters", done: "has reloaded its parameters" },
 };
 
 /** Undefined for probes, monitors and notifications, which are not logged. */
 export function formatAction(action: GraphAction): string | undefined {
-  const verb = VERBS[action.operation];
+  const verb = VERBS[action.operation]?.begun;
   if (verb === undefined || action.primitive === undefined) return undefined;
-  const subject = action.primitive.id;
-  return `${subject} ${verb} on ${action.node ?? "?"}${because(action)}`;
-}
-
-function because(action: GraphAction): string {
-  const text = action.cause?.text;
-  if (text === undefined || text === "") return "";
-  return /^(because|since|as|for)\b/i.test(text) ? ` ${text}` : ` because ${text}`;
+  const because = action.cause?.text ? ` because ${action.cause.text}` : "";
+  return `${action.primitive.id} ${verb} on ${action.node ?? "?"}${because}`;
 }
 
 /** Undefined if the result is not worth logging. */
@@ -51,11 +36,11 @@ export function formatResult(result: OperationResult, node: string, failed: bool
   const tookMs = Math.round(result.execTimeMs);
   if (isSurvivedReload(result)) return `reload of ${subject} on ${node} failed, and it keeps running${detail(result)}`;
   if (!failed) {
-    const done = DONE[operation.action];
+    const done = VERBS[operation.action]?.done;
     return done === undefined ? undefined : `${subject} ${done} on ${node} (${operation.action} took ${tookMs} ms)`;
   }
   if (isFoundActive(result)) return `A ${formatProbe(result, node)}`;
-  if (operation.action === "monitor" && operation.intervalMs === 0) {
+  if (isProbeOperation(operation)) {
     return `probe of ${subject} on ${node}: ${formatExitCode(result)}${detail(result)}`;
   }
   const what = result.status === "timeout" ? "timed out" : `failed: ${formatExitCode(result)}`;
@@ -81,20 +66,14 @@ function detail(result: OperationResult): string {
   return result.reason === "" ? "" : ` (${result.reason})`;
 }
 
-/** Describes a CIB path such as `/cib/status/node_state[1]/transient_attributes[1]` for operators. */
-export function formatChangedPath(path: string, nodeNameOf: (id: string) => string): string {
-  const [, , section = "", part = "", detail = ""] = path.split("/");
-  if (section === "configuration") return part === "" ? "the configuration" : `the configuration (${withoutId(part)})`;
-  const id = /\[(.*)\]/.exec(part)?.[1];
-  if (section !== "status" || id === undefined) return "the CIB";
-  const node = nodeNameOf(id);
-  if (withoutId(detail) === "transient_attributes") return `an attribute of ${node}`;
-  if (withoutId(detail) === "lrm") return `the operation history of ${node}`;
-  return `the state of ${node}`;
-}
+/** Describes a place in the CIB for operators. */
+export function formatChangedPath([section, part, detail]: CibPath, nodeNameOf: (id: string) => string): string {
+  if (section?.name === "configuration") return part ? `the configuration (${part.name})` : "the configuration";
+  if (section?.name !== "status" || part?.id === undefined) return "the CIB";
 
-function withoutId(step: string): string {
-  return step.replace(/\[.*\]/, "");
+  const node = nodeNameOf(part.id);
+  if (detail?.name === "transient_attributes") return `an attribute of ${node}`;
+  return detail?.name === "lrm" ? `the operation history of ${node}` : `the state of ${node}`;
 }
 
 export function formatLeaving(name: string, running: readonly string[]): string {

@@ -52,12 +52,12 @@ test("a change by another writer is reported with its location", () => {
   const other = parseXml(
     `<cib num_updates="2"><configuration><resources><primitive id="web"/></resources></configuration><status><node_state id="1"/></status></cib>`,
   );
-  assert.equal(writer.committed(other), "/cib/configuration/resources");
+  assert.deepEqual(writer.committed(other), [{ name: "configuration" }, { name: "resources" }]);
   const mine = new StatusWriter("w", "test", CIB);
   mine.write([join("a")]);
   mine.flush(0, 0);
   const both = applied(CIB, [join("a"), { edit: "put", parent: [{ name: "status" }], element: other }]);
-  assert.equal(mine.committed(both), "/cib/status/cib");
+  assert.deepEqual(mine.committed(both), [{ name: "status" }, { name: "cib" }]);
 });
 
 test("a counter or a stamp is no change", () => {
@@ -67,7 +67,7 @@ test("a counter or a stamp is no change", () => {
   const quorum = parseXml(
     `<cib num_updates="9" have-quorum="1"><configuration/><status><node_state id="1"/></status></cib>`,
   );
-  assert.equal(writer.committed(quorum), "/cib");
+  assert.deepEqual(writer.committed(quorum), []);
 });
 
 test("a failed write is retried in order, and finally dropped with a message", () => {
@@ -77,9 +77,9 @@ test("a failed write is retried in order, and finally dropped with a message", (
     const request = writer.flush(0, 0);
     assert(request !== undefined, `attempt ${attempt}`);
     assert.deepEqual(request.edits, [join("a")]);
-    const written = writer.onResponse(request.id, UNKNOWN);
-    if (attempt < MAX_WRITE_ATTEMPTS) assert.equal("warning" in written, false);
-    else assert.match("warning" in written ? (written.warning ?? "") : "", /the view has changed/);
+    const warning = writer.onResponse(request.id, UNKNOWN);
+    if (attempt < MAX_WRITE_ATTEMPTS) assert.equal(warning, undefined);
+    else assert.match(warning ?? "", /the view has changed/);
   }
   assert.equal(valueIn(writer.working), undefined, "what is not written is not so");
   assert.equal(writer.flush(0, 0), undefined);
@@ -107,8 +107,8 @@ test("an edit that no longer applies does not take the rest of its batch with it
     if (edited.ok) tree = edited.cib;
     if (edited.ok) writer.committed(tree);
     const refused = { outcome: "refused", code: "bad-edit", reason: "node 2 has no state" } as const;
-    const written = writer.onResponse(request.id, edited.ok ? DONE : refused);
-    if ("warning" in written && written.warning !== undefined) warnings.push(written.warning);
+    const warning = writer.onResponse(request.id, edited.ok ? DONE : refused);
+    if (warning !== undefined) warnings.push(warning);
   }
   assert(writer.isSettled);
   assert.deepEqual(receipts, ["a", "b"]);
@@ -124,8 +124,9 @@ test("a report that was not committed does not outlive its view, another edit do
   writer.write([join("decided here")], () => receipts.push("write"));
   writer.viewChanged(CIB);
   assert.equal(valueIn(writer.working), "decided here");
-  assert.deepEqual(writer.onResponse(first?.id ?? "", UNKNOWN), { written: "not-mine" });
   const second = writer.flush(0, 0);
+  writer.onResponse(first?.id ?? "", UNKNOWN);
+  assert.equal(writer.flush(0, 0), undefined, "the late response is not taken for that of the second batch");
   assert.deepEqual(second?.edits, [join("decided here")]);
   writer.onResponse(second?.id ?? "", DONE);
   assert.deepEqual(receipts, ["write"], "so the node reports its result again");
