@@ -15,9 +15,12 @@ export const REAL_TIME = ["real-time/"];
 /** The costliest tests within one process. The gate runs them, so that `npm test` stays within three minutes. */
 const COSTLY = [
   "conformance/container.test.ts",
+  "conformance/mariadb.test.ts",
   "conformance/plugins.test.ts",
   "conformance/tcp-transport.test.ts",
   "conformance/virtual-machine.test.ts",
+  "golden/cli/commands.test.ts",
+  "unit/api/server.test.ts",
   "unit/cli/apply-records.test.ts",
   "unit/cli/cib-file.test.ts",
   "unit/cli/deferred-restarts.test.ts",
@@ -47,9 +50,12 @@ const COSTLY = [
   "unit/runner/run-job.test.ts",
   "unit/services/away-node.test.ts",
   "unit/services/cleanup-touches-nothing.test.ts",
+  "unit/services/frozen-partition.test.ts",
   "unit/services/nothing-pending.test.ts",
   "unit/services/remote/",
   "unit/services/returning.test.ts",
+  "unit/services/scheduler/explain/remedies/smallest-change.test.ts",
+  "unit/services/tickets/site.test.ts",
   "unit/testing/cluster.test.ts",
   "unit/testing/third-parties.test.ts",
 ];
