@@ -3,7 +3,8 @@
 
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
 import { memoize } from "../kernel/objects.ts";
-import { isBookkeeping } from "./records/resource-report.ts";
+import { PREFLIGHT_ATTRIBUTE } from "./records/preflight.ts";
+import { REPORT_PREFIX } from "./records/resource-report.ts";
 
 /** The XML attributes by which a configuration names a node attribute. */
 const REFERENCES = ["attribute", "score-attribute", "node-attribute"];
@@ -47,5 +48,15 @@ export function withoutPassiveAttributes(state: Element, cib: Element): Element 
   return withChildren(
     state,
     state.children.flatMap((child) => (child.name === "transient_attributes" ? pruned(child) : [child])),
+  );
+}
+
+/**
+ * Attributes in which monitors, preflights and replicated agents keep their state. They change all the time, so they
+ * cause no attribute alerts.
+ */
+export function isBookkeeping(attribute: string): boolean {
+  return (
+    attribute.startsWith(REPORT_PREFIX) || attribute === PREFLIGHT_ATTRIBUTE || attribute.startsWith("replication-")
   );
 }

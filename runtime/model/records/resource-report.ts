@@ -5,7 +5,6 @@ import { given, isRecord } from "../../kernel/objects.ts";
 import { baseId } from "../cib/resources.ts";
 import { oneLine } from "../one-line.ts";
 import { tryParseJson } from "../values/text.ts";
-import { PREFLIGHT_ATTRIBUTE } from "./preflight.ts";
 
 export const REPORT_PREFIX = "systole-report-";
 
@@ -49,14 +48,4 @@ export function readReport(text: string | undefined): Omit<Report, "failover"> {
     detail: typeof detail === "string" ? oneLine(detail, MAX_DETAIL_CHARACTERS) || undefined : undefined,
     figures: numbers.length === 0 ? undefined : Object.fromEntries(numbers),
   });
-}
-
-/**
- * Attributes in which monitors, preflights and replicated agents keep their state. They change all the time, so they
- * cause no attribute alerts.
- */
-export function isBookkeeping(attribute: string): boolean {
-  return (
-    attribute.startsWith(REPORT_PREFIX) || attribute === PREFLIGHT_ATTRIBUTE || attribute.startsWith("replication-")
-  );
 }

@@ -5,9 +5,8 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { nodeState } from "../../../runtime/model/cib/status-section.ts";
-import { withoutPassiveAttributes } from "../../../runtime/model/passive-attributes.ts";
+import { isBookkeeping, withoutPassiveAttributes } from "../../../runtime/model/passive-attributes.ts";
 import { preflightOf } from "../../../runtime/model/records/preflight.ts";
-import { isBookkeeping } from "../../../runtime/model/records/resource-report.ts";
 import { IDLE_ROUNDS, Preflights, ROUND_MS } from "../../../runtime/node/preflights.ts";
 import { transientPairs } from "../../../runtime/services/attributes/edits.ts";
 
