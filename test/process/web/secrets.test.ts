@@ -2,10 +2,10 @@
 // token.
 
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ROOT } from "../../docs/pages.ts";
+import { QUERIES } from "../../../runtime/web/queries/table.ts";
 import { eventually } from "../../eventually.ts";
 import { Cluster, configuration, pairs, WAIT_MS } from "../../lab/cluster.ts";
 import { logIn, openFeed, send, spawnWeb, systole } from "./http-client.ts";
@@ -22,13 +22,6 @@ const PARAMETERS = [
   { kind: "fence-device", agent: "http" },
   ...[1, 2, 3, 4, 5, 6].map((number) => ({ number })),
 ];
-
-async function queryNames(): Promise<string[]> {
-  const directory = join(ROOT, "runtime/web/queries");
-  const modules = await Promise.all(readdirSync(directory).map((file) => import(join(directory, file))));
-  const isQuery = (value: unknown) => typeof value === "object" && value !== null && "answer" in value;
-  return modules.flatMap((module) => Object.keys(module).filter((name) => isQuery(module[name])));
-}
 
 /** It is never started. Its URL is the console's, so that a probe reaches no other server. */
 function fenceDevice(url: string): string {
@@ -81,7 +74,7 @@ test("no response has a fence device's password, and a change names its holder",
   );
 
   let answers = "";
-  for (const name of await queryNames()) {
+  for (const name of Object.keys(QUERIES)) {
     const responses = await Promise.all(PARAMETERS.map((body) => post(reader, `query/${name}`, body)));
     assert.ok(
       responses.some(({ status }) => status !== 400),
