@@ -139,7 +139,7 @@ const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
     run: async (options) => (await import("./predictions/predictions.ts")).predictions(options),
   },
   plans: {
-    options: "[--clusters N] [--seed FIRST] [--show SEED] [--save DIRECTORY] [--cases DIRECTORY] [--release PROGRAM]",
+    options: "[--families NAME,...] [--clusters N] [--seed FIRST] [--upgrade] [--show NAME,...]",
     run: async (options) => (await import("./plans/plans.ts")).plans(options),
   },
 };

@@ -1,85 +1,83 @@
-// The life of a cluster under the release. A story yields each moment to be planned, and is resumed with the release's
-// plan.
+// The clusters to be judged. A story yields its world whenever that is to come to rest, and may then strike it again.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { dateOf, readIndex } from "../../../runtime/cli/simulate/batch.ts";
-import { planSteps } from "../../../runtime/formats/plan-equivalence.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { executionDate } from "../../../runtime/model/cib/moment.ts";
 import { parseInstant } from "../../../runtime/model/values/iso8601.ts";
 import { cibFromLines } from "../../golden/scheduler/cib-text.ts";
+import { REFERENCE_CASES } from "../../reference-cases.ts";
 import { randomCluster } from "./clusters.ts";
 import { Dice } from "./dice.ts";
 import { elect, strike } from "./faults.ts";
-import type { Moment } from "./release.ts";
-import { execute, type World } from "./world.ts";
+import { smallClusters } from "./small.ts";
+import { randomTangle } from "./tangles.ts";
+import type { World } from "./world.ts";
 
-export interface Episode extends Moment {
-  /** NAME.ROUND */
+export type Log = (line: string) => void;
+
+export interface Story {
   readonly name: string;
-  readonly phase: "start" | "fault" | "reference";
-  /** The faults so far. */
-  readonly events: readonly string[];
+  /** Its configuration has only what reasons.ts knows. */
+  readonly isPlain?: boolean;
+  play(log?: Log): Iterable<World>;
 }
 
-export type Story = Generator<Episode, void, Element>;
+/** Later than any time in the reference cases. */
+const START_EPOCH_SECONDS = 1_795_000_000;
 
-const START_EPOCH_SECONDS = 1_750_000_000;
-/** Some clusters never settle, such as one that keeps recovering a resource. */
-const MAX_ROUNDS = 6;
+export const FAMILIES = {
+  reference: referenceStories,
+  small: smallStories,
+  tangles: (seeds) => seeds.map((seed) => plainStory(`${seed}`, () => randomTangle(new Dice(seed)))),
+  sites: (seeds) => seeds.map((seed): Story => ({ name: `${seed}`, play: (log) => playSite(seed, log) })),
+} satisfies Record<string, (seeds: readonly number[]) => Iterable<Story>>;
 
-export function* randomStory(seed: number): Story {
+export function plainStory(name: string, linesOf: () => readonly string[]): Story {
+  const play = (log?: Log) => {
+    const text = linesOf().join("\n");
+    log?.(text);
+    return [worldOf(cibFromLines(text))];
+  };
+  return { name, isPlain: true, play };
+}
+
+function* smallStories(): Generator<Story> {
+  let count = 0;
+  for (const lines of smallClusters()) yield plainStory(`${++count}`, () => lines);
+}
+
+function* playSite(seed: number, log?: Log): Generator<World> {
   const dice = new Dice(seed);
   const blueprint = randomCluster(dice);
-  const world = worldOf(cibFromLines(blueprint.lines.join("\n")), START_EPOCH_SECONDS);
-  const events: string[] = [];
-  let round = 0;
+  const world = worldOf(cibFromLines(blueprint.lines.join("\n")));
+  log?.(blueprint.lines.join("\n"));
+  yield world;
 
-  function* settle(phase: Episode["phase"]): Story {
-    for (const last = round + MAX_ROUNDS; round < last; ) {
-      round += 1;
-      elect(world, blueprint.nodes);
-      const { cib, nowEpochSeconds } = world;
-      const graph = yield { name: `${seed}.${round}`, phase, events, cib, nowEpochSeconds };
-      if (isEmpty(graph)) return;
-      execute(world, graph);
+  for (let faults = dice.integer(1, 2); faults > 0; faults -= 1) {
+    elect(world, blueprint.nodes);
+    const fault = strike(dice, blueprint, world);
+    log?.(fault);
+    elect(world, blueprint.nodes);
+    if (faults === 1 || dice.chance(0.6)) yield world;
+  }
+}
+
+function* referenceStories(): Generator<Story> {
+  for (const [family, cases] of readIndex(REFERENCE_CASES)) {
+    for (const [name, { args = [] }] of cases) {
+      const play = () => {
+        const cib = parseXml(readFileSync(join(REFERENCE_CASES, family, `${name}.xml`), "utf8"));
+        const date = dateOf(args);
+        return [worldOf(cib, date === undefined ? executionDate(cib) : parseInstant(date))];
+      };
+      yield { name, play };
     }
   }
-
-  yield* settle("start");
-  events.push(strike(dice, blueprint, world));
-  if (dice.chance(0.5)) {
-    if (dice.chance(0.6)) yield* settle("fault");
-    events.push(strike(dice, blueprint, world));
-  }
-  yield* settle("fault");
 }
 
-/** Follows each reference case to its end state. */
-export function* referenceStories(directory: string): Generator<Story> {
-  for (const [family, cases] of readIndex(directory))
-    for (const [name, { args = [] }] of cases) yield referenceStory(join(directory, family), name, dateOf(args));
-}
-
-function* referenceStory(directory: string, name: string, date: string | undefined): Story {
-  const cib = parseXml(readFileSync(join(directory, `${name}.xml`), "utf8"));
-  const given = date === undefined ? executionDate(cib) : parseInstant(date);
-  const world = worldOf(cib, given ?? Math.floor(Date.now() / 1000));
-
-  for (let round = 1; round <= MAX_ROUNDS; round += 1) {
-    const { cib, nowEpochSeconds } = world;
-    const graph = yield { name: `${name}.${round}`, phase: "reference", events: [], cib, nowEpochSeconds };
-    if (isEmpty(graph)) return;
-    execute(world, graph);
-  }
-}
-
-function worldOf(cib: Element, nowEpochSeconds: number): World {
+function worldOf(cib: Element, nowEpochSeconds = START_EPOCH_SECONDS): World {
   return { cib, nowEpochSeconds, monitors: new Map(), connections: new Map() };
-}
-
-function isEmpty(graph: Element): boolean {
-  return [...planSteps(graph).values()].every(({ action }) => action.name === "pseudo_event");
 }
