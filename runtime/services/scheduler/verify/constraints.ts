@@ -5,8 +5,7 @@ import { INFINITY } from "../../../model/values/score.ts";
 import type { Colocation, Event, Ordering } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
 import type { Node } from "../observe/state.ts";
-import { type Change, type Course, isArrival, type Unit } from "./course.ts";
-import type { Objection } from "./objection.ts";
+import { type Change, type Course, isArrival, type Objection, type Unit } from "./course.ts";
 
 /** The changes by which units take a role on a node. A start in flight is only awaited, wherever it is. */
 function entries(units: readonly Unit[], role: Role | undefined): Change[] {
@@ -51,50 +50,30 @@ export function* brokenColocations(course: Course): Iterable<Objection> {
     const partners =
       changes.length === 0 ? [] : course.unitsIn(primary, primaryRole === "Promoted" || primaryRole === "Unpromoted");
     for (const change of changes) {
-      const isBroken =
-        score > 0
-          ? !partners.some((unit) => endsBeside(course, colocation, unit, change))
-          : partners.some((unit) => staysBeside(course, colocation, unit, change));
-      if (isBroken)
-        yield {
-          change,
-          text: `it must ${score > 0 ? "" : "not "}be with ${primary.id} (colocation ${origin.constraint})`,
-        };
+      const isTogether = partners.some((partner) => isBeside(course, colocation, partner, change));
+      if (score > 0 ? isTogether : !isTogether) continue;
+
+      const verb = score > 0 ? "must" : "must not";
+      yield { change, text: `it ${verb} be with ${primary.id} (colocation ${origin.constraint})` };
     }
   }
 }
 
-function nodesBeside(
-  course: Course,
-  { attribute, primaryRole }: Colocation,
-  unit: Unit,
-  roles: Unit["after"],
-  change: Change,
-): Node[] {
-  const siteOf = (owner: Unit, node: Node) => machineOf(course, owner, node).attributes.get(attribute)?.toLowerCase();
-  const site = siteOf(change.unit, change.node);
-  return [...roles.keys()].filter(
-    (node) => siteOf(unit, node) === site && hasRole(roles.get(node) ?? "Stopped", primaryRole),
-  );
-}
-
 /**
- * Without an ordering, a primary may follow its dependent later, so only one that stays elsewhere or nowhere is a
- * fault.
+ * Without an ordering, a primary may follow its dependent later, so only where it ends counts. A primary that must be
+ * avoided also counts where it may still be when the change begins.
  */
-function endsBeside(course: Course, colocation: Colocation, unit: Unit, change: Change): boolean {
-  return nodesBeside(course, colocation, unit, unit.after, change).length > 0;
-}
+function isBeside(course: Course, colocation: Colocation, partner: Unit, change: Change): boolean {
+  const { attribute, primaryRole, score } = colocation;
+  const siteOf = (unit: Unit, node: Node) => machineOf(course, unit, node).attributes.get(attribute)?.toLowerCase();
+  const site = siteOf(change.unit, change.node);
+  const isThere = ([node, role]: [Node, Role]) => siteOf(partner, node) === site && hasRole(role, primaryRole);
+  const endsThere = [...partner.after].some(isThere);
+  if (score > 0) return endsThere;
 
-/** True if the unit is there at the end, or may still be when the change begins. */
-function staysBeside(course: Course, colocation: Colocation, unit: Unit, change: Change): boolean {
-  if (unit === change.unit) return false;
-  if (endsBeside(course, colocation, unit, change)) return true;
-
-  const ends = colocation.primaryRole === "Promoted" ? ["demote", "stop"] : ["stop", "promote"];
-  return nodesBeside(course, colocation, unit, unit.before, change).some(
-    (node) => !course.hasEndedBefore(unit, node, change, ends),
-  );
+  const ends = primaryRole === "Promoted" ? ["demote", "stop"] : ["stop", "promote"];
+  const lingers = ([node]: [Node, Role]) => !course.hasEndedBefore(partner, node, change, ends);
+  return partner !== change.unit && (endsThere || [...partner.before].filter(isThere).some(lingers));
 }
 
 function changesIn(course: Course, { subject, verb }: Event): Change[] {
@@ -108,22 +87,19 @@ function changesIn(course: Course, { subject, verb }: Event): Change[] {
 
 export function* brokenOrderings(course: Course): Iterable<Objection> {
   for (const ordering of course.cluster.orderings) {
-    if (ordering.kind !== "mandatory") continue;
+    const { kind, first, then, minimum, origin } = ordering;
+    if (kind !== "mandatory") continue;
 
-    const changes = changesIn(course, ordering.then);
+    const changes = changesIn(course, then);
     if (changes.length === 0) continue;
 
-    const tests = ordering.first.map((event) => ({ event, isMet: testOf(course, ordering, event) }));
+    const tests = first.map((event) => ({ event, isMet: testOf(course, ordering, event) }));
     for (const change of changes) {
-      if (tests.every(({ isMet }) => isMet(change))) continue;
+      const event = tests.find(({ isMet }) => !isMet(change))?.event;
+      if (event === undefined || (minimum !== undefined && tests.some(({ isMet }) => isMet(change)))) continue;
 
-      const unmet = tests.filter(({ isMet }) => !isMet(change));
-      const event = unmet[0]?.event;
-      if (event === undefined || (ordering.minimum !== undefined && unmet.length < ordering.first.length)) continue;
-      yield {
-        change,
-        text: `it does not follow the ${event.verb} of ${event.subject.id} (order ${ordering.origin.constraint})`,
-      };
+      const text = `it does not follow the ${event.verb} of ${event.subject.id} (order ${origin.constraint})`;
+      yield { change, text };
     }
   }
 }

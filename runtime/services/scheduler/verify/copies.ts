@@ -1,8 +1,7 @@
 // Checks that at no point of a plan a resource has too many copies or primaries, or is recovered before its fence.
 
 import type { Node } from "../observe/state.ts";
-import { type Change, type Course, isArrival, type Unit } from "./course.ts";
-import type { Objection } from "./objection.ts";
+import { type Change, type Course, isArrival, type Objection, type Unit } from "./course.ts";
 import { lacksQuorum } from "./permissions.ts";
 
 function needsFence({ primitive: { settings } }: Unit): boolean {
@@ -54,8 +53,7 @@ export function* secondCopies(course: Course): Iterable<Objection> {
     }
     // What has not been probed may be active.
     for (const probe of isShared(unit) ? [] : unit.probes) {
-      const probed = course.nodeOf(probe);
-      if (probed?.kind === "member" && !course.precedence.precedes(probe.id, change.id)) others.add(probed);
+      if (probe.node.kind === "member" && !course.precedence.precedes(probe.id, change.id)) others.add(probe.node);
     }
     others.delete(node);
 
@@ -82,14 +80,9 @@ export function* excessPrimaries(course: Course): Iterable<Objection> {
     }
     primaries.delete(`${unit.id} ${node.index}`);
 
-    if (primaries.size >= (unit.service.pool?.promotedMax ?? 0))
-      yield {
-        change,
-        text:
-          primaries.size === 0
-            ? "it may have no primary"
-            : `it may still be promoted on ${namesOf(primaries.values())}`,
-      };
+    if (primaries.size < (unit.service.pool?.promotedMax ?? 0)) continue;
+    const names = namesOf(primaries.values());
+    yield { change, text: primaries.size === 0 ? "it may have no primary" : `it may still be promoted on ${names}` };
   }
 }
 

@@ -1,7 +1,7 @@
 // The course of a plan as executors would take it. It is read from the real actions alone: what the planner says is
 // implied counts for nothing.
 
-import { flat } from "../../../kernel/objects.ts";
+import { append, flat } from "../../../kernel/objects.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import type { GraphAction } from "../../transition.ts";
 import type { Cluster, Subject } from "../compile/cluster.ts";
@@ -20,7 +20,7 @@ export interface Unit {
   readonly after: Map<Node, Role>;
   /** In an order in which they can run. */
   readonly changes: Change[];
-  readonly probes: GraphAction[];
+  readonly probes: Pick<Change, "id" | "node">[];
 }
 
 export interface Change {
@@ -29,6 +29,13 @@ export interface Change {
   readonly operation: string;
   readonly unit: Unit;
   readonly node: Node;
+}
+
+/** The result of a check. It objects only to an operation of the plan, never to the state that the plan finds. */
+export interface Objection {
+  readonly change: Change;
+  /** Completes "because ...". */
+  readonly text: string;
 }
 
 const CHANGING: ReadonlySet<string> = new Set([
@@ -98,22 +105,18 @@ export class Course {
 
   #read(action: GraphAction): void {
     const { id, operation, primitive, attributes } = action;
-    const node = this.nodeOf(action);
+    const node = this.#nodes.get(action.node);
     if (node === undefined) return;
-    if (isFence(action)) this.#fences.set(node, [...(this.#fences.get(node) ?? []), id]);
+    if (isFence(action)) append(this.#fences, node, id);
 
     const unit = primitive && (this.#units.get(primitive.id) ?? this.#units.get(baseId(primitive.id)));
     if (unit === undefined) return;
-    if (operation === "monitor" && (attributes["CRM_meta_interval"] ?? "0") === "0") unit.probes.push(action);
+    if (operation === "monitor" && (attributes["CRM_meta_interval"] ?? "0") === "0") unit.probes.push({ id, node });
     if (!changesRole(action)) return;
 
     const change = { id, operation, unit, node };
     unit.changes.push(change);
     this.changes.push(change);
-  }
-
-  nodeOf({ node }: GraphAction): Node | undefined {
-    return this.#nodes.get(node);
   }
 
   #play({ before, after, changes }: Unit): void {
@@ -158,7 +161,7 @@ export class Course {
     if (this.#fences.get(node)?.some(counts) === true) return true;
 
     const host = this.cluster.links.get(node)?.host;
-    const [unit] = host === undefined ? [] : this.unitsOf([host]);
+    const unit = host && this.#unitOf[host.index];
     if (unit === undefined || depth > this.cluster.links.size) return false;
     if (unit.changes.some(({ operation }) => operation === "migrate_from")) return false;
     return [...unit.before.keys()].every(

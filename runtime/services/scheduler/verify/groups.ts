@@ -2,8 +2,7 @@
 
 import { groupOf } from "../compile/accidents.ts";
 import type { Group } from "../define/definitions.ts";
-import { type Change, type Course, isArrival, type Unit } from "./course.ts";
-import type { Objection } from "./objection.ts";
+import { type Change, type Course, isArrival, type Objection, type Unit } from "./course.ts";
 
 export function* brokenGroups(course: Course): Iterable<Objection> {
   for (const service of course.cluster.services) {

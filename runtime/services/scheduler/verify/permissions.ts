@@ -1,8 +1,7 @@
 // Checks that the cluster may act at all: on that node, with its quorum and tickets, and on that resource.
 
 import type { Cluster, TicketDependency } from "../compile/cluster.ts";
-import { type Change, type Course, isArrival } from "./course.ts";
-import type { Objection } from "./objection.ts";
+import { type Change, type Course, isArrival, type Objection } from "./course.ts";
 
 function raisesRole(change: Change): boolean {
   return isArrival(change) || change.operation === "promote";

@@ -7,7 +7,6 @@ import { bannedNodes, brokenColocations, brokenOrderings, overcommitments, stran
 import { earlyRecoveries, excessPrimaries, secondCopies } from "./copies.ts";
 import { type Change, Course, changesRole, isFence } from "./course.ts";
 import { brokenGroups } from "./groups.ts";
-import type { Check, CheckName } from "./objection.ts";
 import {
   isWithheld,
   lacksQuorum,
@@ -19,7 +18,7 @@ import {
 import { Precedence } from "./precedence.ts";
 
 /** An action that fails several checks is reported for the first. */
-const CHECKS: readonly (readonly [CheckName, Check])[] = [
+const CHECKS = [
   ["unmanaged", touchedUnmanaged],
   ["unreachable", unreachableNodes],
   ["quorum", startsWithoutQuorum],
@@ -33,10 +32,10 @@ const CHECKS: readonly (readonly [CheckName, Check])[] = [
   ["order", strandedDependents],
   ["group", brokenGroups],
   ["capacity", overcommitments],
-];
+] as const;
 
 export interface Violation {
-  readonly check: CheckName;
+  readonly check: "cycle" | (typeof CHECKS)[number][0];
   readonly action: GraphAction;
   /** Completes "because ...". */
   readonly text: string;
@@ -57,7 +56,7 @@ export function verify(cluster: Cluster, graph: TransitionGraph): Verdict {
   // Each round removes a real action or an edge, so the loop ends.
   for (let { synapses } = graph; ; ) {
     const precedence = new Precedence(synapses);
-    const { stuck } = precedence;
+    const { runnable, stuck } = precedence;
     const verdict = { graph: synapses === graph.synapses ? graph : { ...graph, synapses }, violations, dropped };
     if (stuck.length === 0 && !synapses.some(({ action }) => changesRole(action))) return verdict;
 
@@ -67,7 +66,7 @@ export function verify(cluster: Cluster, graph: TransitionGraph): Verdict {
     if (found.length === 0 && stuck.length === 0) return verdict;
 
     const lost = dependentsOf(precedence, found, essential);
-    synapses = found.length === 0 ? released(synapses, stuck) : without(precedence, synapses, lost, essential);
+    synapses = found.length === 0 ? released(synapses, runnable) : without(precedence, synapses, lost, essential);
     for (const violation of found) violations.push(violation);
     for (const [id, violation] of lost) if (!dropped.has(id)) dropped.set(id, violation);
   }
@@ -140,22 +139,17 @@ function without(
   for (const id of awaited) for (const input of precedence.inputsOf(id)) awaited.add(input);
 
   return synapses.flatMap((synapse): Synapse | [] => {
-    const { id, operationKey } = synapse.action;
+    const { id } = synapse.action;
     if (!lost.has(id)) return synapse;
-    const action = {
-      id,
-      kind: "pseudo",
-      operation: "barrier",
-      operationKey: `dropped_${operationKey}`,
-      attributes: {},
-    } as const;
-    return awaited.has(id) ? { ...synapse, action } : [];
+    if (!awaited.has(id)) return [];
+
+    const operationKey = `dropped_${synapse.action.operationKey}`;
+    return { ...synapse, action: { id, kind: "pseudo", operation: "barrier", operationKey, attributes: {} } };
   });
 }
 
 /** Only essential actions and barriers are stuck, so they stop waiting for each other and for what is missing. */
-function released(synapses: readonly Synapse[], stuck: readonly Synapse[]): Synapse[] {
-  const stuckIds = new Set(stuck.map(({ action }) => action.id));
-  const free = new Set(synapses.map(({ action }) => action.id).filter((id) => !stuckIds.has(id)));
+function released(synapses: readonly Synapse[], runnable: readonly Synapse[]): Synapse[] {
+  const free = new Set(runnable.map(({ action }) => action.id));
   return synapses.map((synapse) => ({ ...synapse, inputs: synapse.inputs.filter((id) => free.has(id)) }));
 }
