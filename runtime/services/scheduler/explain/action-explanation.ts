@@ -92,16 +92,14 @@ const WAIT_CODES: Readonly<Partial<Record<Rule, string>>> = {
 };
 
 function waitFor(outcome: Outcome, first: Task, { rule, ordering }: Edge): WaitExplanation {
-  const about = {
-    ...nameOf(outcome, first),
-    ...given({ resource: "instance" in first ? first.instance.id : undefined }),
-  };
+  const instance = "instance" in first ? first.instance : undefined;
+  const about = { ...nameOf(outcome, first), ...given({ resource: instance?.id }) };
   if (ordering !== undefined) return { ...about, code: "order", constraint: ordering.origin.constraint };
   if (first.kind === "probe") return { ...about, code: "probe" };
   if (first.kind === "node")
     return { ...about, code: { fence: "fencing", unfence: "unfencing", shutdown: "leaving" }[first.operation] };
 
-  const kind = "instance" in first ? first.instance.service.definition.kind : "primitive";
+  const kind = instance?.service.definition.kind ?? "primitive";
   const within = { primitive: "needed", group: "group", clone: "member", bundle: "bundle" }[kind];
   return { ...about, code: WAIT_CODES[rule] ?? within };
 }

@@ -24,11 +24,8 @@ export function disturbances(plan: Schedule): Disturbance[] {
   const lost = new Set(fences.filter(({ because }) => LOST.has(because[0]?.code ?? "")).map(({ node }) => node));
   const found = (plan.explanation?.instances ?? []).flatMap((instance) => disturbanceOf(instance, lost));
   const rest = found.length - MAX_LISTED;
-  if (rest <= 0) return found;
-  return [
-    ...found.slice(0, MAX_LISTED),
-    { text: `${rest} more resources are stopped, restarted or moved by the same plan` },
-  ];
+  const text = `${rest} more resources are stopped, restarted or moved by the same plan`;
+  return rest > 0 ? [...found.slice(0, MAX_LISTED), { text }] : found;
 }
 
 function disturbanceOf(instance: InstanceExplanation, lost: ReadonlySet<string | undefined>): Disturbance[] {

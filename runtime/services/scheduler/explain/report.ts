@@ -56,21 +56,15 @@ function idsIn(cib: Element, id: string): ReadonlySet<string | undefined> {
 
 /** The instance with this id, or else all instances within the resource. */
 export function instancesOf(cib: Element, all: readonly InstanceExplanation[], id: string): InstanceExplanation[] {
-  const ids = idsIn(cib, id);
   const exact = all.filter(({ resource }) => resource === id);
   if (exact.length > 0) return exact;
 
   // The addresses and connections of a bundle follow its containers, and tell more only if they have failed.
-  const implicit = (isMeant: (kind: string, one: InstanceExplanation) => boolean) =>
-    all.filter((one) => {
-      const part = implicitResource(cib, one.resource);
-      return part?.bundle === id && isMeant(part.kind, one);
-    });
-  return [
-    ...implicit((kind) => kind === "container"),
-    ...implicit((kind, one) => kind !== "container" && isBannedByFailures(one)),
-    ...all.filter(({ resource }) => ids.has(baseId(resource))),
-  ];
+  const parts = all.filter(({ resource }) => implicitResource(cib, resource)?.bundle === id);
+  const containers = parts.filter(({ resource }) => implicitResource(cib, resource)?.kind === "container");
+  const failed = parts.filter((part) => !containers.includes(part) && isBannedByFailures(part));
+  const ids = idsIn(cib, id);
+  return [...containers, ...failed, ...all.filter(({ resource }) => ids.has(baseId(resource)))];
 }
 
 /** Undefined if the resource does not exist. */
@@ -120,8 +114,7 @@ function goalsOf(cib: Element, one: InstanceExplanation, each: NodeExplanation, 
 
 /** Ends all maintenance: of the cluster, of nodes and of resources. */
 function maintenanceEndEdits(cib: Element): CibEdit[] {
-  const nodes = configuredNodes(cib);
-  const names = nodes.flatMap(({ attributes }) => attributes["uname"] ?? []);
+  const names = configuredNodes(cib).flatMap(({ attributes }) => attributes["uname"] ?? []);
   const ended = [maintenanceEdits(cib, false), ...names.map((name) => maintenanceEdits(cib, false, name))];
   const resources = [...resourcePlaces(cib).values()].map(metaTarget);
   return [

@@ -19,12 +19,8 @@ export function reportViolations({ violations, dropped }: Verdict, tasks: Iterab
   });
   const more = violations.length - MAX_PROBLEMS;
   const problems = violations.slice(0, MAX_PROBLEMS).map(problemOf);
-  if (more > 0)
-    problems.push({
-      severity: "error",
-      code: "plan-unsafe",
-      text: `${more} more unsafe actions were dropped from the plan.`,
-    });
+  const text = `${more} more unsafe actions were dropped from the plan.`;
+  if (more > 0) problems.push({ severity: "error", code: "plan-unsafe", text });
   return { problems, dropped: new Map(reasons) };
 }
 

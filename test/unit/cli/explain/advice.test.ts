@@ -67,7 +67,7 @@ async function follow(cib: Element, resource: string, where: string, goal: Goal)
   const next = plan(node.cib);
   assert.ok(isReached(node.cib, resource, where, goal, next), about);
   const [own] = neighboursOf(cib, resource);
-  const request = { primitives: own === undefined ? [] : primitiveIds(own.place.element), node: where, goal };
+  const request = { resource, primitives: own === undefined ? [] : primitiveIds(own.place.element), node: where, goal };
   assert.deepEqual(effectsOf(plan(cib), next, request), change.effects, about);
   return typed;
 }

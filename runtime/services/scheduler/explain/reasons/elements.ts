@@ -2,6 +2,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../../../kernel/cib/element.ts";
 import { propertyNames } from "../../../../model/cib/properties.ts";
+import { transientSets } from "../../../../model/cib/status-section.ts";
 import { sameText } from "../../../../model/values/text.ts";
 import type { Cluster } from "../../compile/cluster.ts";
 import type { Instance, Node } from "../../observe/state.ts";
@@ -46,9 +47,7 @@ export function propertyElement(cluster: Cluster, name: string): string | undefi
 /** Searches permanent attributes, then transient ones. */
 export function nodeAttributeElement(cluster: Cluster, node: Node, name: string): string | undefined {
   const entry = childNamed(childNamed(cluster.definitions.configuration, "nodes"), "node", node.id);
-  const sets = [entry, ...childrenNamed(node.state, "transient_attributes")].flatMap((owner) =>
-    childrenNamed(owner, "instance_attributes"),
-  );
+  const sets = [...childrenNamed(entry, "instance_attributes"), ...transientSets(node.state)];
   return pairIn(cluster, sets, name, node.attributes.get(name));
 }
 

@@ -2,11 +2,11 @@
 
 import { childNamed, childrenNamed, type Element, element } from "../../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../../kernel/messages.ts";
-import { CONSTRAINTS, configSection } from "../../../../model/cib/sections.ts";
+import { configSection } from "../../../../model/cib/sections.ts";
 import { TICKETS } from "../../../../model/cib/status-section.ts";
 import { commandLine } from "../../../../model/command-line.ts";
 import { clearEdits, moveEdits, onlyNodeOf } from "../../../../model/edits/move.ts";
-import { stepTo } from "../../../../model/edits/plan.ts";
+import { deleteConstraint, stepTo } from "../../../../model/edits/plan.ts";
 import { isTrue } from "../../../../model/values/text.ts";
 import { referencedIds } from "./neighbours.ts";
 import { type Proposal, propose, type Subject } from "./proposal.ts";
@@ -85,9 +85,8 @@ function hasUnmanagedPart({ attributes: { name, value }, children }: Element): b
 
 function removal(constraint: Element): Proposal {
   const { id = "" } = constraint.attributes;
-  const edit: CibEdit = { edit: "delete", path: [...CONSTRAINTS, stepTo(constraint)] };
   const text = `delete the ${constraint.name.replace("rsc_", "")} ${id}`;
-  return { edits: [edit], text, command: commandLine("constraint", "remove", id), deletes: id };
+  return { edits: [deleteConstraint(constraint)], text, command: commandLine("constraint", "remove", id), deletes: id };
 }
 
 export function grantTickets(subject: Subject): Proposal[] {

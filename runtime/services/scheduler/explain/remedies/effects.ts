@@ -7,7 +7,7 @@ import { actsOn, type Goal } from "./goal.ts";
 
 /** "fences" applies to a node, the others to a resource. "waits": it would have started, but now has no node. */
 export const EFFECTS = ["fences", "stops", "waits", "demotes", "restarts", "moves", "promotes", "starts"] as const;
-export type EffectKind = (typeof EFFECTS)[number];
+type EffectKind = (typeof EFFECTS)[number];
 
 export interface Effect {
   readonly effect: EffectKind;
@@ -21,6 +21,7 @@ export interface Effect {
 
 /** The desired outcome, which is not a side effect. */
 export interface Objective {
+  readonly resource: string;
   readonly primitives: readonly string[];
   readonly node: string;
   readonly goal: Goal;

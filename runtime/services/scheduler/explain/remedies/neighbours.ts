@@ -5,8 +5,8 @@ import { childNamed, childrenNamed, type Element } from "../../../../kernel/cib/
 import { idOf } from "../../../../model/cib/elements.ts";
 import { primitiveIds, resourceIds } from "../../../../model/cib/resources.ts";
 import { configSection, constraintsOf, RESOURCE_ATTRIBUTES } from "../../../../model/cib/sections.ts";
+import { locatedResources } from "../../../../model/dependencies.ts";
 import { findResource, type ResourcePlace, resourcePlaces } from "../../../../model/edits/plan.ts";
-import { readResourcePattern } from "../../../../model/values/pattern.ts";
 
 /** More distant resources hardly matter. */
 const MAX_NEIGHBOURS = 24;
@@ -38,15 +38,11 @@ export function referencedIds(cib: Element, constraint: Element): ReadonlySet<st
 
   for (const name of RESOURCE_ATTRIBUTES) add(constraint.attributes[name]);
   for (const set of childrenNamed(constraint, "resource_set")) set.children.map(idOf).forEach(add);
-  const pattern = constraint.attributes["rsc-pattern"];
-  if (pattern !== undefined) matching(cib, pattern).forEach(add);
+  if ("rsc-pattern" in constraint.attributes) {
+    const located = locatedResources(cib).find((location) => location.constraint === constraint);
+    located?.ids.forEach(add);
+  }
   return ids;
-}
-
-function matching(cib: Element, pattern: string): string[] {
-  const read = readResourcePattern(pattern);
-  const ids = configSection(cib, "resources")?.children.map(idOf) ?? [];
-  return "fault" in read ? [] : ids.filter((id) => (read.pattern.match(id) === undefined) === read.inverted);
 }
 
 function neighbourAt(place: ResourcePlace): Neighbour {

@@ -19,7 +19,7 @@ import { NO_FENCE_DEVICE } from "../../../../model/status/format.ts";
 import { isTrue } from "../../../../model/values/text.ts";
 import { byPrimitive } from "../../by-primitive.ts";
 import type { Reason, Schedule } from "../../result.ts";
-import type { ChangePart } from "./proposal.ts";
+import type { Objective } from "./effects.ts";
 
 /** The codes of the reasons whose texts are whole sentences. */
 export const OBSTACLES: ReadonlySet<string> = new Set([
@@ -47,21 +47,9 @@ export function missingFenceDevice(cib: Element): Reason | undefined {
 }
 
 /** For a virtual IP that runs elsewhere. A ban of the other nodes would move it, to where no client reaches it. */
-export function lostCarrier(
-  cib: Element,
-  plan: Schedule,
-  primitives: readonly string[],
-  node: string,
-): Reason | undefined {
-  const place = findAnyNode(cib, node);
-  if ("refused" in place) return undefined;
-
-  const state = nodeState(cib, place.id);
-  const values = nodeAttributes(configurationAt(cib, lastWritten(cib)), place.id, state);
-  const isElsewhere = (id: string) =>
-    byPrimitive(plan)
-      .get(id)
-      ?.placements.some((one) => (one.node ?? node) !== node);
+export function lostCarrier(cib: Element, plan: Schedule, { primitives, node }: Objective): Reason | undefined {
+  const values = attributesOf(cib, node);
+  const isElsewhere = (id: string) => assignedNodes(plan, id).some((name) => name !== node);
   const resource = primitives.find((id) => values.has(carrierAttribute(id)) && isElsewhere(id));
   if (resource === undefined) return undefined;
 
@@ -69,20 +57,13 @@ export function lostCarrier(
   return { code: "carrier", text, node, resource };
 }
 
-/** Undefined when the change deletes no rule about a ping result. */
-export function pingObstacle(
-  cib: Element,
-  plan: Schedule,
-  { resource, node }: { readonly resource: string; readonly node: string },
-  change: readonly ChangePart[],
-): Reason | undefined {
-  const deleted = change.flatMap(({ deletes }) => deletes ?? []);
-  const configuration = configurationAt(cib, lastWritten(cib));
-  const place = findAnyNode(cib, node);
-  if (deleted.length === 0 || "refused" in place) return undefined;
+/** Undefined when none of the `deleted` constraints has a rule about a ping result. */
+export function pingObstacle(cib: Element, plan: Schedule, aim: Objective, deleted: string[]): Reason | undefined {
+  if (deleted.length === 0) return undefined;
 
+  const { resource, node } = aim;
+  const configuration = configurationAt(cib, lastWritten(cib));
   const pings = pingResources(configuration);
-  const values = nodeAttributes(configuration, place.id, nodeState(cib, place.id));
   for (const constraint of deleted) {
     const location = childNamed(childNamed(configuration.element, "constraints"), "rsc_location", constraint);
     const attribute = attributesReadBy(location).find((name) => pings.has(name));
@@ -90,14 +71,13 @@ export function pingObstacle(
     if (attribute === undefined || ping === undefined) continue;
 
     const about = { constraint, node, resource: ping };
-    const value = values.get(attribute);
+    const value = attributesOf(cib, node).get(attribute);
     if (value !== undefined) {
       const text = `${resource} needs a better ping result on ${node} (${attribute} is ${value}). Check the network of ${node}.`;
       return { code: "ping-failed", text, ...about };
     }
 
-    const placements = byPrimitive(plan).get(ping)?.placements ?? [];
-    if (placements.some((one) => one.node === node)) {
+    if (assignedNodes(plan, ping).includes(node)) {
       const text = `${resource} is waiting for the first ping result (${attribute}).`;
       return { code: "ping-pending", text, ...about };
     }
@@ -106,6 +86,17 @@ export function pingObstacle(
     return { code: "ping-stopped", text, ...about };
   }
   return undefined;
+}
+
+function attributesOf(cib: Element, name: string): ReadonlyMap<string, string> {
+  const node = findAnyNode(cib, name);
+  if ("refused" in node) return new Map();
+  return nodeAttributes(configurationAt(cib, lastWritten(cib)), node.id, nodeState(cib, node.id));
+}
+
+function assignedNodes(plan: Schedule, primitive: string): string[] {
+  const placements = byPrimitive(plan).get(primitive)?.placements ?? [];
+  return placements.flatMap(({ node }) => node ?? []);
 }
 
 /** The ids of the ping resources, by the attribute that each writes. */

@@ -2,6 +2,7 @@
 
 import { childrenNamed, type Element } from "../../../../kernel/cib/element.ts";
 import { groupBy } from "../../../../kernel/objects.ts";
+import { idOf } from "../../../../model/cib/elements.ts";
 import { nodeAttributeEdits, propertyEdits } from "../../../../model/edits/cluster.ts";
 import { defaultsTarget, metaTarget } from "../../../../model/edits/meta.ts";
 import { deleteOption, type OptionTarget, readOption, setOption } from "../../../../model/edits/options.ts";
@@ -18,9 +19,12 @@ interface Layer extends OptionTarget {
   readonly id: string;
 }
 
-function layersOf({ place }: Subject): Layer[] {
-  const outer = place.parents.map((element, i) => ({ element, path: place.path.slice(0, i - place.parents.length) }));
-  return [place, ...outer].map((layer) => ({ id: layer.element.attributes["id"] ?? "", ...metaTarget(layer) }));
+/** By default, those of the resource and of its ancestors. */
+function layersOf({ cib, place }: Subject, ids = [place.element, ...place.parents].map(idOf)): Layer[] {
+  return ids.flatMap((id) => {
+    const layer = resourcePlaces(cib).get(id);
+    return layer === undefined ? [] : { id, ...metaTarget(layer) };
+  });
 }
 
 function deleteMeta(layer: Layer, option: string): Proposal[] {
@@ -40,19 +44,13 @@ function start(cib: Element, layer: Layer): Proposal[] {
   return propose(edits, `let ${layer.id} run (target-role)`, ["resource", "start", layer.id]);
 }
 
-function membersOf({ cib, ids, id }: Subject): Layer[] {
-  return ids.slice(ids.indexOf(id) + 1).flatMap((member) => {
-    const place = resourcePlaces(cib).get(member);
-    return place === undefined ? [] : { id: member, ...metaTarget(place) };
-  });
-}
-
 /** Lifts each meta attribute that stops or pins the resource. An unmanaged member pins it too. */
 export function release(subject: Subject): Proposal[] {
+  const members = subject.ids.slice(subject.ids.indexOf(subject.id) + 1);
   const lift = (layer: Layer, options: readonly string[]) => options.flatMap((option) => deleteMeta(layer, option));
   return [
     ...layersOf(subject).flatMap((layer) => [...start(subject.cib, layer), ...lift(layer, BLOCKING)]),
-    ...membersOf(subject).flatMap((layer) => lift(layer, ["is-managed", "maintenance"])),
+    ...layersOf(subject, members).flatMap((layer) => lift(layer, ["is-managed", "maintenance"])),
   ];
 }
 

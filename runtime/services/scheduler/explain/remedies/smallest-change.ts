@@ -84,12 +84,11 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   // A cleanup would hide the failure for which a node is being fenced, while the service may still run there.
   const fenced: ReadonlySet<string | undefined> = fencedBy(plan);
   const candidates = candidatesFor(excerpt.cib, neighbours, node, goal).filter(({ cleansUp }) => !fenced.has(cleansUp));
-  const primitives = neighbours[0]?.primitives ?? [];
+  const objective = { resource, primitives: neighbours[0]?.primitives ?? [], node, goal };
   const obstacle =
-    lostCarrier(cib, plan, primitives, node) ?? (candidates.length === 0 ? NOTHING_KNOWN : missingFenceDevice(cib));
+    lostCarrier(cib, plan, objective) ?? (candidates.length === 0 ? NOTHING_KNOWN : missingFenceDevice(cib));
   if (obstacle !== undefined) return { none: obstacle };
 
-  const objective = { primitives, node, goal };
   let trialsLeft = maxTrials - 1;
   const trialOn = ({ cib: original, share }: Excerpt, known?: Schedule): Trial => {
     const planOf = (document: Element) => {
@@ -115,7 +114,8 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   // With the other resources' real placement, fewer parts may suffice.
   const onWhole = excerpt.share < 1 && search.thorough !== false ? trialOn({ cib, share: 1 }, plan) : undefined;
   const needed = (onWhole && smallestSubset(found, onWhole)) ?? found;
-  const ping = pingObstacle(cib, plan, { resource, node }, needed);
+  const deleted = needed.flatMap(({ deletes }) => deletes ?? []);
+  const ping = pingObstacle(cib, plan, objective, deleted);
   if (ping !== undefined) return { none: ping };
 
   const parts = needed.map(({ text, command, deletes, edits }) => given({ text, command, deletes, edits }));

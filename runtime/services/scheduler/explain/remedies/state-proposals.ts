@@ -155,11 +155,9 @@ export function join(subject: Subject): Proposal[] {
   if (entry === undefined || entry.attributes["type"] === "remote") return [];
 
   const state = ofNode(subject);
-  const edits = below(state, TRANSIENT_PAIRS)
-    .filter(
-      (pair) => ["shutdown", "terminate"].includes(pair.attributes["name"] ?? "") || isUpgradeMaintenance(state, pair),
-    )
-    .map(deletion);
+  const keepsAway = (pair: Element) =>
+    ["shutdown", "terminate"].includes(pair.attributes["name"] ?? "") || isUpgradeMaintenance(state, pair);
+  const edits = below(state, TRANSIENT_PAIRS).filter(keepsAway).map(deletion);
   const member = { uname: name, in_ccm: "true", crmd: "online", join: "member", expected: "member" };
   if (state === undefined)
     edits.push({ edit: "put", parent: [{ name: "status" }], element: element("node_state", { id, ...member }) });
