@@ -15,18 +15,5 @@ export type { ChangeReport, NodeReport } from "./explain/remedies/searches.ts";
 export type { Planned, SmallestChange } from "./explain/remedies/smallest-change.ts";
 export type { ExplainReport, InstanceReport, ReportRequest } from "./explain/report.ts";
 export type { Fact, Instance, Node, Observation, Row, Service, Ticket } from "./observe/state.ts";
-export type {
-  ActionExplanation,
-  AssignmentLine,
-  BlockedStep,
-  CapacityLine,
-  InstanceExplanation,
-  Placement,
-  PlannedAction,
-  Problem,
-  Reason,
-  Schedule,
-  ScheduleOptions,
-  ScoreLine,
-} from "./result.ts";
+export type * from "./result.ts";
 export { blockedSteps, schedule, scheduleCluster } from "./schedule.ts";

@@ -123,11 +123,8 @@ export interface Reason extends Cause {
   readonly because?: readonly Reason[];
 }
 
-export interface WaitExplanation {
-  readonly operation: string;
-  readonly operationKey: string;
+export interface WaitExplanation extends Pick<ActionExplanation, "operation" | "operationKey" | "node"> {
   readonly resource?: string;
-  readonly node?: string;
   /**
    * order, colocation, group, member (of a clone), bundle, container, guest (its node), fencing, unfencing, probe,
    * capacity, leaving, needed.
@@ -166,12 +163,8 @@ export interface NodeExplanation {
 }
 
 /** A resource instance's placement, and the reasons for it. */
-export interface InstanceExplanation {
-  /** Instance id, with `:N` for instances of clones. */
-  readonly resource: string;
-  readonly node?: string;
+export interface InstanceExplanation extends Pick<Placement, "resource" | "node" | "activeOn"> {
   readonly role: string;
-  readonly activeOn: readonly string[];
   /** It has failed, and the cluster does not recover it: it is blocked or not managed. */
   readonly leftFailed?: true;
   /** For a clone or bundle: the limit of instances on one node. */
