@@ -1,10 +1,9 @@
 // Configured resources: templates, inheritance of meta attributes and parameters, and traversal of primitives.
 
-import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import { flatMap } from "../../kernel/objects.ts";
-import { inheritedOperations } from "../operations.ts";
 import type { RuleInput } from "../values/rule.ts";
-import { hasRules, isDefault, type Resolver, readSets, valuesOf } from "./attribute-sets.ts";
+import { hasRules, type Resolver, readSets } from "./attribute-sets.ts";
 import { type Configuration, cachedPerConfiguration } from "./configuration.ts";
 import { idOf } from "./elements.ts";
 
@@ -43,22 +42,6 @@ export function primitivesIn(parent: Element | undefined, found: Element[] = [])
 
 export function primitiveIds(resource: Element): string[] {
   return primitivesIn(resource).map(idOf);
-}
-
-/**
- * The template's content first, then the primitive's own; operations of the primitive replace those of the template.
- */
-export function withTemplate(primitive: Element, template: Element): Element {
-  const ownOperations = childNamed(primitive, "operations");
-  const templateOperations = childNamed(template, "operations");
-  const children = [...template.children, ...primitive.children];
-  const attributes = { ...template.attributes, id: primitive.attributes["id"] };
-  if (ownOperations === undefined || templateOperations === undefined)
-    return element(primitive.name, attributes, children);
-
-  const inherited = inheritedOperations(ownOperations.children, templateOperations.children);
-  const operations = withChildren(ownOperations, [...ownOperations.children, ...inherited]);
-  return element(primitive.name, attributes, [...children.filter(({ name }) => name !== "operations"), operations]);
 }
 
 const SETS = new Set(["meta_attributes", "instance_attributes", "utilization"]);
@@ -115,31 +98,6 @@ export interface Lineage {
   readonly config: Element;
   readonly parent: Lineage | undefined;
   readonly meta: ReadonlyMap<string, string>;
-}
-
-/**
- * Adds to `meta` a resource's own attributes, its ancestors', the defaults, then its parent's effective ones. `input`
- * names its agent.
- */
-function readMeta(
-  { config, parent }: Omit<Lineage, "meta">,
-  defaults: Element | undefined,
-  meta: Map<string, string>,
-  input: RuleInput,
-): void {
-  const inherit = (value: string, name: string): void => {
-    if (!meta.has(name) && !isDefault(value)) meta.set(name, value);
-  };
-
-  // The oldest schemas wrote options as XML attributes.
-  const { attributes } = config;
-  for (const name in attributes) inherit(attributes[name] ?? "", name);
-  readSets(config, "meta_attributes", meta, input);
-  for (let ancestor = parent; ancestor !== undefined; ancestor = ancestor.parent) {
-    valuesOf(ancestor.config, "meta_attributes", input).forEach(inherit);
-  }
-  readSets(defaults, "meta_attributes", meta, input);
-  parent?.meta.forEach(inherit);
 }
 
 /**

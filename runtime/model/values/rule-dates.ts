@@ -1,7 +1,7 @@
 // Date expressions of rules: periods between instants, and calendar patterns (date_spec).
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import { addDuration, type CalendarFields, calendarFields, parseZonedInstant, type ZonedInstant } from "./iso8601.ts";
+import { addDuration, parseZonedInstant, type ZonedInstant } from "./iso8601.ts";
 import type { Clock } from "./rule-input.ts";
 import { leadingInteger } from "./score.ts";
 
@@ -10,22 +10,6 @@ interface Range {
   readonly from: number;
   readonly to: number;
 }
-
-type Miss = "before" | "after" | "malformed";
-
-/** The attributes of a date_spec, the most significant first. */
-const CALENDAR_FIELDS: readonly (readonly [attribute: string, field: keyof CalendarFields])[] = [
-  ["years", "year"],
-  ["months", "month"],
-  ["monthdays", "day"],
-  ["hours", "hour"],
-  ["minutes", "minute"],
-  ["seconds", "second"],
-  ["yeardays", "yearDay"],
-  ["weekyears", "weekYear"],
-  ["weeks", "week"],
-  ["weekdays", "weekDay"],
-];
 
 export function dateHolds(expression: Element, clock: Clock): boolean {
   const operation = expression.attributes["operation"]?.toLowerCase() ?? "in_range";
@@ -70,20 +54,6 @@ function periodFrom(start: ZonedInstant, duration: Element | undefined): Range |
   };
   if (Object.values(length).some(Number.isNaN)) return undefined;
   return { from: start.epochSeconds, to: addDuration(start, length) };
-}
-
-/** On which side of the first range that it misses the time lies; undefined if it matches the date_spec. */
-export function missedRange(pattern: Element, { nowEpochSeconds, zoneMinutes }: Clock): Miss | undefined {
-  const now = calendarFields(nowEpochSeconds, zoneMinutes);
-  for (const [attribute, field] of CALENDAR_FIELDS) {
-    const text = pattern.attributes[attribute];
-    if (text === undefined) continue;
-    const range = parseRange(text);
-    if (range === undefined) return "malformed";
-    if (now[field] < range.from) return "before";
-    if (now[field] > range.to) return "after";
-  }
-  return undefined;
 }
 
 /** Parses "9", "9-17", "9-" or "-17". */

@@ -6,9 +6,8 @@ import { groupOf, isWithinGroup, splitRows } from "../compile/accidents.ts";
 import type { Cluster, Colocation, Subject } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
 import type { Instance, Row, Service } from "../observe/state.ts";
-import { compareText } from "./lists.ts";
 import type { Attachment } from "./placement.ts";
-import { leadOf, type Party, serviceOf } from "./rows.ts";
+import { leadOf, type Party } from "./rows.ts";
 import { isMandatory } from "./terms.ts";
 
 export interface Bond {
@@ -36,8 +35,6 @@ export interface Bonds {
 /** A connection can reach its guest from any member, but prefers the guest's host. */
 const CONNECTION_AFFINITY = 10_000;
 
-const KIND_RANKS = { primitive: 0, group: 1, clone: 2, bundle: 3 };
-
 export function bondsOf(cluster: Cluster): Bonds {
   const splits = splitRows(cluster.colocations);
   const bonds = [
@@ -56,22 +53,6 @@ export function bondsOf(cluster: Cluster): Bonds {
   for (const list of byDependent.values()) list.sort((left, right) => compareEnds(left, right, "primary"));
   for (const list of byPrimary.values()) list.sort((left, right) => compareEnds(left, right, "dependent"));
   return { byDependent, byPrimary };
-}
-
-/** Higher priority first, then the more complex resource, then by id. */
-function compareEnds(leftBond: Bond, rightBond: Bond, end: "primary" | "dependent"): number {
-  const left = describeEnd(leftBond, end);
-  const right = describeEnd(rightBond, end);
-  return right.priority - left.priority || right.rank - left.rank || compareText(left.id, right.id);
-}
-
-function describeEnd(bond: Bond, end: "primary" | "dependent"): { priority: number; rank: number; id: string } {
-  const party = bond[end];
-  const isWhole = bond.why.kind === "colocation" && bond.why.colocation[end].whole;
-  const { definition, pool } = serviceOf(party);
-  const named = "row" in party && !isWhole ? party.primitive : definition;
-  const promotableBonus = named.kind === "clone" && pool?.promotable === true ? 0.5 : 0;
-  return { priority: named.settings.priority, rank: KIND_RANKS[named.kind] + promotableBonus, id: named.id };
 }
 
 function implicitBond(kind: "group" | "host", dependent: Instance, primary: Instance, score = INFINITY): Bond {

@@ -1,17 +1,16 @@
 // Placement of a clone or bundle: running rows keep their nodes where they can, and the others are spread.
 
 import { INFINITY } from "../../../model/values/score.ts";
-import type { Instance, Node, Row, Service } from "../observe/state.ts";
+import type { Instance, Node, Service } from "../observe/state.ts";
 import { contentBans, unlessMispaired } from "./accidents.ts";
 import { type Board, closureOf, nodeOf, record, sheetFor } from "./board.ts";
 import { choose } from "./choice.ts";
 import { follow } from "./colocation.ts";
-import { ranked } from "./lists.ts";
-import { influencesOn, primaryPreferences, rankAhead } from "./look-ahead.ts";
+import { influencesOn, rankAhead } from "./look-ahead.ts";
 import type { Assignment, Term } from "./placement.ts";
 import { promotionAppeal } from "./promotion-score.ts";
-import { currentNodeOf, hasFailed, leadOf, leadsOf } from "./rows.ts";
-import { add, ban, isMandatory, sheetOf, termOf, totalOn } from "./terms.ts";
+import { currentNodeOf, leadsOf } from "./rows.ts";
+import { add, ban, isMandatory, termOf, totalOn } from "./terms.ts";
 import { weigh } from "./trial.ts";
 
 interface Spread {
@@ -20,28 +19,13 @@ interface Spread {
   readonly perNode: number;
   /** The number of rows placed, by `Node.index`. */
   readonly counts: number[];
-  /** The number of rows that may still get a node. */
-  vacancies: number;
 }
 
 export function placePool(board: Board, service: Service, size: number, perNode: number): void {
   const { nodes } = board.cluster;
-  const spread: Spread = { board, service, perNode, counts: nodes.map(() => 0), vacancies: size };
+  const spread: Spread = { board, service, perNode, counts: nodes.map(() => 0) };
   const leads = leadsOf(service.rows);
   addPoolTerms(board, service, leads);
-
-  const usable = nodes.filter((node) => isUsable(spread, node));
-  const fairShare = Math.max(1, Math.floor(size / Math.max(1, usable.length)));
-  const queue = ranked(leads, (lead) => meritsOf(spread, lead));
-
-  for (const lead of queue) {
-    const node = rowNodeOf(lead.row);
-    if (node === undefined || !usable.includes(node) || (spread.counts[node.index] ?? 0) >= fairShare) continue;
-    if (lead.removed || hasRowFailed(lead)) continue;
-
-    const assignment = keep(spread, lead, node);
-    if (assignment !== undefined) settle(spread, lead, assignment);
-  }
 
   for (const lead of queue.filter((lead) => !board.assignments.has(lead))) {
     const limits = limitsOf(spread, spread.counts);
@@ -68,69 +52,6 @@ function addPoolTerms(board: Board, service: Service, leads: readonly Instance[]
   }
 }
 
-function isUsable({ board, service }: Spread, node: Node): boolean {
-  return closureOf(board, node) === undefined && totalOn(sheetFor(board, service), node) >= 0;
-}
-
-/** The instances that run on the row's node; in a bundle, the container stands for all. */
-function residentsOf(lead: Instance): readonly Instance[] {
-  return lead.service.definition.kind === "bundle" ? [lead] : lead.row.instances;
-}
-
-function rowNodeOf(row: Row): Node | undefined {
-  const lead = leadOf(row);
-  return lead && residentsOf(lead).find(({ active }) => active.length > 0)?.active[0]?.node;
-}
-
-function hasRowFailed(lead: Instance): boolean {
-  return residentsOf(lead).some(hasFailed);
-}
-
-/**
- * First the rows that may stay, then by promotion score, then those that run once, and then by their claim to their
- * node.
- */
-function meritsOf(spread: Spread, lead: Instance): number[] {
-  const { board, service } = spread;
-  const node = rowNodeOf(lead.row);
-  const appeal = appealOf(board, lead);
-  if (node === undefined) return [1, appeal, 0];
-
-  const sharedScore = totalOn(sheetFor(board, service), node);
-  const bondScore = (board.bonds.byDependent.get(service) ?? []).reduce(
-    (total, bond) => total + (primaryPreferences(board, bond).scores[node.index] ?? 0),
-    0,
-  );
-  return [
-    Number(totalOn(sheetOf(board.cluster.nodes, board.standing.terms.get(lead) ?? []), node) >= 0),
-    appeal,
-    lead.active.length <= 1 ? 2 : 1,
-    Number(isUsable(spread, node)),
-    sharedScore,
-    Number(!hasRowFailed(lead)),
-    bondScore,
-  ];
-}
-
-/** Its best promotion score on any node. */
-function appealOf(board: Board, lead: Instance): number {
-  const term = sheetFor(board, lead).terms.find(({ why }) => why.kind === "promotion-score");
-  return Math.max(0, ...(term?.scores ?? []));
-}
-
-/** A row keeps its node if the other rows suffice to fill every node that it would like better. */
-function keep(spread: Spread, lead: Instance, current: Node): Assignment | undefined {
-  const counts = spread.counts.slice();
-  for (let others = spread.vacancies - 1; others >= 0; others -= 1) {
-    const assignment = choose(spread.board, lead, weigh(spread.board, lead, limitsOf(spread, counts)), current);
-    const { node } = assignment;
-    if (node === current) return assignment;
-    if (node === undefined) return undefined;
-    counts[node.index] = (counts[node.index] ?? 0) + 1;
-  }
-  return undefined;
-}
-
 function limitsOf({ board, service, perNode }: Spread, counts: readonly number[]): Term[] {
   const isFull = (node: Node) => (counts[node.index] ?? 0) >= perNode;
   return [ban(board.cluster.nodes, { kind: "per-node-limit", service }, isFull)];
@@ -144,7 +65,6 @@ function settle(spread: Spread, lead: Instance, assignment: Assignment): void {
   record(board, lead, assignment);
   if (node !== undefined) {
     counts[node.index] = (counts[node.index] ?? 0) + 1;
-    spread.vacancies -= 1;
   }
 
   for (const member of service.definition.kind === "clone" ? followersOf(lead) : []) {
