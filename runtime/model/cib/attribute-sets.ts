@@ -1,8 +1,10 @@
 // Attribute sets (instance_attributes, meta_attributes, cluster_property_set, utilization): precedence, rules and
 // id-ref. Source of the order: Pacemaker Explained, "score" of meta_attributes and instance_attributes.
 
-import { type Element } from "../../kernel/cib/element.ts";
-import { type RuleInput } from "../values/rule.ts";
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { NONE } from "../../kernel/objects.ts";
+import { type RuleInput, ruleHolds } from "../values/rule.ts";
+import { parseScore } from "../values/score.ts";
 import { sameText } from "../values/text.ts";
 
 /** Follows id-ref; undefined for a dangling reference. */
@@ -34,6 +36,54 @@ function addIds(element: Element, index: Map<string, Element>): void {
   }
   if (element.name === "status") return;
   for (const child of element.children) addIds(child, index);
+}
+
+function strengthOf({ name, attributes: { id, score } }: Element): number {
+  if (name === "cluster_property_set" && id === "cib-bootstrap-options") return Number.MAX_SAFE_INTEGER;
+  return score === undefined ? 0 : (parseScore(score) ?? 0);
+}
+
+/** The sets that apply, strongest first. Of two equally strong sets, the later one wins. */
+function setsInForce(owner: Element | undefined, kind: string, input: RuleInput): readonly Element[] {
+  let sets: Element[] | undefined;
+  for (const child of owner?.children ?? NONE) {
+    const set = child.name === kind ? input.resolve(child) : undefined;
+    const rule = childNamed(set, "rule");
+    if (set === undefined || (rule !== undefined && !ruleHolds(rule, input))) continue;
+
+    if (sets === undefined) sets = [set];
+    else sets.push(set);
+  }
+
+  if (sets === undefined || sets.length === 1) return sets ?? NONE;
+  return sets.sort((left, right) => strengthOf(left) - strengthOf(right)).reverse();
+}
+
+/** Adds an owner's values to those of stronger owners. `sources` receives the nvpair of each effective value. */
+export function readSets(
+  owner: Element | undefined,
+  kind: string,
+  values: Map<string, string>,
+  input: RuleInput,
+  sources?: Map<string, Element>,
+): void {
+  for (const set of setsInForce(owner, kind, input)) {
+    for (const child of (childNamed(set, "attributes") ?? set).children) {
+      const pair = child.name === "nvpair" ? input.resolve(child) : undefined;
+      if (pair === undefined) continue;
+
+      const { name, value } = pair.attributes;
+      if (name === undefined || value === undefined) continue;
+
+      if (isDefault(value)) {
+        values.delete(name);
+        sources?.delete(name);
+      } else if (!values.has(name)) {
+        values.set(name, value);
+        sources?.set(name, pair);
+      }
+    }
+  }
 }
 
 /** The effective values of an owner's sets of one kind. */

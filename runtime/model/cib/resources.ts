@@ -1,9 +1,10 @@
 // Configured resources: templates, inheritance of meta attributes and parameters, and traversal of primitives.
 
-import { childNamed, childrenNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { flatMap } from "../../kernel/objects.ts";
+import { inheritedOperations } from "../operations.ts";
 import type { RuleInput } from "../values/rule.ts";
-import { hasRules, type Resolver, readSets } from "./attribute-sets.ts";
+import { hasRules, isDefault, type Resolver, readSets, valuesOf } from "./attribute-sets.ts";
 import { type Configuration, cachedPerConfiguration } from "./configuration.ts";
 import { idOf } from "./elements.ts";
 
@@ -138,6 +139,46 @@ function templateOf(configuration: Configuration, { attributes }: Element): Elem
   return id === undefined ? undefined : templatesOf(configuration).get(id);
 }
 
+/** The element that a primitive and its template mean together. Of the primitive's XML attributes, only the id counts. */
+export function withTemplate(primitive: Element, template: Element): Element {
+  const attributes = { ...template.attributes, id: primitive.attributes["id"] };
+  const children = [...template.children, ...primitive.children];
+  const local = childNamed(primitive, "operations");
+  const shared = childNamed(template, "operations");
+  if (local === undefined || shared === undefined) return element(primitive.name, attributes, children);
+
+  const operations = withChildren(local, [...local.children, ...inheritedOperations(local.children, shared.children)]);
+  return element(primitive.name, attributes, [
+    ...children.filter((child) => child !== local && child !== shared),
+    operations,
+  ]);
+}
+
+/** The effective meta attributes, from the strongest source to the weakest. */
+function metaOf(
+  config: Element,
+  parent: Lineage | undefined,
+  defaults: Element | undefined,
+  input: RuleInput,
+): Map<string, string> {
+  const meta = new Map<string, string>();
+  addMissing(meta, Object.entries(config.attributes));
+  readSets(config, "meta_attributes", meta, input);
+
+  // Each ancestor is read separately, so that its "#default" affects only its own sets.
+  for (let ancestor = parent; ancestor !== undefined; ancestor = ancestor.parent) {
+    addMissing(meta, valuesOf(ancestor.config, "meta_attributes", input));
+  }
+
+  readSets(defaults, "meta_attributes", meta, input);
+  if (parent !== undefined) addMissing(meta, parent.meta);
+  return meta;
+}
+
+function addMissing(values: Map<string, string>, weaker: Iterable<readonly [string, string]>): void {
+  for (const [name, value] of weaker) if (!values.has(name) && !isDefault(value)) values.set(name, value);
+}
+
 export function readResource(
   configuration: Configuration,
   written: Element,
@@ -149,13 +190,9 @@ export function readResource(
   const config = hasReferences(merged) ? withoutForeignSets(merged, (id) => foreignReferences.push(id)) : merged;
 
   const { id = "", class: resourceClass, provider, type } = config.attributes;
-  const meta = new Map<string, string>();
-  const children: ConfiguredResource[] = [];
-  const resource = { id, config, parent, meta, children, foreignReferences };
-
   const defaults = childNamed(configuration.element, "rsc_defaults");
   const { nowEpochSeconds, zoneMinutes, resolve, changesAt } = configuration.input;
-  readMeta(resource, defaults, meta, {
+  const meta = metaOf(config, parent, defaults, {
     nowEpochSeconds,
     zoneMinutes,
     resolve,
@@ -165,6 +202,8 @@ export function readResource(
     type,
   });
 
+  const children: ConfiguredResource[] = [];
+  const resource = { id, config, parent, meta, children, foreignReferences };
   for (const child of written.children) {
     if (isResource(child)) children.push(readResource(configuration, child, resource));
   }

@@ -1,7 +1,7 @@
 // Date expressions of rules: periods between instants, and calendar patterns (date_spec).
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import { addDuration, parseZonedInstant, type ZonedInstant } from "./iso8601.ts";
+import { addDuration, calendarFields, parseZonedInstant, type ZonedInstant } from "./iso8601.ts";
 import type { Clock } from "./rule-input.ts";
 import { leadingInteger } from "./score.ts";
 
@@ -54,6 +54,35 @@ function periodFrom(start: ZonedInstant, duration: Element | undefined): Range |
   };
   if (Object.values(length).some(Number.isNaN)) return undefined;
   return { from: start.epochSeconds, to: addDuration(start, length) };
+}
+
+/** The attributes of a date_spec with their calendar fields, most significant first. */
+const PATTERN_FIELDS = [
+  ["years", "year"],
+  ["months", "month"],
+  ["monthdays", "day"],
+  ["hours", "hour"],
+  ["minutes", "minute"],
+  ["seconds", "second"],
+  ["yeardays", "yearDay"],
+  ["weekyears", "weekYear"],
+  ["weeks", "week"],
+  ["weekdays", "weekDay"],
+] as const;
+
+/** Where the local time lies relative to the most significant range that it misses; undefined if the pattern matches. */
+export function missedRange(pattern: Element, clock: Clock): "before" | "after" | "malformed" | undefined {
+  const now = calendarFields(clock.nowEpochSeconds, clock.zoneMinutes);
+  for (const [attribute, field] of PATTERN_FIELDS) {
+    const text = pattern.attributes[attribute];
+    if (text === undefined) continue;
+
+    const range = parseRange(text);
+    if (range === undefined) return "malformed";
+    if (now[field] < range.from) return "before";
+    if (now[field] > range.to) return "after";
+  }
+  return undefined;
 }
 
 /** Parses "9", "9-17", "9-" or "-17". */

@@ -1,2 +1,80 @@
 // Whether a cluster member is up, and whether it must be fenced, from its node_state.
 // Source of the format: Pacemaker Explained, "Node Status".
+
+import { isInMembership } from "../../../model/cib/sections.ts";
+import { isTrue } from "../../../model/values/text.ts";
+import type { Distrust, Node } from "./state.ts";
+import { distrust, type NodeDraft, recheckAt, type Survey } from "./survey.ts";
+
+/** What the status section says of a member. */
+interface Signs {
+  readonly wasSeen: boolean;
+  readonly inMembership: boolean;
+  readonly managerUp: boolean;
+  readonly join: string | undefined;
+  /** Its manager has not come up within node-pending-timeout. */
+  readonly overdue: boolean;
+}
+
+type Reason = Exclude<Distrust, { instance: unknown }>["kind"];
+
+export function observeMembership(survey: Survey, node: NodeDraft): void {
+  const { fencingEnabled, startupFencing } = survey.definitions.properties;
+  if (node.state === undefined) {
+    if (startupFencing) distrust(survey, node, { kind: "never-seen" });
+    return;
+  }
+
+  const { in_ccm: membership, crmd, join, expected } = node.state.attributes;
+  const inMembership = isInMembership(membership);
+  const managerUp = crmd === "online" || Number(crmd) > 0;
+  const overdue = !managerUp && watchPendingTimeout(survey, Number(membership));
+  const joined = inMembership && managerUp && join === "member";
+  node.expectedUp = expected === "member" && !node.leaving;
+
+  if (!fencingEnabled) {
+    if (joined) node.presence = "online";
+    if (node.expectedUp && inMembership && !managerUp) distrust(survey, node, { kind: "manager-lost" });
+    return;
+  }
+
+  if (node.leaving) {
+    if (managerUp) node.presence = "online";
+    return;
+  }
+
+  const kind = reasonToFence(node, { wasSeen: membership !== undefined, inMembership, managerUp, join, overdue });
+  if (kind !== undefined) {
+    distrust(survey, node, { kind });
+    if (inMembership) node.presence = "online";
+  } else if (inMembership || managerUp) {
+    node.presence = joined && node.expectedUp ? "online" : "pending";
+  }
+}
+
+/** Whether node-pending-timeout has expired. A future expiry becomes a recheck. */
+function watchPendingTimeout(survey: Survey, sinceEpochSeconds: number): boolean {
+  const { properties, nowEpochSeconds } = survey.definitions;
+  const timeoutSeconds = Math.round(properties.nodePendingMs / 1000);
+  // 0 and 1 are booleans, not times.
+  const isRunning = timeoutSeconds > 0 && sinceEpochSeconds > 1;
+  if (!isRunning) return false;
+
+  const expiryEpochSeconds = sinceEpochSeconds + timeoutSeconds;
+  recheckAt(survey, expiryEpochSeconds);
+  return expiryEpochSeconds <= nowEpochSeconds;
+}
+
+function reasonToFence(node: Node, { wasSeen, inMembership, managerUp, join, overdue }: Signs): Reason | undefined {
+  if (!wasSeen) return "never-seen";
+  if (join === "banned") return "refused";
+
+  const terminate = node.attributes.get("terminate");
+  const isDown = !inMembership && !managerUp && join === "down";
+  if (isTrue(terminate) || Number(terminate) > 0) return isDown ? undefined : "requested";
+
+  if (!node.expectedUp) return overdue ? "pending-too-long" : undefined;
+  if (!inMembership) return "lost";
+  if (!managerUp) return "manager-lost";
+  return join === "member" || join === "pending" || join === "down" ? undefined : "refused";
+}

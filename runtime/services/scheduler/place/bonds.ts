@@ -4,8 +4,9 @@ import { append, flat, flatMap } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import { groupOf, isWithinGroup, splitRows } from "../compile/accidents.ts";
 import type { Cluster, Colocation, Subject } from "../compile/cluster.ts";
-import type { Role } from "../define/definitions.ts";
+import type { Definition, Role } from "../define/definitions.ts";
 import type { Instance, Row, Service } from "../observe/state.ts";
+import { compareText } from "./lists.ts";
 import type { Attachment } from "./placement.ts";
 import { leadOf, type Party } from "./rows.ts";
 import { isMandatory } from "./terms.ts";
@@ -50,9 +51,36 @@ export function bondsOf(cluster: Cluster): Bonds {
     append(byPrimary, bond.primary, bond);
   }
 
-  for (const list of byDependent.values()) list.sort((left, right) => compareEnds(left, right, "primary"));
-  for (const list of byPrimary.values()) list.sort((left, right) => compareEnds(left, right, "dependent"));
+  for (const list of byDependent.values()) sortByPrecedence(list, "primary");
+  for (const list of byPrimary.values()) sortByPrecedence(list, "dependent");
   return { byDependent, byPrimary };
+}
+
+type End = "primary" | "dependent";
+
+/** Only the resource at the given end counts, never the score. */
+function sortByPrecedence(bonds: Bond[], end: End): void {
+  if (bonds.length > 1) bonds.sort((left, right) => compareResources(resourceAt(left, end), resourceAt(right, end)));
+}
+
+function resourceAt(bond: Bond, end: End): Definition {
+  const { [end]: party, why } = bond;
+  if (!("row" in party)) return party.definition;
+  return why.kind === "colocation" && why.colocation[end].whole ? party.service.definition : party.primitive;
+}
+
+function compareResources(left: Definition, right: Definition): number {
+  return (
+    right.settings.priority - left.settings.priority ||
+    kindRank(left) - kindRank(right) ||
+    compareText(left.id, right.id)
+  );
+}
+
+const KIND_RANKS = { bundle: 0, promotable: 1, clone: 2, group: 3, primitive: 4 };
+
+function kindRank(resource: Definition): number {
+  return KIND_RANKS[resource.kind === "clone" && resource.pool.promotable ? "promotable" : resource.kind];
 }
 
 function implicitBond(kind: "group" | "host", dependent: Instance, primary: Instance, score = INFINITY): Bond {

@@ -1,16 +1,17 @@
 // Placement of a clone or bundle: running rows keep their nodes where they can, and the others are spread.
 
-import { INFINITY } from "../../../model/values/score.ts";
+import { addScores, INFINITY } from "../../../model/values/score.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 import { contentBans, unlessMispaired } from "./accidents.ts";
 import { type Board, closureOf, nodeOf, record, sheetFor } from "./board.ts";
 import { choose } from "./choice.ts";
 import { follow } from "./colocation.ts";
-import { influencesOn, rankAhead } from "./look-ahead.ts";
+import { ranked } from "./lists.ts";
+import { influencesOn, primaryPreferences, rankAhead } from "./look-ahead.ts";
 import type { Assignment, Term } from "./placement.ts";
 import { promotionAppeal } from "./promotion-score.ts";
-import { currentNodeOf, leadsOf } from "./rows.ts";
-import { add, ban, isMandatory, termOf, totalOn } from "./terms.ts";
+import { currentNodeOf, hasFailed, leadsOf } from "./rows.ts";
+import { add, ban, isMandatory, sheetOf, termOf, totalOn } from "./terms.ts";
 import { weigh } from "./trial.ts";
 
 interface Spread {
@@ -21,17 +22,103 @@ interface Spread {
   readonly counts: number[];
 }
 
+/** A row, as it competes for a node. */
+interface Contender {
+  readonly lead: Instance;
+  /** The node on which it runs. */
+  readonly home: Node | undefined;
+  readonly healthy: boolean;
+}
+
 export function placePool(board: Board, service: Service, size: number, perNode: number): void {
   const { nodes } = board.cluster;
   const spread: Spread = { board, service, perNode, counts: nodes.map(() => 0) };
   const leads = leadsOf(service.rows);
   addPoolTerms(board, service, leads);
 
-  for (const lead of queue.filter((lead) => !board.assignments.has(lead))) {
+  const shared = sheetFor(board, service);
+  const open = new Set(nodes.filter((node) => closureOf(board, node) === undefined && totalOn(shared, node) >= 0));
+  const contenders = byPrecedence(spread, leads.map(contenderOf), open);
+  keepHomes(spread, contenders, open, size);
+
+  for (const { lead } of contenders.filter(({ lead }) => !board.assignments.has(lead))) {
     const limits = limitsOf(spread, spread.counts);
     settle(spread, lead, unlessMispaired(board, lead, limits, choose(board, lead, weigh(board, lead, limits))));
   }
   if (service.definition.kind === "bundle") for (const lead of leads) completeReplica(board, lead);
+}
+
+function contenderOf(lead: Instance): Contender {
+  const members = lead.service.definition.kind === "bundle" ? [lead] : lead.row.instances;
+  const running = members.find(({ active }) => active.length > 0);
+  return { lead, home: running && currentNodeOf(running), healthy: !members.some(hasFailed) };
+}
+
+/** The order in which rows keep or choose a node. Rows that tie stay in the order of their numbers. */
+function byPrecedence(
+  { board, service }: Spread,
+  contenders: readonly Contender[],
+  open: ReadonlySet<Node>,
+): Contender[] {
+  const shared = sheetFor(board, service);
+  const bonds = board.bonds.byDependent.get(service) ?? [];
+  const primaries = sheetOf(
+    board.cluster.nodes,
+    bonds.map((bond) => primaryPreferences(board, bond)),
+  );
+
+  return ranked(contenders, ({ lead, home, healthy }) => {
+    const appeal = sheetFor(board, lead).terms.find(({ why }) => why.kind === "promotion-score");
+    const promotionScore = Math.max(0, ...(appeal?.scores ?? []));
+    const isUnwelcome = home !== undefined && standingScore(board, lead, home) < 0;
+    const merits = [Number(!isUnwelcome), promotionScore, Number(home !== undefined)];
+    if (home === undefined) return merits;
+
+    return [
+      ...merits,
+      Number(lead.active.length <= 1),
+      Number(open.has(home)),
+      totalOn(shared, home),
+      Number(healthy),
+      totalOn(primaries, home),
+    ];
+  });
+}
+
+function standingScore({ standing }: Board, lead: Instance, node: Node): number {
+  return (standing.terms.get(lead) ?? []).reduce((total, { scores }) => addScores(total, scores[node.index] ?? 0), 0);
+}
+
+/** Settles the rows that are entitled to their node, up to an even share for each open node. */
+function keepHomes(spread: Spread, contenders: readonly Contender[], open: ReadonlySet<Node>, size: number): void {
+  const share = Math.min(spread.perNode, Math.max(1, Math.floor(size / open.size)));
+  let unplaced = size;
+
+  for (const { lead, home, healthy } of contenders) {
+    if (home === undefined || !healthy || lead.row.surplus) continue;
+    if (!open.has(home) || (spread.counts[home.index] ?? 0) >= share) continue;
+
+    const assignment = stayAt(spread, lead, home, unplaced - 1);
+    if (assignment === undefined) continue;
+
+    settle(spread, lead, assignment);
+    unplaced -= 1;
+  }
+}
+
+/** The assignment to `home`, if the row can run there and `otherRows` are enough to fill all better nodes. */
+function stayAt(spread: Spread, lead: Instance, home: Node, otherRows: number): Assignment | undefined {
+  if (otherRows < 0) return undefined;
+
+  const { board, counts, perNode } = spread;
+  const choice = choose(board, lead, weigh(board, lead, limitsOf(spread, counts)), home);
+  if (choice.node === home) return choice;
+  if (choice.node === undefined || totalOn(sheetFor(board, lead), home) <= -INFINITY) return undefined;
+
+  // Scores depend on which nodes are full, so the row is weighed again as if the better node were.
+  const { index } = choice.node;
+  const freePlaces = perNode - (counts[index] ?? 0);
+  return stayAt({ ...spread, counts: counts.with(index, perNode) }, lead, home, otherRows - freePlaces);
 }
 
 /** Adds what follows from the whole to each row: the nodes that it shuns, and the promotion scores. */
