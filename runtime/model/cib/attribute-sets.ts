@@ -2,15 +2,13 @@
 // id-ref. Source of the order: Pacemaker Explained, "score" of meta_attributes and instance_attributes.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { NONE } from "../../kernel/objects.ts";
 import { type RuleInput, ruleHolds } from "../values/rule.ts";
 import { parseScore } from "../values/score.ts";
 import { sameText } from "../values/text.ts";
 
 /** Follows id-ref; undefined for a dangling reference. */
 export type Resolver = RuleInput["resolve"];
-
-/** The set of cluster properties that wins over all others, whatever their scores. */
-const BOOTSTRAP_SET = "cib-bootstrap-options";
 
 /** Builds its index of ids lazily. */
 export function makeResolver(root: Element): Resolver {
@@ -40,36 +38,28 @@ function addIds(element: Element, index: Map<string, Element>): void {
   for (const child of element.children) addIds(child, index);
 }
 
-function scoreOf(set: Element): number {
-  const text = set.attributes["score"];
-  return text === undefined ? 0 : (parseScore(text) ?? 0);
+function strengthOf({ name, attributes: { id, score } }: Element): number {
+  if (name === "cluster_property_set" && id === "cib-bootstrap-options") return Number.MAX_SAFE_INTEGER;
+  return score === undefined ? 0 : (parseScore(score) ?? 0);
 }
 
-function rankOf(set: Element): number {
-  return set.name === "cluster_property_set" && set.attributes["id"] === BOOTSTRAP_SET ? 1 : 0;
-}
-
-const NO_SETS: readonly Element[] = [];
-
-/** An owner's sets of one kind by precedence: highest score first, then last in document order. */
-function setsByPrecedence(owner: Element, kind: string, resolve: Resolver): readonly Element[] {
+/** The sets that apply, strongest first. Of two equally strong sets, the later one wins. */
+function setsInForce(owner: Element | undefined, kind: string, input: RuleInput): readonly Element[] {
   let sets: Element[] | undefined;
-  for (const child of owner.children) {
-    if (child.name !== kind) continue;
-    const set = resolve(child);
-    if (set === undefined) continue;
+  for (const child of owner?.children ?? NONE) {
+    const set = child.name === kind ? input.resolve(child) : undefined;
+    const rule = childNamed(set, "rule");
+    if (set === undefined || (rule !== undefined && !ruleHolds(rule, input))) continue;
+
     if (sets === undefined) sets = [set];
-    else sets.unshift(set);
+    else sets.push(set);
   }
-  if (sets === undefined) return NO_SETS;
-  if (sets.length < 2) return sets;
-  return sets.sort((one, other) => rankOf(other) - rankOf(one) || scoreOf(other) - scoreOf(one));
+
+  if (sets === undefined || sets.length === 1) return sets ?? NONE;
+  return sets.sort((left, right) => strengthOf(left) - strengthOf(right)).reverse();
 }
 
-/**
- * Adds the pairs of an owner's sets to `values`, keeping existing names. `sources` receives the nvpair behind each
- * added value.
- */
+/** Adds an owner's values to those of stronger owners. `sources` receives the nvpair of each effective value. */
 export function readSets(
   owner: Element | undefined,
   kind: string,
@@ -77,17 +67,14 @@ export function readSets(
   input: RuleInput,
   sources?: Map<string, Element>,
 ): void {
-  if (owner === undefined) return;
-  for (const set of setsByPrecedence(owner, kind, input.resolve)) {
-    const rule = childNamed(set, "rule");
-    if (rule !== undefined && !ruleHolds(rule, input)) continue;
-
-    // The oldest schemas wrap the pairs in <attributes>.
+  for (const set of setsInForce(owner, kind, input)) {
     for (const child of (childNamed(set, "attributes") ?? set).children) {
       const pair = child.name === "nvpair" ? input.resolve(child) : undefined;
       if (pair === undefined) continue;
+
       const { name, value } = pair.attributes;
       if (name === undefined || value === undefined) continue;
+
       if (isDefault(value)) {
         values.delete(name);
         sources?.delete(name);

@@ -45,22 +45,6 @@ export function primitiveIds(resource: Element): string[] {
   return primitivesIn(resource).map(idOf);
 }
 
-/**
- * The template's content first, then the primitive's own; operations of the primitive replace those of the template.
- */
-export function withTemplate(primitive: Element, template: Element): Element {
-  const ownOperations = childNamed(primitive, "operations");
-  const templateOperations = childNamed(template, "operations");
-  const children = [...template.children, ...primitive.children];
-  const attributes = { ...template.attributes, id: primitive.attributes["id"] };
-  if (ownOperations === undefined || templateOperations === undefined)
-    return element(primitive.name, attributes, children);
-
-  const inherited = inheritedOperations(ownOperations.children, templateOperations.children);
-  const operations = withChildren(ownOperations, [...ownOperations.children, ...inherited]);
-  return element(primitive.name, attributes, [...children.filter(({ name }) => name !== "operations"), operations]);
-}
-
 const SETS = new Set(["meta_attributes", "instance_attributes", "utilization"]);
 
 function contains(scope: Element, name: string, id: string): boolean {
@@ -118,31 +102,6 @@ export interface Lineage {
 }
 
 /**
- * Adds to `meta` a resource's own attributes, its ancestors', the defaults, then its parent's effective ones. `input`
- * names its agent.
- */
-function readMeta(
-  { config, parent }: Omit<Lineage, "meta">,
-  defaults: Element | undefined,
-  meta: Map<string, string>,
-  input: RuleInput,
-): void {
-  const inherit = (value: string, name: string): void => {
-    if (!meta.has(name) && !isDefault(value)) meta.set(name, value);
-  };
-
-  // The oldest schemas wrote options as XML attributes.
-  const { attributes } = config;
-  for (const name in attributes) inherit(attributes[name] ?? "", name);
-  readSets(config, "meta_attributes", meta, input);
-  for (let ancestor = parent; ancestor !== undefined; ancestor = ancestor.parent) {
-    valuesOf(ancestor.config, "meta_attributes", input).forEach(inherit);
-  }
-  readSets(defaults, "meta_attributes", meta, input);
-  parent?.meta.forEach(inherit);
-}
-
-/**
  * The parameters of a resource, and those of its ancestors where it has none. `input` has the attributes of the node
  * that runs it.
  */
@@ -180,6 +139,46 @@ function templateOf(configuration: Configuration, { attributes }: Element): Elem
   return id === undefined ? undefined : templatesOf(configuration).get(id);
 }
 
+/** The element that a primitive and its template mean together. Of the primitive's XML attributes, only the id counts. */
+export function withTemplate(primitive: Element, template: Element): Element {
+  const attributes = { ...template.attributes, id: primitive.attributes["id"] };
+  const children = [...template.children, ...primitive.children];
+  const local = childNamed(primitive, "operations");
+  const shared = childNamed(template, "operations");
+  if (local === undefined || shared === undefined) return element(primitive.name, attributes, children);
+
+  const operations = withChildren(local, [...local.children, ...inheritedOperations(local.children, shared.children)]);
+  return element(primitive.name, attributes, [
+    ...children.filter((child) => child !== local && child !== shared),
+    operations,
+  ]);
+}
+
+/** The effective meta attributes, from the strongest source to the weakest. */
+function metaOf(
+  config: Element,
+  parent: Lineage | undefined,
+  defaults: Element | undefined,
+  input: RuleInput,
+): Map<string, string> {
+  const meta = new Map<string, string>();
+  addMissing(meta, Object.entries(config.attributes));
+  readSets(config, "meta_attributes", meta, input);
+
+  // Each ancestor is read separately, so that its "#default" affects only its own sets.
+  for (let ancestor = parent; ancestor !== undefined; ancestor = ancestor.parent) {
+    addMissing(meta, valuesOf(ancestor.config, "meta_attributes", input));
+  }
+
+  readSets(defaults, "meta_attributes", meta, input);
+  if (parent !== undefined) addMissing(meta, parent.meta);
+  return meta;
+}
+
+function addMissing(values: Map<string, string>, weaker: Iterable<readonly [string, string]>): void {
+  for (const [name, value] of weaker) if (!values.has(name) && !isDefault(value)) values.set(name, value);
+}
+
 export function readResource(
   configuration: Configuration,
   written: Element,
@@ -191,13 +190,9 @@ export function readResource(
   const config = hasReferences(merged) ? withoutForeignSets(merged, (id) => foreignReferences.push(id)) : merged;
 
   const { id = "", class: resourceClass, provider, type } = config.attributes;
-  const meta = new Map<string, string>();
-  const children: ConfiguredResource[] = [];
-  const resource = { id, config, parent, meta, children, foreignReferences };
-
   const defaults = childNamed(configuration.element, "rsc_defaults");
   const { nowEpochSeconds, zoneMinutes, resolve, changesAt } = configuration.input;
-  readMeta(resource, defaults, meta, {
+  const meta = metaOf(config, parent, defaults, {
     nowEpochSeconds,
     zoneMinutes,
     resolve,
@@ -207,6 +202,8 @@ export function readResource(
     type,
   });
 
+  const children: ConfiguredResource[] = [];
+  const resource = { id, config, parent, meta, children, foreignReferences };
   for (const child of written.children) {
     if (isResource(child)) children.push(readResource(configuration, child, resource));
   }

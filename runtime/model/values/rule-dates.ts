@@ -1,7 +1,7 @@
 // Date expressions of rules: periods between instants, and calendar patterns (date_spec).
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import { addDuration, type CalendarFields, calendarFields, parseZonedInstant, type ZonedInstant } from "./iso8601.ts";
+import { addDuration, calendarFields, parseZonedInstant, type ZonedInstant } from "./iso8601.ts";
 import type { Clock } from "./rule-input.ts";
 import { leadingInteger } from "./score.ts";
 
@@ -10,22 +10,6 @@ interface Range {
   readonly from: number;
   readonly to: number;
 }
-
-type Miss = "before" | "after" | "malformed";
-
-/** The attributes of a date_spec, the most significant first. */
-const CALENDAR_FIELDS: readonly (readonly [attribute: string, field: keyof CalendarFields])[] = [
-  ["years", "year"],
-  ["months", "month"],
-  ["monthdays", "day"],
-  ["hours", "hour"],
-  ["minutes", "minute"],
-  ["seconds", "second"],
-  ["yeardays", "yearDay"],
-  ["weekyears", "weekYear"],
-  ["weeks", "week"],
-  ["weekdays", "weekDay"],
-];
 
 export function dateHolds(expression: Element, clock: Clock): boolean {
   const operation = expression.attributes["operation"]?.toLowerCase() ?? "in_range";
@@ -72,12 +56,27 @@ function periodFrom(start: ZonedInstant, duration: Element | undefined): Range |
   return { from: start.epochSeconds, to: addDuration(start, length) };
 }
 
-/** On which side of the first range that it misses the time lies; undefined if it matches the date_spec. */
-export function missedRange(pattern: Element, { nowEpochSeconds, zoneMinutes }: Clock): Miss | undefined {
-  const now = calendarFields(nowEpochSeconds, zoneMinutes);
-  for (const [attribute, field] of CALENDAR_FIELDS) {
+/** The attributes of a date_spec with their calendar fields, most significant first. */
+const PATTERN_FIELDS = [
+  ["years", "year"],
+  ["months", "month"],
+  ["monthdays", "day"],
+  ["hours", "hour"],
+  ["minutes", "minute"],
+  ["seconds", "second"],
+  ["yeardays", "yearDay"],
+  ["weekyears", "weekYear"],
+  ["weeks", "week"],
+  ["weekdays", "weekDay"],
+] as const;
+
+/** Where the local time lies relative to the most significant range that it misses; undefined if the pattern matches. */
+export function missedRange(pattern: Element, clock: Clock): "before" | "after" | "malformed" | undefined {
+  const now = calendarFields(clock.nowEpochSeconds, clock.zoneMinutes);
+  for (const [attribute, field] of PATTERN_FIELDS) {
     const text = pattern.attributes[attribute];
     if (text === undefined) continue;
+
     const range = parseRange(text);
     if (range === undefined) return "malformed";
     if (now[field] < range.from) return "before";

@@ -6,52 +6,17 @@ import { isTrue } from "../../../model/values/text.ts";
 import type { Distrust, Node } from "./state.ts";
 import { distrust, type NodeDraft, recheckAt, type Survey } from "./survey.ts";
 
+/** What the status section says of a member. */
 interface Signs {
-  /** It has ever been in the membership. */
-  readonly seen: boolean;
+  readonly wasSeen: boolean;
   readonly inMembership: boolean;
-  /** Its cluster manager is running. */
   readonly managerUp: boolean;
   readonly join: string | undefined;
-  readonly expectedUp: boolean;
-  readonly leaving: boolean;
-  readonly fenceRequested: boolean;
   /** Its manager has not come up within node-pending-timeout. */
   readonly overdue: boolean;
 }
 
 type Reason = Exclude<Distrust, { instance: unknown }>["kind"];
-
-/** A node that is to be fenced is online as long as it is in the membership. */
-type Standing = Node["presence"] | { readonly fence: Reason } | "unclean";
-
-/** The first rule that applies decides. */
-type Rules = readonly (readonly [applies: (signs: Signs) => boolean, standing: Standing])[];
-
-const isGone = (signs: Signs): boolean => !signs.inMembership && !signs.managerUp;
-
-const WITH_FENCING: Rules = [
-  [(signs) => signs.leaving && signs.managerUp, "online"],
-  [(signs) => signs.leaving, "offline"],
-  [(signs) => !signs.seen, { fence: "never-seen" }],
-  [(signs) => signs.join === "banned", { fence: "refused" }],
-  [(signs) => signs.fenceRequested && isGone(signs) && signs.join === "down", "offline"],
-  [(signs) => signs.fenceRequested, { fence: "requested" }],
-  [(signs) => !signs.expectedUp && signs.overdue, { fence: "pending-too-long" }],
-  [(signs) => !signs.expectedUp && isGone(signs), "offline"],
-  [(signs) => !signs.expectedUp, "pending"],
-  [(signs) => !signs.inMembership, { fence: "lost" }],
-  [(signs) => !signs.managerUp, { fence: "manager-lost" }],
-  [(signs) => signs.join === "member", "online"],
-  [(signs) => signs.join === "pending" || signs.join === "down", "pending"],
-  [() => true, { fence: "refused" }],
-];
-
-const WITHOUT_FENCING: Rules = [
-  [(signs) => !signs.inMembership, "offline"],
-  [(signs) => signs.managerUp && signs.join === "member", "online"],
-  [(signs) => !signs.managerUp && signs.expectedUp && !signs.leaving, "unclean"],
-];
 
 export function observeMembership(survey: Survey, node: NodeDraft): void {
   const { fencingEnabled, startupFencing } = survey.definitions.properties;
@@ -60,42 +25,56 @@ export function observeMembership(survey: Survey, node: NodeDraft): void {
     return;
   }
 
-  const signs = signsOf(survey, node, node.state.attributes);
-  const rules = fencingEnabled ? WITH_FENCING : WITHOUT_FENCING;
-  const standing = rules.find(([applies]) => applies(signs))?.[1] ?? "offline";
-  node.expectedUp = signs.expectedUp && !signs.leaving;
+  const { in_ccm: membership, crmd, join, expected } = node.state.attributes;
+  const inMembership = isInMembership(membership);
+  const managerUp = crmd === "online" || Number(crmd) > 0;
+  const overdue = !managerUp && watchPendingTimeout(survey, Number(membership));
+  const joined = inMembership && managerUp && join === "member";
+  node.expectedUp = expected === "member" && !node.leaving;
 
-  if (standing === "unclean") {
-    distrust(survey, node, { kind: "manager-lost" });
-  } else if (typeof standing === "string") {
-    node.presence = standing;
-  } else {
-    node.presence = signs.inMembership ? "online" : "offline";
-    distrust(survey, node, { kind: standing.fence });
+  if (!fencingEnabled) {
+    if (joined) node.presence = "online";
+    if (node.expectedUp && inMembership && !managerUp) distrust(survey, node, { kind: "manager-lost" });
+    return;
+  }
+
+  if (node.leaving) {
+    if (managerUp) node.presence = "online";
+    return;
+  }
+
+  const kind = reasonToFence(node, { wasSeen: membership !== undefined, inMembership, managerUp, join, overdue });
+  if (kind !== undefined) {
+    distrust(survey, node, { kind });
+    if (inMembership) node.presence = "online";
+  } else if (inMembership || managerUp) {
+    node.presence = joined && node.expectedUp ? "online" : "pending";
   }
 }
 
-function signsOf(survey: Survey, node: Node, state: Readonly<Record<string, string>>): Signs {
+/** Whether node-pending-timeout has expired. A future expiry becomes a recheck. */
+function watchPendingTimeout(survey: Survey, sinceEpochSeconds: number): boolean {
   const { properties, nowEpochSeconds } = survey.definitions;
-  const { in_ccm: membership, crmd: manager, join, expected } = state;
+  const timeoutSeconds = Math.round(properties.nodePendingMs / 1000);
+  // 0 and 1 are booleans, not times.
+  const isRunning = timeoutSeconds > 0 && sinceEpochSeconds > 1;
+  if (!isRunning) return false;
 
-  // Both are a word in old releases, and the time since which they hold in new ones.
-  const memberSince = Number(membership);
-  const managerUp = manager === "online" || Number(manager) > 0;
+  const expiryEpochSeconds = sinceEpochSeconds + timeoutSeconds;
+  recheckAt(survey, expiryEpochSeconds);
+  return expiryEpochSeconds <= nowEpochSeconds;
+}
 
-  const isWaiting = properties.nodePendingMs > 0 && memberSince > 1 && !managerUp;
-  const deadline = memberSince + Math.round(properties.nodePendingMs / 1000);
-  if (isWaiting) recheckAt(survey, deadline);
+function reasonToFence(node: Node, { wasSeen, inMembership, managerUp, join, overdue }: Signs): Reason | undefined {
+  if (!wasSeen) return "never-seen";
+  if (join === "banned") return "refused";
 
   const terminate = node.attributes.get("terminate");
-  return {
-    seen: membership !== undefined,
-    inMembership: isInMembership(membership),
-    managerUp,
-    join,
-    expectedUp: expected === "member",
-    leaving: node.leaving,
-    fenceRequested: isTrue(terminate) || Number(terminate) > 0,
-    overdue: isWaiting && nowEpochSeconds >= deadline,
-  };
+  const isDown = !inMembership && !managerUp && join === "down";
+  if (isTrue(terminate) || Number(terminate) > 0) return isDown ? undefined : "requested";
+
+  if (!node.expectedUp) return overdue ? "pending-too-long" : undefined;
+  if (!inMembership) return "lost";
+  if (!managerUp) return "manager-lost";
+  return join === "member" || join === "pending" || join === "down" ? undefined : "refused";
 }
