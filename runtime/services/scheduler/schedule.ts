@@ -5,25 +5,19 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given, NONE } from "../../kernel/objects.ts";
-import { deriveChores } from "./chores/chores.ts";
 import type { Cluster } from "./compile/cluster.ts";
-import { decide } from "./decide.ts";
-import { reportCycles } from "./explain/cycles.ts";
+import { decide } from "./decide/decide.ts";
 import { assignmentOf, type Decisions } from "./explain/decisions.ts";
 import { explainCluster } from "./explain/explanation.ts";
 import { taskReason } from "./explain/reasons/tasks.ts";
 import { reportViolations } from "./explain/violations.ts";
 import { completionsOf } from "./graph/completions.ts";
 import { graphOf } from "./graph/graph.ts";
-import { order } from "./order/order.ts";
 import type { Task } from "./order/plan.ts";
-import { place } from "./place/place.ts";
 import { isPromoted } from "./place/rows.ts";
 import { capacityLines, scoreLines } from "./place/tables.ts";
 import { readCluster } from "./read.ts";
 import type { BlockedStep, ClusterExplanation, Placement, Schedule, ScheduleOptions } from "./result.ts";
-import { blockedPromotions } from "./steps/accidents.ts";
-import { deriveSteps } from "./steps/steps.ts";
 import { summaryOf } from "./steps/summary.ts";
 import { unfencingProblems } from "./steps/unfencing.ts";
 import { verify } from "./verify/verify.ts";
@@ -34,9 +28,8 @@ export function schedule(cib: Element, options: ScheduleOptions): Schedule {
 
 export function scheduleCluster(observed: Cluster): Schedule {
   const decisions = decide(observed);
-  const { cluster, placement, steps } = decisions;
+  const { cluster, placement, steps, plan } = decisions;
   const { options } = cluster.definitions;
-  const plan = order(cluster, steps, deriveChores(cluster, placement, steps));
 
   const causeOf = (task: Task) => {
     const reason = options.explain === true || task.kind === "node" ? taskReason(decisions, task) : undefined;
@@ -45,9 +38,8 @@ export function scheduleCluster(observed: Cluster): Schedule {
   const verdict = verify(cluster, graphOf(cluster, placement, steps, plan, causeOf));
   const completions = completionsOf(cluster, placement, steps, plan.tasks.length + 1);
 
-  const omissions = [reportCycles(cluster, plan.cyclic), reportViolations(verdict, plan.tasks)];
-  const dropped = new Map(omissions.flatMap((omission) => [...omission.dropped]));
-  const explanation = options.explain === true ? explainCluster({ ...decisions, plan, dropped }) : undefined;
+  const { problems: violations, dropped } = reportViolations(verdict, plan.tasks);
+  const explanation = options.explain === true ? explainCluster({ ...decisions, dropped }) : undefined;
 
   return {
     graph: completions.length === 0 ? verdict.graph : { ...verdict.graph, completions },
@@ -61,8 +53,8 @@ export function scheduleCluster(observed: Cluster): Schedule {
       ...cluster.problems,
       ...placement.problems,
       ...unfencingProblems(cluster, steps.nodeSteps),
-      ...blockedPromotions(steps),
-      ...omissions.flatMap(({ problems }) => problems),
+      ...decisions.problems,
+      ...violations,
     ],
     quorate: cluster.quorate,
     ...given({ explanation }),
@@ -70,7 +62,7 @@ export function scheduleCluster(observed: Cluster): Schedule {
 }
 
 export function blockedSteps(cluster: Cluster): BlockedStep[] {
-  const { paths, nodeSteps } = deriveSteps(cluster, place(cluster));
+  const { paths, nodeSteps } = decide(cluster).steps;
   return [...nodeSteps, ...paths.flatMap(({ steps }) => steps)]
     .filter(({ blocked }) => blocked !== undefined)
     .map((step) => ({

@@ -6,7 +6,7 @@ import { type Schedule, type schedule, scheduleCluster } from "../../../runtime/
 import { readCluster } from "../../../runtime/services/scheduler/read.ts";
 import { type Change, Course, isArrival, type Unit } from "../../../runtime/services/scheduler/verify/course.ts";
 import { Precedence } from "../../../runtime/services/scheduler/verify/precedence.ts";
-import { breaksConstraint, covers, earlierMembers, hasToLeave, isHealthy } from "./reasons.ts";
+import { breaksConstraint, covers, earlierMembers, hasToLeave, isHealthy, isUndermined } from "./reasons.ts";
 import type { Log, Story } from "./stories.ts";
 import { execute, type World } from "./world.ts";
 
@@ -118,7 +118,7 @@ function isNeedless(course: Course, stop: Change): boolean {
   const { unit, node } = stop;
   if (prerequisitesOf(course, unit).some(({ changes }) => changes.length > 0)) return false;
   if (unit.after.has(node)) return true;
-  return !unit.changes.some(isArrival) && !hasToLeave(course, stop);
+  return !unit.changes.some(isArrival) && !hasToLeave(course, stop) && !isUndermined(course, unit);
 }
 
 /** A dependent runs on through the start. Outside a group, an unmanaged one is the administrator's concern. */

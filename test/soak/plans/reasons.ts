@@ -2,7 +2,7 @@
 
 import { INFINITY } from "../../../runtime/model/values/score.ts";
 import type { Subject } from "../../../runtime/services/scheduler/compile/cluster.ts";
-import type { Node, Role } from "../../../runtime/services/scheduler/mod.ts";
+import type { Node, Role, Service } from "../../../runtime/services/scheduler/mod.ts";
 import type { Change, Course, Unit } from "../../../runtime/services/scheduler/verify/course.ts";
 
 /** Before the plan, or after it. */
@@ -81,4 +81,24 @@ export function hasToLeave(course: Course, change: Change): boolean {
   const isDisabled = unit.primitive.settings.roleLimit === "Stopped";
   const isSurplus = unit.before.size > (unit.service.pool?.size ?? 1);
   return isFull || isDisabled || isSurplus || node.standby !== undefined || breaksConstraint(course, change, "after");
+}
+
+/** It depends, directly or not, on a ticket that is withheld, or on itself. Such constraints may leave it no node. */
+export function isUndermined({ cluster }: Course, { service }: Unit): boolean {
+  const needs = [
+    ...cluster.colocations.map(({ dependent, primary }) => ({ user: dependent, base: primary })),
+    ...cluster.orderings
+      .filter(({ direction }) => direction !== "inverse")
+      .flatMap(({ first, then }) => first.map(({ subject }) => ({ user: then.subject, base: subject }))),
+  ];
+  const basesOf = (dependent: Service) =>
+    needs.flatMap(({ user, base }) => (user.service === dependent ? base.service : []));
+
+  // The iteration reaches what it adds.
+  const bases = new Set(basesOf(service));
+  for (const base of bases) for (const next of basesOf(base)) bases.add(next);
+  return (
+    bases.has(service) ||
+    cluster.ticketDependencies.some(({ subject, ticket }) => !ticket.granted && bases.has(subject.service))
+  );
 }

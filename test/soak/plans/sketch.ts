@@ -7,7 +7,7 @@ const HISTORIES = {
   promoted: ["promote NODE 0"],
   crashed: ["start NODE 0", "monitor NODE 7 10"],
   blocked: ["start NODE 0", "stop NODE 1"],
-  changed: ["start NODE 0 with version=old"],
+  changed: ["start NODE 0 id=RESOURCE_last_0 with version=old"],
 };
 
 export type State = keyof typeof HISTORIES;
@@ -36,7 +36,9 @@ export function resourceLines(id: string, { members, clone, scores }: Sketch, no
   const lines = members.flatMap(({ states, meta = "", cpu = 1 }, index) => [
     `primitive ${names[index]} ${meta} op stop interval=0 on-fail=block utilization cpu=${cpu}`,
     ...nodes.flatMap((node) =>
-      HISTORIES[states[node] ?? "stopped"].map((result) => `ran ${names[index]} ${result.replace("NODE", node)}`),
+      HISTORIES[states[node] ?? "stopped"].map(
+        (result) => `ran ${names[index]} ${result.replace("NODE", node).replace("RESOURCE", `${names[index]}`)}`,
+      ),
     ),
     ...(scores ?? []).map((score, position) => `score master-${names[index]} ${nodes[position]} ${score}`),
   ]);

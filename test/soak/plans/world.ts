@@ -101,12 +101,14 @@ function succeed(world: World, call: Call): void {
   record(world, call);
   if (call.intervalMs > 0) world.monitors.set(`${resource} ${node}`, call);
 
-  const score = PROMOTION_SCORES[agent["type"] ?? ""]?.[operation];
+  const scores = PROMOTION_SCORES[agent["type"] ?? ""];
+  const score = scores?.[operation];
   if (score !== undefined) setAttribute(world, node, `master-${resource}`, score);
   if (resource === "ping" && operation === "start") setAttribute(world, node, "pingd", "1000");
   if (operation === "stop") {
     world.monitors.delete(`${resource} ${node}`);
-    erase(world, node, (_, name) => name === (resource === "ping" ? "pingd" : `master-${resource}`));
+    if (scores !== undefined || resource === "ping")
+      erase(world, node, (_, name) => name === (resource === "ping" ? "pingd" : `master-${resource}`));
   }
 
   if (agent["type"] !== "remote" || operation === "monitor") return;

@@ -1,12 +1,12 @@
-// Settings that have no effect in Pacemaker, or only half of it. Honouring them would disturb clusters that have been
-// running with them, so they work the same here, with a warning.
+// Warns of settings that have no effect in Pacemaker, or only half of it. Where that is unsafe, Systole enforces them.
+// The others work the same here, since honouring them would move services that have been running with them.
 
 import type { EventCode } from "../../../kernel/event-codes.ts";
 import { flatMap } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
-import type { Group } from "../define/definitions.ts";
+import type { Group, Role } from "../define/definitions.ts";
 import { warningIn } from "../define/problems.ts";
-import type { Row, Service } from "../observe/state.ts";
+import type { Instance, Node, Row, Service } from "../observe/state.ts";
 import type { Problem } from "../result.ts";
 import type { Cluster, Colocation, Location, Origin, TicketDependency } from "./cluster.ts";
 
@@ -32,32 +32,6 @@ export function splitRows(colocations: readonly Colocation[]): Set<Row> {
   return new Set([...services].flatMap(({ rows }) => rows.filter(isSplit)));
 }
 
-/** It binds the promoted role to any instance of a clone, without interleave. An instance that is promoted stays so. */
-export function neverDemotes({ dependent, dependentRole, primary, primaryRole, score }: Colocation): boolean {
-  const { pool } = dependent.service;
-  const namesRole = primary.service.pool?.promotable === true && primaryRole !== undefined;
-  const isForPromoted = dependentRole === "Promoted" && pool?.promotable === true && !pool.interleave;
-  return isForPromoted && score >= INFINITY && primary.service.definition.kind === "clone" && !namesRole;
-}
-
-export function neverFences({ role, lossPolicy }: TicketDependency): boolean {
-  return lossPolicy === "fence" && role === "Unpromoted";
-}
-
-/** The ticket prevents the promotion of a bundle's replica, but its loss does not demote one. */
-export function sparesReplica({ subject, role, lossPolicy }: TicketDependency): boolean {
-  const namesBundle = subject.service.definition.kind === "bundle" && subject.alias === undefined;
-  return namesBundle && role === "Promoted" && lossPolicy !== "stop";
-}
-
-/** What is left of a dependency that names a bundle's primitive: it stops nothing. */
-export function withoutContainers(dependency: TicketDependency): TicketDependency[] {
-  const { subject, role, ticket, lossPolicy } = dependency;
-  const freezesOrFences = !ticket.granted && (lossPolicy === "freeze" || lossPolicy === "fence");
-  if (subject.alias === undefined || freezesOrFences) return [dependency];
-  return role === "Promoted" ? [{ ...dependency, lossPolicy: "demote" }] : [];
-}
-
 function isExclusiveForPart({ discovery, subject }: Location): boolean {
   return discovery === "exclusive" && !subject.whole;
 }
@@ -75,16 +49,16 @@ function warnings<Relation extends { readonly origin: Origin }>(
 }
 
 export function accidentsIn(relations: Relations): Problem[] {
-  const finders = [namedContents, idleLocations, idleColocations, idleTickets, negativeStickiness];
+  const finders = [namedContents, idleLocations, idleColocations, enforced, negativeStickiness];
   return flatMap(finders, (find) => find(relations));
 }
 
-function namedContents({ locations, colocations, ticketDependencies }: Relations): Problem[] {
+function namedContents({ locations, colocations }: Relations): Problem[] {
   const isAliased = ({ subject }: Pick<Location, "subject">) => subject.alias !== undefined;
   const dependents = colocations.map(({ dependent, origin }) => ({ subject: dependent, origin }));
   return warnings(
     "bundle-primitive-named",
-    [...locations.filter(isAliased), ...dependents.filter(isAliased), ...ticketDependencies.filter(isAliased)],
+    [...locations.filter(isAliased), ...dependents.filter(isAliased)],
     ({ subject: { id, alias } }) =>
       `names "${alias}", which is inside a bundle, so it has no effect on the containers. Name "${id}" instead.`,
   );
@@ -100,33 +74,64 @@ function idleLocations({ locations }: Relations): Problem[] {
 }
 
 function idleColocations({ colocations }: Relations): Problem[] {
-  return [
-    ...warnings(
-      "colocation-within-group",
-      colocations.filter(isWithinGroup),
-      ({ primary }) =>
-        `colocates members of "${primary.service.id}" with each other, which cannot decide where they run. While it exists, members that run apart stay apart. Remove it, or take the member out of the group.`,
-    ),
-    ...warnings(
-      "colocation-never-demotes",
-      colocations.filter(neverDemotes),
-      ({ dependent, primary }) =>
-        `does not demote "${dependent.id}" on a node without "${primary.id}"; it only prevents a new promotion there. Set interleave=true on "${dependent.id}".`,
-    ),
-  ];
+  return warnings(
+    "colocation-within-group",
+    colocations.filter(isWithinGroup),
+    ({ primary }) =>
+      `colocates members of "${primary.service.id}" with each other, which cannot decide where they run. While it exists, members that run apart stay apart. Remove it, or take the member out of the group.`,
+  );
 }
 
-function idleTickets({ ticketDependencies }: Relations): Problem[] {
+function enforced({ ticketDependencies, colocations, locations }: Relations): Problem[] {
+  const effects = [
+    ...ticketDependencies.map((dependency) => ({ origin: dependency.origin, text: ticketEffect(dependency) })),
+    ...colocations.map((colocation) => ({ origin: colocation.origin, text: colocationEffect(colocation) })),
+    ...locations.map((location) => ({ origin: location.origin, text: locationEffect(location) })),
+  ];
   return warnings(
-    "loss-policy-ineffective",
-    ticketDependencies.filter(
-      (dependency) => neverFences(dependency) || (sparesReplica(dependency) && dependency.lossPolicy === "demote"),
-    ),
-    (dependency) =>
-      neverFences(dependency)
-        ? "has loss-policy=fence for the Unpromoted role, which fences nothing: running instances outlast the loss of the ticket. Remove the role, or use loss-policy=stop."
-        : "has loss-policy=demote for a bundle, which demotes nothing: a promoted replica outlasts the loss of the ticket, so two sites can have one. Use loss-policy=stop.",
+    "constraint-enforced",
+    effects.filter(({ text }) => text !== undefined),
+    ({ text }) =>
+      `${text}. Pacemaker and Systole 0.2 do not always do that. Before a migration or an upgrade, remove it if that is not wanted.`,
   );
+}
+
+function ticketEffect({ subject: { id, alias, definition }, role, lossPolicy, ticket }: TicketDependency) {
+  const loss = `when the site lacks the ticket "${ticket.id}"`;
+  if (lossPolicy === "fence" && role === "Unpromoted") return `fences the nodes where "${id}" is unpromoted ${loss}`;
+  if (definition.kind !== "bundle") return undefined;
+  if (role === "Promoted" && lossPolicy !== "stop") return `leaves no replica of "${id}" promoted ${loss}`;
+  return alias && `stops "${id}" ${loss}`;
+}
+
+function colocationEffect({ dependent, dependentRole, primary, primaryRole, score }: Colocation) {
+  const { pool } = dependent.service;
+  if (pool === undefined || primary.service.pool === undefined) return undefined;
+
+  const isPaired = pool.interleave || primary.definition.kind === "bundle";
+  if (score <= -INFINITY && isPaired && dependentRole === undefined) {
+    const taken = new Set(primary.rows.flatMap((row) => machineOf(row, primaryRole) ?? []));
+    const shared = [...taken].find((node) => dependent.rows.some((row) => machineOf(row) === node));
+    return shared && `stops "${dependent.id}" on ${shared.name}, where it runs beside "${primary.id}"`;
+  }
+
+  const namesRole = primary.service.pool.promotable && primaryRole !== undefined;
+  const demotes = score >= INFINITY && dependentRole === "Promoted" && pool.promotable && !isPaired && !namesRole;
+  return demotes ? `demotes "${dependent.id}" on a node without "${primary.id}"` : undefined;
+}
+
+function locationEffect({ subject, role, scores }: Location) {
+  if (role !== "Promoted" || subject.definition.kind !== "bundle") return undefined;
+
+  const hosts = subject.rows.flatMap((row) => machineOf(row, role) ?? []);
+  const banned = hosts.find((node) => (scores.get(node) ?? 0) <= -INFINITY);
+  return banned && `demotes the replica of "${subject.id}" on ${banned.name}`;
+}
+
+/** Where a row runs, if it has the role. For a replica, that is the node of its container. */
+function machineOf(row: readonly Instance[], role?: Role): Node | undefined {
+  const facts = row.flatMap(({ active }) => active);
+  return role === undefined || facts.some((fact) => fact.role === role) ? facts[0]?.node : undefined;
 }
 
 function negativeStickiness({ services }: Relations): Problem[] {

@@ -7,7 +7,7 @@ import { idOf } from "../../../model/cib/elements.ts";
 import { errorIn } from "../define/problems.ts";
 import { observe } from "../observe/observe.ts";
 import type { Observation } from "../observe/state.ts";
-import { accidentsIn, withoutContainers } from "./accidents.ts";
+import { accidentsIn } from "./accidents.ts";
 import type { Cluster } from "./cluster.ts";
 import { colocationsOf } from "./colocations.ts";
 import { locationsOf } from "./locations.ts";
@@ -26,7 +26,7 @@ export function compile(observation: Observation): Cluster {
   return frozen.size === 0 ? cluster : withRelations(observe(observation.definitions, frozen));
 }
 
-function withRelations(observation: Observation): Cluster {
+export function withRelations(observation: Observation): Cluster {
   const { definitions } = observation;
   const scope = { observation, names: namesIn(observation) };
   const constraints = childNamed(definitions.configuration, "constraints")?.children ?? [];
@@ -62,19 +62,16 @@ function withRelations(observation: Observation): Cluster {
   }
 
   const locations = written.locations.filter(({ subject, role }) => subject.alias === undefined || role === "Promoted");
-  const ticketDependencies = flatMap(written.ticketDependencies, withoutContainers);
 
   const recheckAtEpochSeconds = locations.reduce(
     (soonest, { changesAtEpochSeconds }) => earliest(soonest, changesAtEpochSeconds),
     earliest(observation.recheckAtEpochSeconds, definitions.changesAtEpochSeconds),
   );
-  const distrusted = withTicketLosses(observation.distrusted, ticketDependencies);
+  const distrusted = withTicketLosses(observation.distrusted, written.ticketDependencies);
   return {
-    locations,
-    colocations: written.colocations,
-    orderings: written.orderings,
-    ticketDependencies,
     ...observation,
+    ...written,
+    locations,
     distrusted,
     recheckAtEpochSeconds,
     problems: [...problems, ...accidentsIn(written)],

@@ -30,11 +30,11 @@ export function namesIn({ services, definitions }: Observation): Names {
   for (const whole of wholes) {
     const { definition, pool } = whole.service;
     if (definition.kind === "clone") enclosing.set(definition.content.id, whole.id);
-    for (const { id, primitive, facts } of pool === undefined ? [] : flat(whole.rows)) {
+    for (const { id, primitive } of pool === undefined ? [] : flat(whole.rows)) {
       if (id === primitive.id) continue;
       enclosing.set(primitive.id, whole.id);
-      // As in Pacemaker, the name under which an anonymous instance has history stands for its clone.
-      if (!facts.some(({ historyId }) => historyId === primitive.id)) continue;
+      // The name that anonymous copies share stands for their clone.
+      if (pool?.unique === true) continue;
       subjects.set(primitive.id, definition.kind === "bundle" ? { ...whole, alias: primitive.id } : whole);
     }
   }

@@ -3,7 +3,6 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import { choiceOf } from "../define/settings.ts";
 import type { Distrust, Instance, Node } from "../observe/state.ts";
-import { neverFences } from "./accidents.ts";
 import type { TicketDependency } from "./cluster.ts";
 import { ConstraintFault, roleIn, type Scope, setsOf, sideOf } from "./reading.ts";
 
@@ -60,7 +59,7 @@ export function withTicketLosses(
   const all = new Map(distrusted);
   for (const { dependency, instance, node } of losses(dependencies, "fence")) {
     const { ticket, origin } = dependency;
-    if (!all.has(node) && !neverFences(dependency))
+    if (!all.has(node))
       all.set(node, { kind: "ticket-lost", instance, ticket: ticket.id, constraint: origin.constraint });
   }
   return all;

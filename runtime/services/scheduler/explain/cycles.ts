@@ -4,16 +4,19 @@ import { given } from "../../../kernel/objects.ts";
 import { abridged, counted } from "../../../model/values/wording.ts";
 import type { Cluster, Event, Ordering } from "../compile/cluster.ts";
 import { keyOf } from "../graph/names.ts";
+import type { Instance } from "../observe/state.ts";
 import type { Task } from "../order/plan.ts";
-import type { Reason } from "../result.ts";
-import type { RoleStep } from "../steps/step.ts";
-import type { Omissions } from "./decisions.ts";
+import type { BlockedStep } from "../place/holds.ts";
+import type { Problem, Reason } from "../result.ts";
 
 const MAX_NAMED = 4;
 
-export function reportCycles({ orderings }: Cluster, cyclic: readonly Task[]): Omissions {
+export function reportCycle(
+  { orderings }: Cluster,
+  cyclic: readonly Task[],
+): { problem: Problem; steps: BlockedStep[] } | undefined {
   const steps = cyclic.filter((task) => task.kind === "role");
-  if (steps.length === 0) return { problems: [], dropped: new Map() };
+  if (steps.length === 0) return undefined;
 
   const stuck = new Set(steps.map(({ instance, operation }) => `${instance.index} ${operation}`));
   const keysOf = ({ subject, verb }: Event) => subject.rows.flat().map(({ index }) => `${index} ${verb}`);
@@ -34,14 +37,15 @@ export function reportCycles({ orderings }: Cluster, cyclic: readonly Task[]): O
   const element = constraints[0] ?? steps[0]?.instance.service.id;
 
   return {
-    problems: [{ severity: "error", code: "order-circle", ...given({ element }), text }],
-    dropped: new Map(
-      steps.map((step) => [step, cycleReason(step, awaited.get(`${step.instance.index} ${step.operation}`))]),
-    ),
+    problem: { severity: "error", code: "order-circle", ...given({ element }), text },
+    steps: steps.map((step) => {
+      const { instance, operation } = step;
+      return { ...step, blocked: { kind: "cycle", instance, ordering: awaited.get(`${instance.index} ${operation}`) } };
+    }),
   };
 }
 
-function cycleReason({ instance }: RoleStep, ordering: Ordering | undefined): Reason {
+export function cycleReason(instance: Instance, ordering: Ordering | undefined): Reason {
   const first = ordering?.first[0];
   if (ordering === undefined || first === undefined)
     return { code: "order-circle", text: "it would wait for a cycle of order constraints", resource: instance.id };

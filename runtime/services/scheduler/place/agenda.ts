@@ -2,11 +2,12 @@
 
 import { flat, flatMap, NONE } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
+import { compareText } from "../../../model/values/text.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 import { advise, type Board, bondsAt, closureOf, sheetFor } from "./board.ts";
 import type { Bond } from "./bonds.ts";
 import { compareCapacity } from "./capacity.ts";
-import { compareText, ranked } from "./lists.ts";
+import { ranked } from "./lists.ts";
 import { preferenceTerm, primaryPreferences } from "./look-ahead.ts";
 import { currentNodeOf, leadsOf, type Party } from "./rows.ts";
 import { isMandatory, type Sheet, sheetOf, totalOn } from "./terms.ts";

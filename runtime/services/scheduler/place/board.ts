@@ -7,6 +7,7 @@ import type { Cluster } from "../compile/cluster.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import type { AversionTerm } from "./aversions.ts";
 import { type Bond, type Bonds, bondsOf } from "./bonds.ts";
+import { type Holds, isPinned } from "./holds.ts";
 import { unavailability } from "./nodes.ts";
 import type { Assignment, Term, Unavailability } from "./placement.ts";
 import { currentNodeOf, leadOf, type Party } from "./rows.ts";
@@ -15,6 +16,7 @@ import { add, ban, type Sheet, sheetOf } from "./terms.ts";
 
 export interface Board {
   readonly cluster: Cluster;
+  readonly holds: Holds;
   readonly standing: Standing;
   readonly bonds: Bonds;
   /** The standing terms, and those of the mandatory bonds that have been followed. */
@@ -23,8 +25,6 @@ export interface Board {
   readonly assignments: Map<Instance, Assignment>;
   /** The position of each decision. */
   readonly turns: Map<Instance, number>;
-  /** The negative bonds that a running instance is allowed to break. */
-  readonly tolerated: Set<Bond>;
   /** The number of instances, by `Node.index`. */
   readonly loads: number[];
   /** The free capacity, by `Node.index`. */
@@ -37,20 +37,20 @@ export interface Board {
   closureTerms?: readonly Term[] | undefined;
 }
 
-export function openBoard(cluster: Cluster, aversions: readonly AversionTerm[]): Board {
+export function openBoard(cluster: Cluster, holds: Holds, aversions: readonly AversionTerm[]): Board {
   const { nodes, definitions } = cluster;
   return {
     cluster,
-    standing: standingOf(cluster, aversions),
+    holds,
+    standing: standingOf(cluster, holds, aversions),
     bonds: bondsOf(cluster),
     sheets: new Map(),
     assignments: new Map(),
     turns: new Map(),
-    tolerated: new Set(),
     loads: nodes.map(({ name }) => definitions.options.elsewhere?.[name] ?? 0),
     free: nodes.map(({ capacity }) => new Map(capacity)),
     pinned: groupBy(
-      cluster.instances.filter(({ frozen }) => frozen !== undefined),
+      cluster.instances.filter((instance) => isPinned(holds, instance)),
       currentNodeOf,
     ),
     closures: nodes.map((node) => unavailability(cluster, node)),

@@ -36,9 +36,14 @@ export function isInterleaved({ dependent }: Bond): boolean {
   return serviceOf(dependent).pool?.interleave === true;
 }
 
-/** A bond for one role decides who is promoted. A demand for any instance does so only if the clones are paired. */
+/** Any copy of the primary will do, so the bond only excludes the nodes without one. */
+export function isUnpaired(bond: Bond): boolean {
+  return demandsAnyCopy(bond) && !isInterleaved(bond);
+}
+
+/** A bond for one role decides who is promoted. */
 export function concernsPromotion(bond: Bond): boolean {
-  return isForRole(bond) && (!demandsAnyCopy(bond) || isInterleaved(bond));
+  return isForRole(bond) && (bond.dependentRole === "Promoted" || !isUnpaired(bond));
 }
 
 /** It names the primitive in a bundle, which it can stop, but not move. */

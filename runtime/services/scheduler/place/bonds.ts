@@ -2,11 +2,11 @@
 
 import { append, flat, flatMap } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
+import { compareText } from "../../../model/values/text.ts";
 import { groupOf, isWithinGroup, splitRows } from "../compile/accidents.ts";
 import type { Cluster, Colocation, Subject } from "../compile/cluster.ts";
 import type { Definition, Role } from "../define/definitions.ts";
 import type { Instance, Row, Service } from "../observe/state.ts";
-import { compareText } from "./lists.ts";
 import type { Attachment } from "./placement.ts";
 import { leadOf, type Party } from "./rows.ts";
 import { isMandatory } from "./terms.ts";

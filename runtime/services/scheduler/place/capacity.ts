@@ -2,8 +2,9 @@
 
 import { INFINITY } from "../../../model/values/score.ts";
 import type { Instance, Node } from "../observe/state.ts";
-import { type Board, bondsAt } from "./board.ts";
+import { advise, type Board, bondsAt, leavesNode } from "./board.ts";
 import { namesRole } from "./bond-roles.ts";
+import type { Term } from "./placement.ts";
 import { currentNodeOf, leadOf, type Party } from "./rows.ts";
 import { add, ban, type Sheet, totalOn } from "./terms.ts";
 
@@ -24,17 +25,24 @@ export function compareCapacity({ free }: Board, left: Node, right: Node): numbe
 export function requireCapacity(board: Board, sheet: Sheet, instance: Instance): Node | undefined {
   const { nodes } = board.cluster;
   const candidates = nodes.filter((node) => totalOn(sheet, node) >= 0);
-  const companions = candidates.length > 1 ? companionsOf(board, instance) : [instance];
-  const demand = demandOf(companions);
-  const fitsTogether = candidates.some((node) => hasRoom(board, instance, node, demand));
+  const current = currentNodeOf(instance);
+  const companions = candidates.length > 1 ? companionsOf(board, instance, false) : [instance];
+  const banFull = (instances: readonly Instance[], spared?: Node): Term => {
+    const demand = demandOf(instances);
+    const isFull = (node: Node) =>
+      node !== spared && totalOn(sheet, node) >= 0 && !hasRoom(board, instance, node, demand);
+    return ban(nodes, { kind: "capacity", instances }, isFull);
+  };
 
-  const instances = fitsTogether ? companions : [instance];
-  const needed = fitsTogether ? demand : instance.primitive.utilization;
-  const isFull = (node: Node) => totalOn(sheet, node) >= 0 && !hasRoom(board, instance, node, needed);
-  add(sheet, ban(nodes, { kind: "capacity", instances }, isFull));
+  const together = banFull(companions);
+  const fitsTogether = leavesNode(board, sheet, together);
+  add(sheet, fitsTogether ? together : banFull([instance]));
+
+  // The copies of dependent clones count in the choice of a new node, but drive nothing from the one that it has.
+  const withCopies = candidates.length > 1 ? companionsOf(board, instance, true) : companions;
+  if (withCopies.length > companions.length) advise(board, sheet, banFull(withCopies, current));
 
   if (fitsTogether || candidates.length === 0) return undefined;
-  const current = currentNodeOf(instance);
   return candidates.reduce((best, node) =>
     (compareCapacity(board, node, best) || Number(node === current)) > 0 ? node : best,
   );
@@ -59,16 +67,16 @@ function demandOf(instances: readonly Instance[]): Map<string, number> {
   return demand;
 }
 
-/**
- * The instance, and the undecided ones that mandatory bonds tie to it. A bundle counts as one container, a clone not.
- */
-function companionsOf(board: Board, instance: Instance): Instance[] {
+/** The instance, and the undecided ones that mandatory bonds tie to it. A bundle or clone counts as one copy. */
+function companionsOf(board: Board, instance: Instance, withClones: boolean): Instance[] {
   const companions = new Set([instance]);
   const replicas = new Set<Instance>();
   const join = (party: Party) => {
-    const [row] = "row" in party || party === instance.service || party.definition.kind !== "bundle" ? [] : party.rows;
-    const member = "row" in party ? party : row && leadOf(row);
-    if (member !== undefined && !board.assignments.has(member)) ("row" in party ? companions : replicas).add(member);
+    const isBundle = !("row" in party) && party.definition.kind === "bundle";
+    const counts = "row" in party || (party !== instance.service && (isBundle || withClones));
+    const member = "row" in party ? party : party.rows[0] && leadOf(party.rows[0]);
+    if (counts && member !== undefined && !board.assignments.has(member))
+      (isBundle ? replicas : companions).add(member);
   };
 
   for (const member of companions) {

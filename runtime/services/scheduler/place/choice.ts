@@ -1,14 +1,15 @@
 // The choice of one instance's node: its complete scores, and the rules that break ties.
 
+import { compareText } from "../../../model/values/text.ts";
 import { isFrozenPartition } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { type Board, closureOf, closureTerms } from "./board.ts";
 import { compareCapacity, hasRoom, requireCapacity } from "./capacity.ts";
-import { compareText } from "./lists.ts";
+import { holdOn } from "./holds.ts";
 import type { Assignment, Source, TieRule } from "./placement.ts";
 
 import { isContent } from "./rows.ts";
-import { add, ban, type Sheet, totalOn } from "./terms.ts";
+import { add, ban, isMandatory, type Sheet, sheetOf, totalOn } from "./terms.ts";
 
 /** Completes the sheet and proposes an assignment. `preferred` wins every tie. */
 export function choose(board: Board, instance: Instance, sheet: Sheet, preferred?: Node): Assignment {
@@ -23,6 +24,11 @@ export function choose(board: Board, instance: Instance, sheet: Sheet, preferred
     return { node: fact?.node, role: fact?.role ?? "Stopped", terms, scores, why: { kind: "frozen", instance } };
   }
 
+  const role =
+    instance.service.pool?.promotable && instance.primitive.implicit === undefined ? "Unpromoted" : "Started";
+  const step = holdOn(board.holds, instance, "stop");
+  if (step !== undefined) return { node: step.node, role, terms, scores, why: { kind: "blocked", step } };
+
   if (!isContent(instance)) for (const term of closureTerms(board)) add(sheet, term);
   // A container has claimed the capacity that its content needs.
   const needsCapacity = definitions.properties.placement !== "default" && !isContent(instance);
@@ -30,10 +36,14 @@ export function choose(board: Board, instance: Instance, sheet: Sheet, preferred
 
   const best = bestNodes(nodes, sheet);
   const [first] = best;
-  if (first === undefined) return { role: "Stopped", terms, scores, why: stop ?? { kind: "no-node" } };
+  if (first === undefined) {
+    // Advice is given before capacities are known, and must not stop an instance either.
+    const binding = terms.filter(({ why }) => why.kind !== "colocation" || isMandatory(why.colocation.score));
+    const mayRetry = needsCapacity && instance.active.length > 0 && binding.length < terms.length;
+    if (mayRetry) return choose(board, instance, sheetOf(nodes, binding), preferred);
+    return { role: "Stopped", terms, scores, why: stop ?? { kind: "no-node" } };
+  }
 
-  const role =
-    instance.service.pool?.promotable && instance.primitive.implicit === undefined ? "Unpromoted" : "Started";
   if (best.length === 1) return { node: first, role, terms, scores, why: { kind: "best-score" } };
 
   const rules = tieRules(board, instance, totalOn(sheet, first), preferred, roomiest);
@@ -92,8 +102,9 @@ function tieRules(board: Board, instance: Instance, score: number, preferred?: N
   const loadOf = (node: Node) => board.loads[node.index] ?? 0;
   // Where nothing speaks for any node, and among the instances of a unique clone, balance matters more than rest.
   const isSettled = (score > 0 || isMigrating(instance)) && instance.service.pool?.unique !== true;
-  // One side of a split brain cannot know the balance.
-  const rests = isSettled || (isFrozenPartition(board.cluster) && board.cluster.distrusted.size > 0);
+  // The balance is unknown to one side of a split brain, and until a fenced remote node is back.
+  const mayReturn = ({ kind }: Node) => kind === "remote" || isFrozenPartition(board.cluster);
+  const rests = isSettled || [...board.cluster.distrusted.keys()].some(mayReturn);
 
   return [
     { name: preferred === undefined ? "capacity" : "current", compare: favour(preferred ?? roomiest) },

@@ -90,9 +90,8 @@ export function bondTerm(
   return termOf(board.cluster.nodes, why, (node) => (sites.has(siteOf(node, attribute)) ? beside : apart));
 }
 
-/** A primary on the `excepted` node does not count. */
-export function follow(board: Board, sheet: Sheet, follower: Instance, bond: Bond, excepted?: Node): void {
-  const primaries = concernsNodes(bond) ? primaryNodes(board, bond)?.filter((node) => node !== excepted) : undefined;
+export function follow(board: Board, sheet: Sheet, follower: Instance, bond: Bond): void {
+  const primaries = concernsNodes(bond) ? primaryNodes(board, bond) : undefined;
   if (primaries === undefined) return;
 
   if (isMandatory(bond.score)) {

@@ -16,7 +16,3 @@ function compareMerits(left: readonly number[], right: readonly number[]): numbe
   }
   return 0;
 }
-
-export function compareText(left: string, right: string): number {
-  return left < right ? -1 : left > right ? 1 : 0;
-}

@@ -1,20 +1,23 @@
 // Placement: gives each instance a node and a role, greedily and in dependency order.
 
+import { flatMap } from "../../../kernel/objects.ts";
+import { groupOf } from "../compile/accidents.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import { isHalted } from "../observe/queries.ts";
-import type { Instance, Service } from "../observe/state.ts";
-import { placementProblems, toleratedNode } from "./accidents.ts";
+import type { Instance, Node, Service } from "../observe/state.ts";
+import { unheardLocations } from "./accidents.ts";
 import { agendaOf, servicesByPrecedence } from "./agenda.ts";
 import { type AversionTerm, placeWithAversions } from "./aversions.ts";
 import { type Board, nodeOf, openBoard, record, sheetFor } from "./board.ts";
 import type { Bond } from "./bonds.ts";
 import { choose } from "./choice.ts";
 import { follow, primaryNodes } from "./colocation.ts";
+import { type Holds, isPinned, NO_HOLDS } from "./holds.ts";
 import { consult } from "./look-ahead.ts";
 import type { Assignment, Placement, Term } from "./placement.ts";
 import { placePool } from "./pools.ts";
 import { promote } from "./promotion.ts";
-import { choosersOf, currentNodeOf, isPromoted, type Party, serviceOf } from "./rows.ts";
+import { choosersOf, isPromoted, type Party, serviceOf } from "./rows.ts";
 import { add, ban, isMandatory, sheetOf, totalOn } from "./terms.ts";
 
 const NOWHERE: Assignment = { role: "Stopped", terms: [], scores: [], why: { kind: "no-node" } };
@@ -24,8 +27,8 @@ interface Round {
   readonly precedence: readonly Service[];
 }
 
-export function place(cluster: Cluster): Placement {
-  const { board, precedence, cutOff } = placeWithAversions(cluster, (aversions) => placeAll(cluster, aversions));
+export function place(cluster: Cluster, holds = NO_HOLDS): Placement {
+  const { board, precedence, cutOff } = placeWithAversions(cluster, (aversions) => placeAll(cluster, holds, aversions));
 
   const assignments = cluster.instances.map((instance) => {
     const assignment = board.assignments.get(instance) ?? NOWHERE;
@@ -33,16 +36,14 @@ export function place(cluster: Cluster): Placement {
     return cluster.quorate ? assignment : withoutQuorum(cluster, instance, assignment);
   });
   const sequence = [...board.assignments.keys()];
-  return { assignments, sequence, precedence, cutOff, problems: placementProblems(board) };
+  return { assignments, sequence, precedence, cutOff, holds, problems: unheardLocations(board) };
 }
 
-/**
- * In a cycle, one instance is decided before its primary. If it would start without it, it is banned in another round.
- */
-function placeAll(cluster: Cluster, aversions: readonly AversionTerm[]): Round {
-  const banned = new Map<Party, Term>();
+/** In a cycle, an instance is decided before its primary. If it breaks the bond, another round bans that node. */
+function placeAll(cluster: Cluster, holds: Holds, aversions: readonly AversionTerm[]): Round {
+  const banned: [Party, Term][] = [];
   for (;;) {
-    const board = openBoard(cluster, aversions);
+    const board = openBoard(cluster, holds, aversions);
     for (const [party, term] of banned) add(sheetFor(board, party), term);
 
     const precedence = servicesByPrecedence(board);
@@ -54,25 +55,33 @@ function placeAll(cluster: Cluster, aversions: readonly AversionTerm[]): Round {
       else bind(board, task.bond);
     }
 
-    const bansBefore = banned.size;
-    for (const bond of open) {
-      for (const follower of followersOf(bond))
-        if (startsAlone(board, follower, bond)) banned.set(follower, ban(cluster.nodes, bond.why));
+    const bansBefore = banned.length;
+    for (const bond of open.filter(({ score }) => isMandatory(score))) {
+      const nodes = followersOf(bond).map((follower) => breachOf(board, follower, bond));
+      const term = ban(cluster.nodes, bond.why, (node) => nodes.includes(node));
+      if (nodes.some(Boolean)) for (const follower of followersOf(bond)) banned.push([follower, term]);
     }
-    if (banned.size === bansBefore) return { board, precedence };
+    if (banned.length === bansBefore) return { board, precedence };
   }
 }
 
+/** A frozen member of a cloned group ignores the bond, so the next one must follow it too. */
 function followersOf({ dependent }: Bond): Instance[] {
-  return "row" in dependent ? [dependent] : choosersOf(dependent);
+  if ("row" in dependent) return [dependent];
+
+  const rows = groupOf(dependent)?.colocated === true ? dependent.rows : [];
+  const successors = flatMap(rows, ({ instances }) => instances.filter((_, index) => instances[index - 1]?.frozen));
+  return [...choosersOf(dependent), ...successors];
 }
 
-function startsAlone(board: Board, dependent: Instance, bond: Bond): boolean {
+/** The dependent's node, if the bond excludes it. */
+function breachOf(board: Board, dependent: Instance, bond: Bond): Node | undefined {
   const node = nodeOf(board, dependent);
-  if (!isMandatory(bond.score) || node === undefined || node === currentNodeOf(dependent)) return false;
+  if (node === undefined || isPinned(board.holds, dependent)) return undefined;
+
   const trial = sheetOf(board.cluster.nodes, []);
   follow(board, trial, dependent, bond);
-  return totalOn(trial, node) < 0;
+  return totalOn(trial, node) < 0 ? node : undefined;
 }
 
 function bind(board: Board, bond: Bond): void {
@@ -80,11 +89,7 @@ function bind(board: Board, bond: Bond): void {
   // The rows of a clone weigh their advisory bonds later, when the limits of the nodes are known.
   if (!isMandatory(bond.score) && serviceOf(dependent).pool !== undefined) return;
 
-  for (const follower of followersOf(bond)) {
-    const tolerated = toleratedNode(board, follower, bond);
-    if (tolerated !== undefined) board.tolerated.add(bond);
-    follow(board, sheetFor(board, follower), follower, bond, tolerated);
-  }
+  for (const follower of followersOf(bond)) follow(board, sheetFor(board, follower), follower, bond);
 }
 
 function decide(board: Board, party: Party): void {

@@ -5,14 +5,15 @@ import type { Colocation, Location, TicketDependency } from "../compile/cluster.
 import type { Role } from "../define/definitions.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
 import type { Problem } from "../result.ts";
+import type { BlockedStep, Holds } from "./holds.ts";
 
-/** Why a node runs nothing. `host-stopped`: a guest node whose host or connection has no node. */
 /** The replica whose state keeps a bundle's content off every node. `guest` is absent if the container has no node. */
 interface Replica {
   readonly container: Instance;
   readonly guest: Node | undefined;
 }
 
+/** Why a node runs nothing. `host-stopped`: a guest node whose host or connection has no node. */
 export type Unavailability = "offline" | "pending" | "unclean" | "leaving" | "standby" | "maintenance" | "host-stopped";
 
 /** What makes one instance follow another. */
@@ -49,8 +50,10 @@ export type Source =
   | { readonly kind: "outside-guest"; readonly machine: Instance }
   /** The clone or bundle as a whole has a negative score here, by terms that its instances share. */
   | { readonly kind: "negative-for-all"; readonly service: Service }
-  /** An interleaved clone's first colocation chose a node that a later one excludes. */
-  | { readonly kind: "mispaired"; readonly service: Service }
+  /** The step cannot run, so the instance keeps its node or role, or is not given a new one. */
+  | { readonly kind: "blocked"; readonly step: BlockedStep }
+  /** The scores ask for another placement, which the next plans would overturn. */
+  | { readonly kind: "rest" }
   /** A colocation among its members has split the group, and they stay where they are. */
   | { readonly kind: "split-group" }
   /** The node lacks free capacity for these instances, which must run together. */
@@ -109,5 +112,6 @@ export interface Placement {
   readonly precedence: readonly Service[];
   /** The primaries that are demoted because the link to their clients is down. */
   readonly cutOff: readonly Instance[];
+  readonly holds: Holds;
   readonly problems: readonly Problem[];
 }

@@ -2,15 +2,16 @@
 
 import { addScores, INFINITY } from "../../../model/values/score.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
-import { contentBans, unlessMispaired } from "./accidents.ts";
+import { contentBans } from "./accidents.ts";
 import { type Board, closureOf, nodeOf, record, sheetFor } from "./board.ts";
 import { choose } from "./choice.ts";
 import { follow } from "./colocation.ts";
+import { isPinned } from "./holds.ts";
 import { ranked } from "./lists.ts";
 import { influencesOn, primaryPreferences, rankAhead } from "./look-ahead.ts";
 import type { Assignment, Term } from "./placement.ts";
 import { promotionAppeal } from "./promotion-score.ts";
-import { currentNodeOf, hasFailed, leadsOf } from "./rows.ts";
+import { currentNodeOf, hasFailed, leadsOf, swapToStay } from "./rows.ts";
 import { add, ban, isMandatory, sheetOf, termOf, totalOn } from "./terms.ts";
 import { weigh } from "./trial.ts";
 
@@ -39,12 +40,13 @@ export function placePool(board: Board, service: Service, size: number, perNode:
   const shared = sheetFor(board, service);
   const open = new Set(nodes.filter((node) => closureOf(board, node) === undefined && totalOn(shared, node) >= 0));
   const contenders = byPrecedence(spread, leads.map(contenderOf), open);
+  for (const contender of contenders) keepPinned(spread, contender);
   keepHomes(spread, contenders, open, size);
 
   for (const { lead } of contenders.filter(({ lead }) => !board.assignments.has(lead))) {
-    const limits = limitsOf(spread, spread.counts);
-    settle(spread, lead, unlessMispaired(board, lead, limits, choose(board, lead, weigh(board, lead, limits))));
+    settle(spread, lead, choose(board, lead, weigh(board, lead, limitsOf(spread, spread.counts))));
   }
+  swapToStay(service, board.assignments);
   if (service.definition.kind === "bundle") for (const lead of leads) completeReplica(board, lead);
 }
 
@@ -89,13 +91,26 @@ function standingScore({ standing }: Board, lead: Instance, node: Node): number 
   return (standing.terms.get(lead) ?? []).reduce((total, { scores }) => addScores(total, scores[node.index] ?? 0), 0);
 }
 
+/** A row that cannot leave takes its node before any other, whatever the scores say. */
+function keepPinned(spread: Spread, { lead, home }: Contender): void {
+  const { board, service, counts } = spread;
+  const members = service.definition.kind === "bundle" ? [lead] : lead.row.instances;
+  const pinned = members.find((member) => member.active.length > 0 && isPinned(board.holds, member));
+  if (pinned === undefined || home === undefined) return;
+
+  const limits =
+    pinned === lead ? [] : [ban(board.cluster.nodes, { kind: "group", primary: pinned }, (node) => node !== home)];
+  settle(spread, lead, choose(board, lead, weigh(board, lead, limits)));
+  counts[home.index] ||= 1;
+}
+
 /** Settles the rows that are entitled to their node, up to an even share for each open node. */
 function keepHomes(spread: Spread, contenders: readonly Contender[], open: ReadonlySet<Node>, size: number): void {
   const share = Math.min(spread.perNode, Math.max(1, Math.floor(size / open.size)));
-  let unplaced = size;
+  let unplaced = contenders.filter(({ lead }) => !lead.row.surplus && !spread.board.assignments.has(lead)).length;
 
   for (const { lead, home, healthy } of contenders) {
-    if (home === undefined || !healthy || lead.row.surplus) continue;
+    if (home === undefined || !healthy || lead.row.surplus || spread.board.assignments.has(lead)) continue;
     if (!open.has(home) || (spread.counts[home.index] ?? 0) >= share) continue;
 
     const assignment = stayAt(spread, lead, home, unplaced - 1);
@@ -196,7 +211,7 @@ function completeReplica(board: Board, container: Instance): void {
 /** Without its container, a connection runs nowhere. It still counts as load, so that other resources do not shift. */
 function withdraw(board: Board, instance: Instance, choice: Assignment, container: Instance): void {
   const { node, terms } = choice;
-  if (instance.frozen !== undefined || node === undefined) {
+  if (isPinned(board.holds, instance) || node === undefined) {
     record(board, instance, choice);
     return;
   }

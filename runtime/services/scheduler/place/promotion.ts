@@ -1,13 +1,13 @@
 // The choice of the promoted instances of a clone or bundle, once all its instances have their nodes.
 
 import { addScores, INFINITY } from "../../../model/values/score.ts";
-import { neverDemotes, sparesReplica } from "../compile/accidents.ts";
 import type { Pool } from "../define/definitions.ts";
 import { isFrozenPartition } from "../observe/queries.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 import { type Board, bondsAt, nodeOf, sheetFor, turnOf } from "./board.ts";
-import { concernsPromotion } from "./bond-roles.ts";
+import { concernsPromotion, isUnpaired } from "./bond-roles.ts";
 import { bondTerm, primaryNodes } from "./colocation.ts";
+import { holdOn } from "./holds.ts";
 import { ranked } from "./lists.ts";
 import { influencesOn, rankAhead } from "./look-ahead.ts";
 import type { Source, Term } from "./placement.ts";
@@ -35,11 +35,21 @@ export function promote(board: Board, service: Service, { promotedMax, promotedP
   const scoreOf = ({ fitness, host }: Candidate) => (fitness < 0 ? fitness : totalOn(contest, host));
   const shared = contest.terms.slice(1);
 
+  const heldDemotion = ({ members }: Candidate) =>
+    members.flatMap((member) => holdOn(board.holds, member, "demote") ?? [])[0];
+  const keepsRole = (candidate: Candidate) =>
+    candidate.members.some(isPromoted) &&
+    (heldDemotion(candidate) !== undefined || candidate.members.some(({ frozen }) => frozen !== undefined));
+
   const counts = new Map<Node, number>();
-  let promoted = 0;
+  // A group is no candidate without its first member, but a frozen one behind that may still be promoted.
+  const partial = service.rows.filter((row) => nodeOf(board, leadOf(row)) === undefined);
+  let promoted = partial.filter((row) => row.instances.some((member) => member.frozen && isPromoted(member))).length;
   const verdictOn = (candidate: Candidate): Source => {
     const { lead, members, host } = candidate;
     if (members.some(({ frozen }) => frozen !== undefined)) return { kind: "frozen", instance: lead };
+    const step = heldDemotion(candidate);
+    if (step !== undefined) return { kind: "blocked", step };
     if (scoreOf(candidate) < 0) return { kind: "no-node" };
     if (promoted >= promotedMax) return { kind: "promoted-max", service };
     if ((counts.get(host) ?? 0) >= promotedPerNode) return { kind: "promoted-per-node-limit", service };
@@ -47,8 +57,8 @@ export function promote(board: Board, service: Service, { promotedMax, promotedP
   };
 
   const meritsOf = (candidate: Candidate) => [
-    // A frozen primary cannot be demoted, so it takes its place first.
-    Number(candidate.members.some((member) => member.frozen !== undefined && isPromoted(member))),
+    // A primary that cannot be demoted takes its place first.
+    Number(keepsRole(candidate)),
     // Without quorum, no other could take its place.
     Number(isFrozenPartition(board.cluster) && candidate.members.some(isPromoted)),
     scoreOf(candidate),
@@ -62,7 +72,7 @@ export function promote(board: Board, service: Service, { promotedMax, promotedP
   for (const candidate of ranked(candidates, meritsOf)) {
     const { members, host } = candidate;
     const why = verdictOn(candidate);
-    const isChosen = why.kind === "best-score" || (why.kind === "frozen" && members.some(isPromoted));
+    const isChosen = why.kind === "best-score" || keepsRole(candidate);
     if (isChosen) {
       promoted += 1;
       counts.set(host, (counts.get(host) ?? 0) + 1);
@@ -93,7 +103,6 @@ function candidateOf(board: Board, lead: Instance | undefined): Candidate | unde
     ...standingTerms(board, lead, host, node),
     ...members.flatMap((member) => obstacleTo(board, member) ?? []).map((why) => ban(nodes, why)),
     ...bondTerms(board, lead),
-    ...(members.some(isPromoted) ? [] : entryTerms(board, lead)),
   ];
   return { lead, members, host, terms, fitness: fitnessOn(host, terms), isOffered: (score ?? -1) >= 0 };
 }
@@ -116,24 +125,12 @@ function withoutPrematureMove(candidate: Candidate): Candidate {
 }
 
 /**
- * `node` is where the row's members run. For the promoted role, a location names a replica's guest node, not its host.
+ * `node` is where the row's members run. For the promoted role, a preference names a replica's guest node; a ban may name its host.
  */
 function standingTerms({ cluster, standing }: Board, lead: Instance, host: Node, node: Node): Term[] {
-  const isPromotedReplica = host !== node && coreOf(lead.row).some(isPromoted);
-  return (standing.promotionTerms.get(lead) ?? []).flatMap(({ scores, why }) => {
-    // A ticket, or a ban from the host, prevents the promotion of a replica, but does not demote it.
-    if (isPromotedReplica && why.kind === "ticket" && sparesReplica(why.dependency)) return [];
-    const isBarred = !isPromotedReplica && (scores[host.index] ?? 0) <= -INFINITY;
-    return [termOn(cluster.nodes, why, host, isBarred ? -INFINITY : (scores[node.index] ?? 0))];
-  });
-}
-
-/** The bonds that only a new promotion must satisfy. */
-function entryTerms(board: Board, lead: Instance): Term[] {
-  return bondsAt(board.bonds.byDependent, lead).flatMap((bond) => {
-    const applies = bond.why.kind === "colocation" && neverDemotes(bond.why.colocation);
-    const primaries = applies ? primaryNodes(board, bond) : undefined;
-    return primaries === undefined ? [] : [bondTerm(board, bond, primaries, [0, -INFINITY])];
+  return (standing.promotionTerms.get(lead) ?? []).map(({ scores, why }) => {
+    const isBarred = (scores[host.index] ?? 0) <= -INFINITY;
+    return termOn(cluster.nodes, why, host, isBarred ? -INFINITY : (scores[node.index] ?? 0));
   });
 }
 
@@ -153,7 +150,7 @@ function bondTerms(board: Board, lead: Instance): Term[] {
 
       const score = bond.dependentRole === "Promoted" ? bond.score : -bond.score;
       const apart = bond.dependentRole === "Promoted" && score >= INFINITY ? -INFINITY : 0;
-      return [bondTerm(board, bond, primaries, [score, apart])];
+      return [bondTerm(board, bond, primaries, [isUnpaired(bond) ? 0 : score, apart])];
     });
 }
 

@@ -38,6 +38,32 @@ export function currentNodeOf(instance: Instance): Node | undefined {
   return instance.active[0]?.node;
 }
 
+export function isInterchangeable({ definition, pool }: Service): boolean {
+  return definition.kind === "clone" && pool?.unique === false;
+}
+
+/** Swaps the places of interchangeable rows, so that none leaves a node which another is to take. */
+export function swapToStay<Place extends { readonly node?: Node | undefined }>(
+  service: Service,
+  places: Map<Instance, Place>,
+): void {
+  const isOn = ({ instances }: Row, node: Node | undefined) =>
+    node !== undefined && instances.some((instance) => places.get(instance)?.node === node);
+  const homeOf = ({ instances }: Row) => instances.find(({ active }) => active.length > 0)?.active[0]?.node;
+
+  for (const row of isInterchangeable(service) ? service.rows : []) {
+    const home = homeOf(row);
+    if (home === undefined || isOn(row, home)) continue;
+
+    const successor = service.rows.find((other) => isOn(other, home) && !isOn(other, homeOf(other)));
+    for (const [position, instance] of row.instances.entries()) {
+      const peer = successor?.instances[position] ?? instance;
+      const [left, taken] = [places.get(instance), places.get(peer)];
+      if (left !== undefined && taken !== undefined) places.set(instance, taken).set(peer, left);
+    }
+  }
+}
+
 export function hasFailed({ facts }: Instance): boolean {
   return facts.some(({ failed }) => failed !== undefined);
 }

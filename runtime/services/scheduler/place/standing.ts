@@ -1,15 +1,18 @@
 // Standing terms: those that hold wherever the other resources are placed.
 
 import { append, flatMap, groupBy } from "../../../kernel/objects.ts";
+import { isProbe } from "../../../model/history/entries.ts";
 import { INFINITY } from "../../../model/values/score.ts";
-import { groupOf, neverFences, splitRows } from "../compile/accidents.ts";
+import { groupOf, splitRows } from "../compile/accidents.ts";
 import type { Cluster, Subject, TicketDependency } from "../compile/cluster.ts";
 import { outsidersOf } from "../compile/guests.ts";
+import { copiesOf } from "../observe/queries.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
 import type { AversionTerm } from "./aversions.ts";
+import type { BlockedStep, Holds } from "./holds.ts";
 import { baseScoreOf, healthOf, isBundleNode } from "./nodes.ts";
 import type { Source, Term } from "./placement.ts";
-import { choosersOf, currentNodeOf, isContent, isPromoted, leadsOf, type Party } from "./rows.ts";
+import { choosersOf, currentNodeOf, isContent, isPromoted, leadOf, leadsOf, type Party } from "./rows.ts";
 import { ban, termOf, termOn } from "./terms.ts";
 
 type Terms = Map<Party, Term[]>;
@@ -21,7 +24,7 @@ export interface Standing {
   readonly promotionTerms: ReadonlyMap<Party, readonly Term[]>;
 }
 
-export function standingOf(cluster: Cluster, aversions: readonly AversionTerm[]): Standing {
+export function standingOf(cluster: Cluster, holds: Holds, aversions: readonly AversionTerm[]): Standing {
   const terms: Terms = new Map();
   const promotionTerms: Terms = new Map();
 
@@ -44,6 +47,7 @@ export function standingOf(cluster: Cluster, aversions: readonly AversionTerm[])
   addNodeBans(cluster, terms);
   if (cluster.standstill) addStandstill(cluster, terms, promotionTerms);
   for (const instance of cluster.instances) addHistory(cluster, terms, instance);
+  for (const steps of holds.values()) addHolds(cluster, terms, promotionTerms, steps);
   for (const { instance, isForPromotion, term } of aversions)
     append(isForPromotion ? promotionTerms : terms, instance, term);
   return { terms, promotionTerms };
@@ -72,12 +76,11 @@ function isWithheld({ ticket }: TicketDependency): boolean {
   return !ticket.granted || ticket.standby;
 }
 
-/** loss-policy=freeze leaves the active instances alone, and so does a fence that never comes. */
+/** loss-policy=freeze leaves the active instances alone. */
 function ticketHolders(dependency: TicketDependency): readonly Party[] {
   const { ticket, lossPolicy, subject } = dependency;
   const instances = subject.rows.flat();
-  const sparesActive = lossPolicy === "freeze" || neverFences(dependency);
-  if (sparesActive && !ticket.granted) return instances.filter(({ active }) => active.length === 0);
+  if (lossPolicy === "freeze" && !ticket.granted) return instances.filter(({ active }) => active.length === 0);
   return subject.whole && subject.service.pool !== undefined ? [subject.service, ...instances] : instances;
 }
 
@@ -183,6 +186,30 @@ function addStandstill({ nodes, instances }: Cluster, terms: Terms, promotionTer
   }
 }
 
+/** The held steps of one instance. After its first blocked start it may still stay where it runs. */
+function addHolds({ nodes }: Cluster, terms: Terms, promotionTerms: Terms, steps: readonly BlockedStep[]): void {
+  const stop = steps.find(({ operation }) => operation === "stop");
+  const starts = steps.filter(({ operation }) => operation === "start");
+
+  for (const step of steps) {
+    const { operation, instance, node } = step;
+    const why = { kind: "blocked", step } as const;
+    const lead = leadOf(instance.row) ?? instance;
+    if (step === stop) append(terms, instance, termOn(nodes, why, node, INFINITY));
+    if (operation === "promote") append(promotionTerms, lead, ban(nodes, why));
+    if (operation !== "start" || stop !== undefined) continue;
+
+    // What blocks a copy of a clone may be peculiar to its node.
+    for (const copy of copiesOf(instance)) {
+      const isBanned = (other: Node) =>
+        other === currentNodeOf(copy)
+          ? other === node && step !== starts[0]
+          : other === node || instance.service.pool === undefined;
+      append(terms, copy, ban(nodes, why, isBanned));
+    }
+  }
+}
+
 /** Stickiness, failures and locks. */
 function addHistory({ nodes }: Cluster, terms: Terms, instance: Instance): void {
   const { stickiness, migrationThreshold } = instance.primitive.settings;
@@ -224,7 +251,8 @@ function addHistory({ nodes }: Cluster, terms: Terms, instance: Instance): void 
  * A replica's content has no other node to go to, so excluding its node gains nothing while it can be recovered there.
  */
 function recoversInPlace(instance: Instance, fact: Fact): boolean {
-  return isContent(instance) && fact.failed?.recovery !== "stop" && instance.active.includes(fact);
+  const isUntried = fact.excludes !== undefined && isProbe(fact.excludes.failure);
+  return isContent(instance) && fact.failed?.recovery !== "stop" && (isUntried || instance.active.includes(fact));
 }
 
 function hasReachedThreshold({ failCount, ignored, retried }: Fact, threshold: number): boolean {

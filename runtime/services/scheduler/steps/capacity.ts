@@ -5,8 +5,7 @@ import type { Cluster } from "../compile/cluster.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import type { Placement } from "../place/placement.ts";
 import { isContent } from "../place/rows.ts";
-import type { Finding } from "./inference.ts";
-import type { Path } from "./step.ts";
+import type { Finding, Path } from "./step.ts";
 
 /** The starts that do not fit beside what stays on their node. Those that were placed first have precedence. */
 export function overbookings({ definitions }: Cluster, { sequence }: Placement, paths: readonly Path[]): Finding[] {

@@ -16,6 +16,8 @@ export type DependencyKind =
   /** A dependent runs on top of `first`, or of its promoted role, by a symmetrical ordering. */
   | "underlying"
   | "underlying-role"
+  /** A dependent is active, and would have to restart if `first` started. */
+  | "beneath"
   | "colocated"
   /** `first` are the copies of an interleaved clone that run on top of a dependent, and have to go down before it. */
   | "stacked"

@@ -1,9 +1,11 @@
 // An instance's goal: its observed state set against its assignment.
 
-import type { Cluster } from "../compile/cluster.ts";
+import { NONE } from "../../../kernel/objects.ts";
+import type { Cluster, Verb } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
 import type { Fact, Instance, Migration, Node } from "../observe/state.ts";
-import type { Placement } from "../place/placement.ts";
+import type { BlockedStep } from "../place/holds.ts";
+import type { Assignment, Placement, Term } from "../place/placement.ts";
 
 export interface Goal {
   readonly instance: Instance;
@@ -16,6 +18,10 @@ export interface Goal {
   readonly copies: readonly Fact[];
   /** It is promoted now. */
   readonly promoted: boolean;
+  /** The steps that an earlier round has found blocked. */
+  readonly held: readonly BlockedStep[];
+  /** The steps that a lost quorum or ticket demands. They wait for no dependent that cannot stop. */
+  readonly imperative: readonly Verb[];
   /** The live migration that takes it to its node, unless a rule forbids it. */
   readonly migration: { readonly source: Node; readonly target: Node; readonly halfDone: boolean } | undefined;
 }
@@ -31,7 +37,31 @@ function goalOf(cluster: Cluster, placement: Placement, instance: Instance): Goa
   const { node, role = "Stopped" } = placement.assignments[instance.index] ?? {};
   const promoted = instance.active.some((fact) => fact.role === "Promoted");
   const migration = node === undefined || isOnUnfitNode(cluster, instance) ? undefined : migrationTo(instance, node);
-  return { instance, node, role, copies: copiesThatCount(cluster, instance), promoted, migration };
+  const held = placement.holds.get(instance) ?? NONE;
+  const imperative = imperativeSteps(placement.assignments[instance.index]);
+  return { instance, node, role, copies: copiesThatCount(cluster, instance), promoted, held, imperative, migration };
+}
+
+function imperativeSteps(assignment: Assignment | undefined): readonly Verb[] {
+  const isLoss = ({ why }: Pick<Term, "why">) => why.kind === "ticket" || why.kind === "no-quorum";
+  if (assignment === undefined || assignment.role === "Promoted") return NONE;
+
+  const { node, terms, promotion } = assignment;
+  if (node === undefined) return isLoss(assignment) || terms.some(isLoss) ? ["demote", "stop"] : NONE;
+  return promotion !== undefined && (isLoss(promotion) || promotion.terms.some(isLoss)) ? ["demote"] : NONE;
+}
+
+export function isHeld({ held }: Goal, verb: Verb): boolean {
+  return held.some(({ operation }) => operation === verb);
+}
+
+/** It is healthy, and keeps serving its dependents, because the step is held or it is not managed. */
+export function survives(goal: Goal, verb: "stop" | "demote"): boolean {
+  const { instance, held, copies } = goal;
+  if (instance.frozen === undefined && !isHeld(goal, verb)) return false;
+
+  const isLost = held.some(({ blocked }) => blocked.kind === "unfenceable" || blocked.kind === "unreachable");
+  return !isLost && copies.length === 1 && copies[0]?.failed === undefined;
 }
 
 function copiesThatCount({ distrusted }: Cluster, { active, primitive }: Instance): readonly Fact[] {

@@ -5,14 +5,8 @@ import { append, flat, groupBy, NONE } from "../../../kernel/objects.ts";
 import type { Instance } from "../observe/state.ts";
 import type { Dependency } from "./dependency.ts";
 import type { Goals } from "./goal.ts";
-import { admits, claimOf, DEPENDENCY_RULES, type DependencyRule, INSTANCE_RULES } from "./rules.ts";
-import type { Claim, Premise } from "./step.ts";
-
-export interface Finding {
-  readonly instance: Instance;
-  readonly claim: Claim;
-  readonly premise: Premise;
-}
+import { admits, claimOf, DEPENDENCY_RULES, type DependencyRule, INSTANCE_RULES, resists } from "./rules.ts";
+import type { Claim, Finding, Premise } from "./step.ts";
 
 /** Why the claim holds for the instance, if it does. */
 export type Claims = (instance: Instance, claim: Claim) => Premise | undefined;
@@ -119,7 +113,9 @@ class Inference {
 
   #fire({ rule, dependency }: Trigger, premise: Premise): void {
     const claim = claimOf(rule.gives, rule.backwards ? dependency.firstVerb : dependency.thenVerb);
-    for (const instance of rule.backwards ? flat(dependency.first) : dependency.dependents)
-      if (rule.only?.(this.#goals(instance)) !== false) this.add(instance, claim, premise);
+    for (const instance of rule.backwards ? flat(dependency.first) : dependency.dependents) {
+      if (rule.only?.(this.#goals(instance)) === false) continue;
+      if (!resists(this.#goals, { instance, claim, premise }, dependency)) this.add(instance, claim, premise);
+    }
   }
 }

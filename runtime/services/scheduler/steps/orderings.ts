@@ -2,8 +2,8 @@
 
 import { flat, flatMap, groupBy } from "../../../kernel/objects.ts";
 import type { Event, Ordering } from "../compile/cluster.ts";
-import { isFrozenPartition } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
+import { currentNodeOf } from "../place/rows.ts";
 import { between, type Dependency, type Rows, restrict } from "./dependency.ts";
 import { unreachable } from "./fencing.ts";
 import type { Situation } from "./situation.ts";
@@ -20,9 +20,29 @@ export function ordered(situation: Situation, ordering: Ordering): Dependency[] 
     ({ subject, verb }) => verb === "start" && subject.service.definition.kind === "bundle",
   );
   return [
+    ...beneath(situation, ordering),
     ...lowered(situation, ordering, flatMap(first, awaitedRows), direction),
     ...(awaitsContent ? lowered(situation, ordering, first.flatMap(rowsOf), "one-way") : []),
   ];
+}
+
+/** Of a clone or bundle, only the copy on its own node lies beneath a dependent. */
+function beneath(situation: Situation, ordering: Ordering): Dependency[] {
+  const {
+    first: [event],
+    then,
+    direction,
+    minimum,
+  } = ordering;
+  if (event?.verb !== "start" || then.verb !== "start" || direction !== "as-written" || minimum !== undefined)
+    return [];
+
+  const users = flat(then.subject.rows).filter(({ active }) => active.length > 0);
+  const byNode = isPool(event) ? groupBy(users, currentNodeOf) : undefined;
+  return flatMap(event.subject.rows, (row) => {
+    const above = byNode === undefined ? users : byNode.get(machineOf(situation, row));
+    return above === undefined ? [] : [between("beneath", { kind: "ordering", ordering }, row, above)];
+  });
 }
 
 function lowered(situation: Situation, ordering: Ordering, rows: Rows, direction: Ordering["direction"]): Dependency[] {
@@ -48,8 +68,12 @@ function lowered(situation: Situation, ordering: Ordering, rows: Rows, direction
       ? stacked(whole, direction)
       : interleaved(situation, whole, then, direction === "as-written");
 
-  if (goesDown(event) && goesDown(then) && isPool(then) && direction === "inverse")
-    return [{ ...whole, dependents: copiesBeneath(situation, whole.first, rowsOf(then)) }];
+  // One user that cannot go down is enough.
+  if (goesDown(event) && goesDown(then) && direction === "inverse")
+    return whole.first.map((users) => {
+      const dependents = isPool(then) ? copiesBeneath(situation, users, rowsOf(then)) : whole.dependents;
+      return { ...whole, first: [users], dependents };
+    });
   if (direction !== "as-written") return [whole];
 
   // A clone's copy that starts on another node is of no concern to a resource that is not cloned. A bundle counts as a
@@ -96,15 +120,11 @@ function stacked(whole: Dependency, direction: Ordering["direction"]): Dependenc
   });
 }
 
-/**
- * The copies that wait for users that cannot stop: those on their nodes, or all if such a node is out of reach, unless
- * the partition has to stop.
- */
-function copiesBeneath({ cluster, fences }: Situation, users: Rows, copies: Rows): Instance[] {
-  const nodes = new Set(flatMap(flat(users), ({ active }) => active).map((fact) => fact.node));
-  const mayWait = cluster.quorate || isFrozenPartition(cluster);
-  if (mayWait && [...nodes].some((node) => unreachable(node, fences) !== undefined)) return flat(copies);
-  return flat(copies.filter((row) => row.some(({ active }) => active.some(({ node }) => nodes.has(node)))));
+/** The copies that wait for users that cannot stop: those on their nodes, or all if a lone user is out of reach. */
+function copiesBeneath({ fences }: Situation, users: readonly Instance[], copies: Rows): Instance[] {
+  const nodes = flatMap(users, ({ active }) => active).map((fact) => fact.node);
+  if (users[0]?.service.pool === undefined && nodes.some((node) => unreachable(node, fences))) return flat(copies);
+  return flat(copies.filter((row) => row.some(({ active }) => active.some(({ node }) => nodes.includes(node)))));
 }
 
 /**

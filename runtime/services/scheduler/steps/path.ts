@@ -16,6 +16,9 @@ export function pathOf(goal: Goal, claims: Claims, fences: Fences): Path {
     ...(migrates ? migrationSteps(goal, migration) : [...stepsDown(goal, claims, fences), ...stepsUp(goal, claims)]),
     ...roleSteps(goal, claims, "promote"),
   ];
+
+  // A held step is still wanted, and is shown as blocked.
+  for (const step of goal.held) if (!steps.some(({ operation }) => operation === step.operation)) steps.push(step);
   return pathAlong(instance, steps);
 }
 

@@ -1,8 +1,8 @@
 // The rules that force and block steps. Each only adds a claim, so their order does not change the result.
 
 import type { Dependency, DependencyKind } from "./dependency.ts";
-import { type Goal, isActive } from "./goal.ts";
-import type { Claim } from "./step.ts";
+import { type Goal, type Goals, isActive, isHeld, survives } from "./goal.ts";
+import { type Claim, chainOf, type Finding } from "./step.ts";
 
 /** If an instance has all claims of `when`, it has `gives` too. The first of them is the premise. */
 export interface InstanceRule {
@@ -73,6 +73,7 @@ export const DEPENDENCY_RULES: readonly DependencyRule[] = [
   { name: "prerequisite-blocked", along: ["one-way"],               when: "no step",    gives: "no new step" },
   { name: "dependent-stays",      along: ["stacked"],               when: "no step",    gives: "no step" },
   { name: "dependent-frozen",     along: ["stacked"],               when: "frozen",     gives: "no step", only: isManaged },
+  { name: "dependent-stays",      along: ["beneath", "sequence"],   when: "no stop",    gives: "no new start", backwards: true },
   { name: "base-restarts",        along: ["underlying"],            when: "restart",    gives: "no migrate" },
   { name: "base-restarts",        along: ["underlying-role"],       when: "demote",     gives: "no migrate" },
 
@@ -120,14 +121,26 @@ export function admits(goal: Goal, claim: Claim): boolean {
   const isFree = isManaged(goal);
   switch (claim) {
     case "demote":
-      return isFree && goal.promoted;
+      return isFree && goal.promoted && !survives(goal, "demote");
     case "stop":
-      return isFree && isActive(goal);
+      return isFree && isActive(goal) && !survives(goal, "stop");
     case "start":
-      return isFree && goal.node !== undefined;
+      return isFree && goal.node !== undefined && !isHeld(goal, "stop");
     case "promote":
-      return isFree && goal.role === "Promoted";
+      return isFree && goal.role === "Promoted" && !isHeld(goal, "demote");
     default:
       return true;
   }
+}
+
+/** Whether a claim that comes along a dependency leaves the instance as it is. */
+export function resists(goals: Goals, { instance, claim, premise }: Finding, { kind }: Dependency): boolean {
+  const goal = goals(instance);
+  if (kind !== "cut-off" && goal.imperative.some((verb) => claim.endsWith(` ${verb}`))) return true;
+  if (kind === "hosted" || kind === "connected" || (claim !== "no start" && claim !== "no promote")) return false;
+  if (!survives(goal, claim === "no start" ? "stop" : "demote")) return false;
+
+  // The loss of a ticket reaches all dependents, also those above one that stays.
+  const root = chainOf(premise).at(-1);
+  return root?.kind !== "placement" || goals(root.instance).imperative.length === 0;
 }

@@ -4,19 +4,19 @@ import { flatMap } from "../../../kernel/objects.ts";
 import { copiesOf } from "../observe/queries.ts";
 import type { Fact, Instance } from "../observe/state.ts";
 import { mayReplace, successorsOf } from "../observe/successors.ts";
+import { ranked } from "../place/lists.ts";
 import { hostsOf } from "./dependencies.ts";
 import { unreachable } from "./fencing.ts";
-import { type Goal, isActive, isStuck } from "./goal.ts";
-import type { Finding } from "./inference.ts";
+import { type Goal, isActive, isHeld, isStuck } from "./goal.ts";
 import type { Situation } from "./situation.ts";
-import type { Claim, Premise } from "./step.ts";
+import type { Claim, Finding, Premise } from "./step.ts";
 import { needsUnfencing } from "./unfencing.ts";
 import { unprobedOn } from "./unprobed.ts";
 
 type Note = (claim: Claim, premise: Premise) => void;
 
 /** A claim keeps its first premise, so the sources are listed by how well they explain a step. */
-const SOURCES = [failures, lostNodes, multipleActive, strandedMigrations, placement, changes, frozen, quorum];
+const SOURCES = [failures, lostNodes, multipleActive, strandedMigrations, holds, placement, changes, frozen, quorum];
 
 export function seedsOf(situation: Situation): Finding[] {
   const { cluster, goals } = situation;
@@ -74,6 +74,17 @@ function strandedMigrations({ instance }: Goal, note: Note): void {
       note("no new start", { kind: "unfinished-migration", instance, migration });
 }
 
+/** The obstacle explains more than the placement that follows from it. */
+function holds({ held, node, role }: Goal, note: Note): void {
+  for (const { operation, blocked } of held) {
+    if (operation === "stop" || operation === "demote") note(`no ${operation}`, blocked);
+    else if (operation === "start" && node === undefined)
+      for (const claim of ["no start", "stop"] as const) note(claim, blocked);
+    else if (operation === "promote" && role !== "Promoted") note("no promote", blocked);
+    else if (blocked.kind === "cycle") note(operation === "promote" ? "no new promote" : "no new start", blocked);
+  }
+}
+
 function placement(goal: Goal, note: Note): void {
   const { instance, node, role, promoted, migration } = goal;
   const premise: Premise = { kind: "placement", instance };
@@ -88,13 +99,14 @@ function placement(goal: Goal, note: Note): void {
   if (promoted && instance.service.pool?.promotable !== true) note("stop", premise);
 }
 
-function changes({ instance, node, migration }: Goal, note: Note, { unfencings }: Situation): void {
+function changes(goal: Goal, note: Note, { unfencings }: Situation): void {
+  const { instance, node, migration } = goal;
   if (migration !== undefined) return;
 
   for (const fact of instance.active) {
     // An agent cannot reload what has not finished starting.
     const restarts = fact.changed === "restart" || (fact.changed === "reload" && fact.pending === "start");
-    if (restarts) note("stop", { kind: "changed", instance, fact });
+    if (restarts && !isHeld(goal, "start")) note("stop", { kind: "changed", instance, fact });
   }
 
   // Unfencing may revoke the access under which it runs.
@@ -152,14 +164,15 @@ function failedHosts({ cluster, fences }: Situation): Finding[] {
 
 /** A copy beyond clone-max that must not be stopped leaves no room for a new one. */
 function heldSurplus({ cluster, goals }: Situation): Finding[] {
-  const held = cluster.instances.filter(({ row, frozen, active }) => row.surplus && frozen && active.length > 0);
+  const held = cluster.instances.filter((instance) => instance.row.surplus && goals(instance).node !== undefined);
 
   return flatMap(held, (surplus) => {
     const placed = copiesOf(surplus).filter((copy) => goals(copy).node !== undefined);
-    const newcomers = placed.filter(({ active }) => active.length === 0);
-    const excess = Math.max(0, placed.length - (surplus.service.pool?.size ?? 0));
-    const premise: Premise = { kind: "frozen", instance: surplus };
-    return newcomers.slice(0, excess).map((instance): Finding => ({ instance, claim: "no start", premise }));
+    const newcomers = placed.filter((copy) => goals(copy).node !== copy.active[0]?.node);
+    const excess = placed.length - (surplus.service.pool?.size ?? 0);
+    const premise: Premise = goals(surplus).held[0]?.blocked ?? { kind: "frozen", instance: surplus };
+    const waiting = ranked(newcomers, ({ active }) => [-active.length]).slice(0, Math.max(0, excess));
+    return waiting.map((instance): Finding => ({ instance, claim: "no new start", premise }));
   });
 }
 

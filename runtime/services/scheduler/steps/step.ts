@@ -50,6 +50,8 @@ export type Premise =
     }
   /** The tie needs an instance that does not exist: an interleaved peer on the node, or enough copies for clone-min. */
   | { readonly kind: "missing"; readonly tie: Tie }
+  /** Its step would wait for a cycle of mandatory orderings, by way of this one. */
+  | { readonly kind: "cycle"; readonly instance: Instance; readonly ordering: Ordering | undefined }
   /** Whether the instance runs on this joining node is unknown, and cannot be probed yet. */
   | { readonly kind: "unprobed"; readonly instance: Instance; readonly node: Node }
   /**
@@ -64,6 +66,19 @@ export type Premise =
       readonly claim: Claim;
       readonly premise: Premise;
     };
+
+export interface Finding {
+  readonly instance: Instance;
+  readonly claim: Claim;
+  readonly premise: Premise;
+}
+
+/** A premise and those that it follows from. The last is the root cause. */
+export function chainOf(premise: Premise): Premise[] {
+  const chain = [premise];
+  for (const link of chain) if (link.kind === "derived") chain.push(link.premise);
+  return chain;
+}
 
 /** A change of one instance's role on one node. */
 export interface RoleStep {

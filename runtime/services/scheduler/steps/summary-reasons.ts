@@ -7,7 +7,7 @@ import { isStuck } from "./goal.ts";
 import type { Claim, Premise, RoleStep, Tie } from "./step.ts";
 
 export function reasonOf({ why, blocked, node }: RoleStep, placement: Placement, isDropped: boolean): string {
-  if (isDropped) return "due to a cycle or an unsafe step (blocked)";
+  if (isDropped) return "due to an unsafe step (blocked)";
   return `due to ${causeText(blocked ?? why, placement, node)}${blocked === undefined ? "" : " (blocked)"}`;
 }
 
@@ -52,6 +52,7 @@ function frozenText(instance: Instance): string {
 }
 
 const PLAIN_CAUSES = {
+  cycle: "a cycle of orderings",
   changed: "changed configuration",
   pending: "a pending operation",
   "multiple-active": "copies on several nodes",

@@ -11,7 +11,7 @@ import { pathAlong } from "./path.ts";
 import type { NodeStep, Path, RoleStep, Steps } from "./step.ts";
 import { nodeReason, reasonOf } from "./summary-reasons.ts";
 
-/** The steps that could run, but were left out of the graph: for a cycle, or by the verifier. */
+/** The steps that could run, but which the verifier has left out of the graph. */
 type Dropped = Pick<ReadonlySet<RoleStep | NodeStep>, "has">;
 
 export function summaryOf(cluster: Cluster, placement: Placement, steps: Steps, dropped: Dropped): PlannedAction[] {

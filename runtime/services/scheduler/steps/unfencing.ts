@@ -31,7 +31,9 @@ export function unfencingsOf(cluster: Cluster, goals: Goals, fences: Fences): Ma
   for (const node of cluster.nodes) {
     if (node.kind === "member" && (fences.has(node) || node.presence !== "online" || node.leaving)) continue;
 
-    const isUnfenced = (node.attributes.get("#node-unfenced") ?? "0") !== "0";
+    // The fence of a guest erases its attributes.
+    const isReset = node.kind === "guest" && fences.has(node) && fences.get(node)?.blocked === undefined;
+    const isUnfenced = !isReset && (node.attributes.get("#node-unfenced") ?? "0") !== "0";
     if (isUnfenced && hasOnlyDevices && !users.has(node)) continue;
 
     const why = isUnfenced ? deviceChange(cluster, node, devices) : firstUse(cluster, node, users.get(node) ?? []);

@@ -7,6 +7,7 @@ import type { Instance, Migration, Node, Service } from "../../observe/state.ts"
 import type { Reason } from "../../result.ts";
 import { isStuck } from "../../steps/goal.ts";
 import type { Claim, Premise, Tie } from "../../steps/step.ts";
+import { cycleReason } from "../cycles.ts";
 import { assignmentOf, type Decisions, stepsOf } from "../decisions.ts";
 import { cause } from "./cause.ts";
 import { changeReason, failureReason, openFailure } from "./failures.ts";
@@ -64,6 +65,7 @@ const PREMISES: { readonly [K in Kind]: (context: Context, premise: Of<K>) => Re
     const state = frozen === "failed" ? "has failed to stop" : `is left running on ${where}`;
     return cause("orphan-active", `it may replace the deleted ${id}, which ${state}`, { resource: id });
   },
+  cycle: (_, { instance, ordering }) => cycleReason(instance, ordering),
   missing: (_, { tie }) => missingReason(tie),
 
   // The cluster

@@ -4,6 +4,7 @@ import { formatRoughDuration, millisecondsToSeconds } from "../../../../model/va
 import { formatScore, INFINITY } from "../../../../model/values/score.ts";
 import type { Cluster } from "../../compile/cluster.ts";
 import type { Fact, Instance, Node, Service } from "../../observe/state.ts";
+import { isPinned } from "../../place/holds.ts";
 import type { Source, Term, TieRule } from "../../place/placement.ts";
 import type { Reason } from "../../result.ts";
 import { assignmentOf, type Decisions } from "../decisions.ts";
@@ -67,10 +68,6 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
     bannedDependent(context, source.dependent) ?? dependentReason(source, context.node, context.score),
   ticket: (_, { dependency }) => ticketReason(dependency),
   "exclusive-discovery": discoveryReason,
-  mispaired: ({ service: { id } }) => {
-    const text = `${id} is interleaved, so its first colocation with a clone chooses the node, and another of its colocations excludes that node`;
-    return cause("colocation", text, { resource: id });
-  },
   "split-group": ({ service: { id }, node, score }) => {
     const text = phrase`it is ${on(node)} already, and a colocation among the members of ${id} lets them stay apart`;
     return cause("colocation", text, { resource: id, node, score });
@@ -118,7 +115,7 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
 
   // Settings
   "target-role": ({ cluster, instance }) => metaReason(cluster, instance, "target-role"),
-  removed: ({ instance }) => removedReason(instance),
+  removed: (_, { instance }) => removedReason(instance),
   "no-quorum": ({ cluster }) => noQuorumReason(cluster),
   "stop-all": ({ cluster }) => propertyReason(cluster, "stop-all", "stop-all-resources", "stop-all-resources is true"),
   "opt-in": ({ cluster, node }) => {
@@ -156,6 +153,9 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
   // The decision
   "best-score": ({ node }) => cause("best-score", `${node.name} has the best score`, { node }),
   tie: tieReason,
+  blocked: (_, { step: { operation, instance, node } }) =>
+    cause("blocked", `the ${operation} of ${instance.id} on ${node.name} is blocked`, { resource: instance.id }),
+  rest: () => cause("rest", "the next plans would overturn the placement that the scores ask for now"),
   "no-node": () => NO_NODE,
 };
 
@@ -216,10 +216,10 @@ function lockReason({ definitions }: Cluster, { node, lockedAtEpochSeconds = 0 }
 }
 
 function capacityReason({ decisions, instance, node }: Context, { instances }: Of<"capacity">): Reason {
-  const { sequence } = decisions.placement;
+  const { sequence, holds } = decisions.placement;
   const turn = sequence.indexOf(instance);
   const earlier = sequence.filter(
-    (other, index) => (index < turn || other.frozen !== undefined) && assignmentOf(decisions, other).node === node,
+    (other, index) => (index < turn || isPinned(holds, other)) && assignmentOf(decisions, other).node === node,
   );
   const sum = (users: readonly Instance[], name: string) =>
     users.reduce((total, { primitive }) => total + (primitive.utilization.get(name) ?? 0), 0);

@@ -1,0 +1,82 @@
+// Places the resources, derives the steps and orders them.
+//
+// Without a connection, the services of a guest could only go down with its machine. So a machine that has to stop
+// waits for one more plan, if its guest can be connected meanwhile.
+
+import { deriveChores } from "../chores/chores.ts";
+import type { Cluster } from "../compile/cluster.ts";
+import { reportCycle } from "../explain/cycles.ts";
+import type { Decisions } from "../explain/decisions.ts";
+import type { Fact, Instance } from "../observe/state.ts";
+import { order } from "../order/order.ts";
+import type { Plan } from "../order/plan.ts";
+import { holdOn, NO_HOLDS } from "../place/holds.ts";
+import { readCluster } from "../read.ts";
+import type { Problem } from "../result.ts";
+import { atRest } from "./rest.ts";
+import { decideFeasible, withHolds } from "./rounds.ts";
+
+interface Ordered extends Decisions {
+  readonly plan: Plan;
+  readonly problems: readonly Problem[];
+}
+
+export function decide(cluster: Cluster): Ordered {
+  const direct = decisionsFor(cluster);
+  const { cib, options } = cluster.definitions;
+
+  // Each further round has fewer guests, so the loop ends.
+  for (let guests = unconnectedGuests(direct); guests.length > 0; ) {
+    const delayed = decisionsFor(readCluster(cib, { ...options, connectFirst: new Set(guests) }));
+    const connected = guests.filter((name) => connects(delayed, name));
+    if (connected.length === guests.length) return delayed;
+    guests = connected;
+  }
+  return direct;
+}
+
+/** Steps that wait for each other in a cycle show only when they are ordered. They are held like other blocked ones. */
+function decisionsFor(cluster: Cluster): Ordered {
+  const problems: Problem[] = [];
+  let holds = NO_HOLDS;
+  let decisions = atRest(decideFeasible(cluster, holds), (next) => decideFeasible(next, NO_HOLDS));
+
+  // Each further round holds another step, so the loop ends.
+  for (;;) {
+    const { placement, steps } = decisions;
+    const plan = order(cluster, steps, deriveChores(cluster, placement, steps));
+    const cycle = reportCycle(cluster, plan.cyclic);
+    if (cycle === undefined) return { ...decisions, plan, problems };
+    if (problems.length === 0) problems.push(cycle.problem);
+
+    const fresh = cycle.steps.filter(({ instance, operation }) => !holdOn(holds, instance, operation));
+    if (fresh.length === 0) return { ...decisions, plan, problems };
+
+    holds = withHolds(holds, fresh);
+    decisions = decideFeasible(cluster, holds);
+  }
+}
+
+/** The guests that may run services and have no connection, and whose healthy machine is to stop. */
+function unconnectedGuests(decisions: Decisions): string[] {
+  const { links, distrusted } = decisions.cluster;
+  // A node that is leaving would take a machine that is left alone for one that may stay.
+  const canWait = ({ node, failed, pending }: Fact): boolean =>
+    failed === undefined && pending === undefined && !node.leaving && !distrusted.has(node);
+
+  return [...links].flatMap(([guest, { host, connection, isOwnerless }]) => {
+    const isUnknown = guest.state === undefined && connection.active.length === 0;
+    if (host === undefined || distrusted.has(guest) || !(isOwnerless === true || isUnknown)) return [];
+    if (connection.facts.some(({ failures }) => failures.some(({ operation }) => operation === "start"))) return [];
+    return host.active.every(canWait) && hasStep(decisions, host, "stop") ? [guest.name] : [];
+  });
+}
+
+function connects(decisions: Decisions, guest: string): boolean {
+  const { links } = decisions.cluster;
+  return [...links].some(([{ name }, { connection }]) => name === guest && hasStep(decisions, connection, "start"));
+}
+
+function hasStep({ steps }: Decisions, { index }: Instance, wanted: "start" | "stop"): boolean {
+  return steps.paths[index]?.steps.some(({ operation, blocked }) => operation === wanted && !blocked) === true;
+}

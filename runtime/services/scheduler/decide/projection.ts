@@ -1,0 +1,71 @@
+// The cluster as the next plan will find it, if every step succeeds.
+
+import { flatMap, NONE } from "../../../kernel/objects.ts";
+import type { Cluster } from "../compile/cluster.ts";
+import { withRelations } from "../compile/compile.ts";
+import type { Decisions } from "../explain/decisions.ts";
+import type { Fact, Instance, Node, Row, Service } from "../observe/state.ts";
+import type { Path } from "../steps/step.ts";
+
+/** Nodes and instances keep their indexes. */
+export function projectionOf({ cluster, steps }: Decisions): Cluster {
+  const fenced = new Set(steps.nodeSteps.map((step) => step.operation === "fence" && !step.blocked && step.node));
+  const nodes = cluster.nodes.map((node): Node => {
+    const connection = cluster.links.get(node)?.connection;
+    const path = connection && steps.paths[connection.index];
+    if (path?.steps.some(({ blocked }) => !blocked)) return { ...node, presence: path.node ? "online" : "offline" };
+    return fenced.has(node) ? { ...node, presence: "offline" } : node;
+  });
+
+  const services = cluster.services.map((service) => serviceAfter(service, steps.paths, nodes));
+  const instances = flatMap(services, ({ rows }) => flatMap(rows, (row) => row.instances));
+  const after = (instance: Instance) => instances[instance.index] ?? instance;
+  const links = [...cluster.links].map(
+    ([node, { connection, host }]) =>
+      [nodes[node.index] ?? node, { connection: after(connection), host: host && after(host) }] as const,
+  );
+
+  const distrusted = new Map([...cluster.distrusted].filter(([node]) => !fenced.has(node)));
+  return withRelations({ ...cluster, nodes, services, instances, links: new Map(links), distrusted });
+}
+
+function serviceAfter(before: Service, paths: readonly Path[], nodes: readonly Node[]): Service {
+  const rows: Row[] = [];
+  const service = { ...before, rows };
+
+  for (const earlier of before.rows) {
+    const instances: Instance[] = [];
+    const row = { ...earlier, instances };
+    rows.push(row);
+
+    for (const instance of earlier.instances) {
+      const facts = factsAfter(instance, paths[instance.index], nodes);
+      const active = facts.filter(({ role }) => role !== "Stopped");
+      instances.push({ ...instance, service, row, facts, active, migrations: NONE, multiplyActive: active.length > 1 });
+    }
+  }
+  return service;
+}
+
+function factsAfter({ id, facts }: Instance, path: Path | undefined, nodes: readonly Node[]): Fact[] {
+  const after = facts.slice();
+  for (const { node, blocked } of path?.steps ?? NONE) {
+    if (blocked !== undefined) continue;
+
+    const position = after.findIndex((fact) => fact.node === node);
+    const fact = after[position] ?? { node, historyId: id, monitors: NONE, failures: NONE, failCount: 0 };
+    const role = node === path?.node ? path.role : "Stopped";
+    after[position < 0 ? after.length : position] = {
+      ...fact,
+      role,
+      known: true,
+      failed: undefined,
+      changed: undefined,
+    };
+  }
+
+  return after.map((fact) => {
+    const node = nodes[fact.node.index] ?? fact.node;
+    return node === fact.node ? fact : { ...fact, node };
+  });
+}

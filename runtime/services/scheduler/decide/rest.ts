@@ -1,0 +1,84 @@
+// Takes a cluster straight to the placement on which it rests.
+//
+// Placement is greedy, and depends on where resources run, so the next plan may overturn this one. Before a healthy
+// instance is interrupted, the plans are followed until a placement recurs. Of those that recur, the plan goes to the
+// one with the fewest interruptions. From there the same search finds none with fewer, so the cluster stays.
+
+import type { Cluster } from "../compile/cluster.ts";
+import { assignmentOf, type Decisions } from "../explain/decisions.ts";
+import { ranked } from "../place/lists.ts";
+import type { Assignment, Source } from "../place/placement.ts";
+import { isInterchangeable, swapToStay } from "../place/rows.ts";
+import { deriveSteps } from "../steps/steps.ts";
+import { projectionOf } from "./projection.ts";
+import { allSteps, interrupts } from "./rounds.ts";
+
+/** If no placement recurs within this many plans, each of them is a candidate. */
+const MAX_PLANS = 12;
+
+export function atRest(direct: Decisions, decideNext: (cluster: Cluster) => Decisions): Decisions {
+  if (!allSteps(direct).some(interrupts)) return direct;
+
+  const plans = [direct];
+  const outcomes = [outcomeOf(direct)];
+  let recurrence = -1;
+  for (let last = direct; recurrence < 0 && plans.length < MAX_PLANS; ) {
+    last = decideNext(projectionOf(last));
+    const outcome = outcomeOf(last);
+    recurrence = outcomes.indexOf(outcome);
+    outcomes.push(outcome);
+    if (recurrence < 0) plans.push(last);
+  }
+
+  const candidates = plans.slice(Math.max(0, recurrence)).flatMap((plan) => shortcut(direct, plan) ?? []);
+  return ranked(candidates, (candidate) => [-allSteps(candidate).filter(interrupts).length])[0] ?? direct;
+}
+
+/** Equal for plans that leave the same running. */
+function outcomeOf({ cluster, steps }: Decisions): string {
+  const places = cluster.instances.map((instance) => {
+    const { node, role } = steps.paths[instance.index] ?? {};
+    return `${isInterchangeable(instance.service) ? instance.primitive.id : instance.id} ${node?.index} ${role}`;
+  });
+  return places.sort().join();
+}
+
+/** The plan that ends where a later one does. Undefined if that cannot be reached at once. */
+function shortcut(direct: Decisions, later: Decisions): Decisions | undefined {
+  if (later === direct) return direct;
+
+  const { cluster } = direct;
+  const ends = new Map(
+    cluster.instances.map((instance) => {
+      const { node, role = "Stopped" } = later.steps.paths[instance.index] ?? {};
+      return [instance, { node: node && cluster.nodes[node.index], role }];
+    }),
+  );
+  for (const service of cluster.services) swapToStay(service, ends);
+
+  const assignments = [...ends].map(([instance, end]): Assignment => {
+    const { node, role } = direct.steps.paths[instance.index] ?? {};
+    const assignment = assignmentOf(direct, instance);
+    return end.node === node && end.role === role ? assignment : { ...assignment, ...end, why: { kind: "rest" } };
+  });
+  if (assignments.some(isPremature)) return undefined;
+
+  const placement = { ...direct.placement, assignments };
+  const decisions = { cluster, placement, steps: deriveSteps(cluster, placement) };
+  return outcomeOf(decisions) === outcomeOf(later) ? decisions : undefined;
+}
+
+/** The obstacles that a projection no longer has, but which hold until the plan has really run. */
+const PASSING: ReadonlySet<Source["kind"]> = new Set([
+  "unavailable",
+  "multiple-active",
+  "recovery",
+  "no-promotion-score",
+]);
+
+function isPremature({ node, role, terms, promotion, why }: Assignment): boolean {
+  if (why.kind !== "rest" || node === undefined) return false;
+
+  const bans = terms.filter(({ scores }) => (scores[node.index] ?? 0) < 0);
+  return [...bans, ...((role === "Promoted" && promotion?.terms) || [])].some((term) => PASSING.has(term.why.kind));
+}

@@ -1,0 +1,99 @@
+// Decides first what cannot happen. Each round places the resources and derives their steps; those that are blocked
+// become holds for the next. So nothing yields to a step that never runs, or restarts for it.
+
+import { flatMap, groupBy } from "../../../kernel/objects.ts";
+import type { Cluster } from "../compile/cluster.ts";
+import { assignmentOf, type Decisions } from "../explain/decisions.ts";
+import { factOn } from "../observe/queries.ts";
+import { type BlockedStep, type Holds, holdOn } from "../place/holds.ts";
+import { place } from "../place/place.ts";
+import type { Assignment } from "../place/placement.ts";
+import { chainOf, type Premise, type RoleStep } from "../steps/step.ts";
+import { deriveSteps } from "../steps/steps.ts";
+
+/** Bounds the time for a large cluster in which one node after another turns out to be blocked. */
+const MAX_ROUNDS = 24;
+
+export function decideFeasible(cluster: Cluster, known: Holds): Decisions {
+  const first = round(cluster, known);
+
+  let last = first;
+  for (let count = 1; count < MAX_ROUNDS; count += 1) {
+    const obstacles = obstaclesIn(last);
+    if (obstacles.length === 0) break;
+    last = round(cluster, withHolds(last.placement.holds, obstacles));
+  }
+
+  // What a blocked step has left free is no reason to disturb a cluster that is at rest.
+  return last !== first && allSteps(first).every(isBlocked) && allSteps(last).some(interrupts) ? first : last;
+}
+
+function round(cluster: Cluster, holds: Holds): Decisions {
+  const placement = place(cluster, holds);
+  return { cluster, placement, steps: deriveSteps(cluster, placement) };
+}
+
+export function withHolds(holds: Holds, steps: readonly BlockedStep[]): Holds {
+  return groupBy([...holds.values(), steps].flat(), ({ instance }) => instance);
+}
+
+export function allSteps({ steps }: Decisions): RoleStep[] {
+  return flatMap(steps.paths, (path) => path.steps);
+}
+
+function isBlocked(step: RoleStep): step is BlockedStep {
+  return step.blocked !== undefined;
+}
+
+export function goesDown({ operation }: RoleStep): boolean {
+  return operation === "stop" || operation === "demote";
+}
+
+/** It stops or demotes a healthy copy. */
+export function interrupts(step: RoleStep): boolean {
+  const { instance, node, blocked, implied } = step;
+  return goesDown(step) && !blocked && !implied && factOn(instance, node)?.failed === undefined;
+}
+
+/** The blocked steps that are to be held next. The surest come first, since holding them may free the others. */
+function obstaclesIn(decisions: Decisions): BlockedStep[] {
+  const { holds } = decisions.placement;
+  const fresh = allSteps(decisions)
+    .filter(isBlocked)
+    .filter((step) => holds.get(step.instance)?.includes(step) !== true);
+
+  const stays = (step: BlockedStep) => goesDown(step) && !holdOn(holds, step.instance, step.operation);
+  const stuck = new Set(fresh.filter(stays).map(({ instance }) => instance));
+  if (stuck.size > 0) return fresh.filter(({ instance }) => stuck.has(instance));
+
+  const arrivals = fresh.filter((step) => !goesDown(step));
+  if (arrivals.length === 0 || !mayCostOthers(decisions)) return [];
+
+  const doubtsOf = ({ blocked }: BlockedStep) => chainOf(blocked).filter((link) => mayChange(decisions, link)).length;
+  const byDoubts = groupBy(arrivals, doubtsOf);
+  return byDoubts.get(Math.min(...byDoubts.keys())) ?? [];
+}
+
+/** Whether a blocked start or promotion may be the cause of an interruption, or keep a rival from its turn. */
+function mayCostOthers(decisions: Decisions): boolean {
+  const isAvoidable = (link: Premise) => {
+    if (link.kind === "placement") return assignmentOf(decisions, link.instance).node !== undefined;
+    return link.kind === "changed" || (link.kind === "derived" && link.rule === "repeat-after");
+  };
+  const costs = (step: RoleStep) =>
+    isBlocked(step) ? step.operation === "promote" : interrupts(step) && chainOf(step.why).some(isAvoidable);
+
+  return allSteps(decisions).some(costs) || decisions.placement.assignments.some(isCrowdedOut);
+}
+
+function isCrowdedOut({ node, terms }: Assignment): boolean {
+  if (node !== undefined) return false;
+  return terms.some(({ why }) => why.kind === "capacity" || (why.kind === "colocation" && why.colocation.score < 0));
+}
+
+/** The premise may fail in a later round: another copy may step in, or a rival may give its node back. */
+function mayChange(decisions: Decisions, link: Premise): boolean {
+  if (link.kind === "placement") return isCrowdedOut(assignmentOf(decisions, link.instance));
+  if (link.kind !== "derived" || link.tie === undefined) return link.kind === "full";
+  return link.instance.service.pool !== undefined || link.tie.kind === "connection" || link.tie.kind === "host";
+}
