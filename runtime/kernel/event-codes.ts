@@ -107,6 +107,8 @@ export const EVENT_CODES = [
   "resources-found",
   "resources-restored",
   "restless",
+  "transition-loop",
+  "transition-loop-ended",
   "unknown-action",
   // Problems that the scheduler finds
   "agent-not-promotable",
@@ -119,6 +121,7 @@ export const EVENT_CODES = [
   "clone-empty",
   "colocation-never-demotes",
   "colocation-within-group",
+  "constraint-enforced",
   "constraint-ignored",
   "container-unknown",
   "exclusive-discovery-ignored",

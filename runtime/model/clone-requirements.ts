@@ -1,9 +1,10 @@
-// Checks clones against their agents' requirements (`cloneMeta` and `exclusive` in the SDK).
+// Checks clones against their agents' requirements (`promotion`, `cloneMeta` and `exclusive` in the SDK).
 
 import type { Exclusive } from "../../sdk/mod.ts";
 import { childNamed } from "../kernel/cib/element.ts";
 import { type Configuration, cachedPerConfiguration } from "./cib/configuration.ts";
 import { agentOf, type ConfiguredResource, isClone, primitivesOf, readResource } from "./cib/resources.ts";
+import { canBePromoted } from "./order-graph.ts";
 import { parseScore } from "./values/score.ts";
 import { parseBoolean } from "./values/text.ts";
 
@@ -67,4 +68,44 @@ export function exclusiveProblem(
   const conditions = exceptions.map(([name, allowed]) => `${name}=${allowed.join("|")}`).join(" or ");
   const otherwise = conditions === "" ? "" : ` It can be cloned only with ${conditions}.`;
   return `The clone ${clone.id} would run ${primitive.id} on several nodes at once: ${reason.replace(/\.$/, "")}. Run it without a clone.${otherwise}`;
+}
+
+/** The primitives in promotable clones and bundles, by id. */
+export const promotablesIn = cachedPerConfiguration((configuration): ReadonlyMap<string, ConfiguredResource> => {
+  const tops = childNamed(configuration.element, "resources")?.children ?? [];
+  const primitives = tops
+    .filter((top) => isClone(top) || top.name === "bundle")
+    .map((top) => readResource(configuration, top))
+    .filter(canBePromoted)
+    .flatMap(primitivesOf);
+  return new Map(primitives.map((primitive) => [primitive.id, primitive]));
+});
+
+/** What is known about an agent besides its class. */
+export type Abilities =
+  /** The functions in a plugin's manifest. */
+  | { readonly functions: readonly string[] }
+  /** The actions in a script's metadata, and the operations that its resource configures. */
+  | { readonly actions: readonly string[]; readonly operations: readonly string[] };
+
+/** The problem if the agent of a primitive in a promotable clone or bundle is known to lack promotion. */
+export function promotionProblem(id: string, agentClass: string, abilities?: Abilities): string | undefined {
+  const because = (reason: string) =>
+    `"${id}" cannot be promoted: ${reason}. Run it without promotion, or use another agent.`;
+  if (agentClass !== "ocf") return because(`agents of the class ${agentClass} have no promote action`);
+  if (abilities === undefined) return undefined;
+  if ("functions" in abilities)
+    return abilities.functions.includes("promotion.promote") ? undefined : because("its plugin has no promote action");
+
+  // Some scripts can do more than their metadata lists. Not every tool has --force, but each can add an operation.
+  const { actions, operations } = abilities;
+  if (actions.length === 0 || [...actions, ...operations].includes("promote")) return undefined;
+  return `${because("its agent's metadata has no promote action")} If the metadata is incomplete, add a promote operation to "${id}".`;
+}
+
+/** Those that the configuration alone shows. */
+export function promotionProblems(configuration: Configuration): string[] {
+  return [...promotablesIn(configuration).values()].flatMap(
+    ({ id, config }) => promotionProblem(id, config.attributes["class"] ?? "ocf") ?? [],
+  );
 }

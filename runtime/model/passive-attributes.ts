@@ -17,7 +17,8 @@ function referencesIn(part: Element): readonly string[] {
   return [...own, ...part.children.flatMap(referencesIn)];
 }
 
-function isReferredTo(name: string, cib: Element): boolean {
+/** True if the configuration names the attribute. `name` is in lower case. */
+export function isReferredTo(name: string, cib: Element): boolean {
   const configuration = childNamed(cib, "configuration") ?? cib;
   const known = distinctReferences(configuration);
   // With rsc-pattern, "%1" stands for a part of a resource's id.

@@ -10,7 +10,7 @@ import { lastWritten, type Moment, momentAt } from "./cib/moment.ts";
 import { propertiesIn } from "./cib/properties.ts";
 import { remoteNodesIn } from "./cib/remote-nodes.ts";
 import { baseId } from "./cib/resources.ts";
-import { type CloneMeta, cloneMetaProblems } from "./clone-requirements.ts";
+import { type CloneMeta, cloneMetaProblems, promotionProblems } from "./clone-requirements.ts";
 import { historiesOf } from "./history/entries.ts";
 import { cycleWarnings } from "./order-cycles.ts";
 import { pendingRosterChanges } from "./records/roster.ts";
@@ -21,6 +21,7 @@ import type { ResourceOnNode } from "./status/history.ts";
 import { ineffectiveSettings } from "./status/ineffective.ts";
 import { leftBehind } from "./status/left-behind.ts";
 import { type NodeFacts, RELEASE, readNodes } from "./status/nodes.ts";
+import { loopProblems } from "./status/problems/loop.ts";
 import { diskProblems } from "./status/problems/nodes.ts";
 import type { Problem } from "./status/problems/problem.ts";
 import { problem, problemLine, unfenceableMessage } from "./status/problems/table.ts";
@@ -114,7 +115,7 @@ export function* statusSteps(
     ({ orphan }) => !(orphan && remoteContext.isPartial),
   );
   const ofRoster = pendingRosterChanges(cib).map((text) => problem("roster-pending", text));
-  const ofDaemon = [...ofRoster, ...(extras.problems ?? [])];
+  const ofDaemon = [...loopProblems(statuses), ...ofRoster, ...(extras.problems ?? [])];
 
   return {
     cluster: properties.clusterName ?? extras.cluster ?? "",
@@ -167,6 +168,7 @@ function* settingProblems(cib: Element, moment: Moment, plugins: PluginsStatus |
     ...cycles.map((text) => problem("order-cycle", text)),
     ...statefulWarnings(cib).map((text) => problem("unfenced-stateful", text)),
     ...cloneMetaProblems(configuration, cloneNeeds(plugins)).map((text) => problem("clone-meta-missing", text)),
+    ...promotionProblems(configuration).map((text) => problem("not-promotable", text)),
   ];
 }
 

@@ -119,7 +119,7 @@ export class Components {
       runId,
       timeZoneOffsetMinutes,
     };
-    this.controller = new Controller(controllerConfig, this.kernel.cib, config.observers.recovery);
+    this.controller = new Controller(controllerConfig, this.kernel.cib, config.observers);
     const workingCib = () => this.controller.workingCib;
     const isFencing = (node: string) => this.fencer.isFencing(node);
     this.roster = new RosterService({ self, nodes, runId, quorum, workingCib, isFencing }, this.kernel.cib);

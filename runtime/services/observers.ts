@@ -1,8 +1,9 @@
-// Attaches the observers that run within a step of the node machine: the alerts and the recovery log. The machine gets
-// them from its host, which chooses the fault boundary. See docs/internals/observers.md.
+// Attaches the observers that run within a step of the node machine: the alerts, the recovery log and the loop
+// detector. The machine gets them from its host, which chooses the fault boundary. See docs/internals/observers.md.
 
 import { assert } from "../kernel/assert.ts";
 import { Alerts, type AlertsConfig, type AlertsEffect, type AlertsInput } from "./alerts/alerts.ts";
+import { LoopDetector } from "./controller/loops/detector.ts";
 import { RecoveryLog } from "./controller/status/recovery-log.ts";
 
 /** The only way to an observer. */
@@ -26,6 +27,7 @@ const NO_BOUNDARY: Boundary = {
 
 export interface MachineObservers {
   readonly recovery: Guarded<RecoveryLog>;
+  readonly loops: Guarded<LoopDetector>;
   alerts(config: Omit<AlertsConfig, "nextSequence">): GuardedAlerts;
 }
 
@@ -36,6 +38,7 @@ export function machineObservers(boundary = NO_BOUNDARY): MachineObservers {
 
   return {
     recovery: boundary.attach("recovery-log", () => new RecoveryLog()),
+    loops: boundary.attach("loop-detector", () => new LoopDetector()),
     alerts: (config) => new GuardedAlerts(boundary.attach("alerts", () => new Alerts({ ...config, nextSequence }))),
   };
 }

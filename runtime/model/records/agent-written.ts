@@ -10,6 +10,8 @@ import type { CibEdit } from "../../kernel/messages.ts";
 import { freshId } from "../edits/plan.ts";
 
 const MARK = "systole-agent-";
+/** The prefix of the node attributes that hold promotion scores. */
+export const PROMOTION_SCORE = "master-";
 
 /**
  * Values that widely used OCF agents write (pgsql, mysql, mariadb, redis, db2, rabbitmq-cluster, azure-events,
@@ -58,4 +60,20 @@ export function markedEdits(cib: Element, edits: readonly CibEdit[]): CibEdit[] 
       { edit: "set", path, attributes },
     ];
   });
+}
+
+/** Removes the node attributes and cluster properties of agents, and the sets of nodes that become empty. */
+export function withoutAgentValues(configuration: Element): Element {
+  const pruned = (part: Element): Element[] => {
+    const { name = "" } = part.attributes;
+    if (part.name === "nvpair")
+      return isAgentWritten(part) || isAgentName(name) || name.startsWith(PROMOTION_SCORE) ? [] : [part];
+
+    const children = part.children.flatMap(pruned);
+    return part.name === "instance_attributes" && children.length === 0 ? [] : [withChildren(part, children)];
+  };
+  const sections = configuration.children.flatMap((section) =>
+    section.name === "nodes" || section.name === "crm_config" ? pruned(section) : section,
+  );
+  return withChildren(configuration, sections);
 }

@@ -19,7 +19,7 @@ import { fenceSetup } from "../fencer/devices.ts";
 import type { FenceRecord } from "../fencer/fencer.ts";
 import { unfencingTasks } from "../fencer/storage-fencing.ts";
 import type { ClusterEvent, RequestOutcome, ServiceRequest } from "../messages.ts";
-import type { Guarded } from "../observers.ts";
+import type { Guarded, MachineObservers } from "../observers.ts";
 import type { Operation } from "../operation.ts";
 import { admissionEdits, admittedNodes } from "../roster/admission.ts";
 import { cleanUp } from "./cleanup.ts";
@@ -35,6 +35,7 @@ import { cutOffBefore, hasStaleBoot, hasUncommittedMark, lastBootEdits } from ".
 import { type FenceRequest, Fences, lastIncarnation } from "./fencing/fences.ts";
 import { OpenIncarnations, uncleanBefore } from "./fencing/incarnations.ts";
 import type { ControllerInput } from "./inputs.ts";
+import type { LoopDetector } from "./loops/detector.ts";
 import { restartServicesIfDue } from "./maintenance/cluster-restart.ts";
 import { recordKeptServices } from "./maintenance/kept-services.ts";
 import { recordKeptStates, restoreAttributes } from "./maintenance/returning.ts";
@@ -83,20 +84,23 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   readonly #fences: Fences;
   readonly #newPlugins = new NewPlugins();
   readonly #recovery: Guarded<RecoveryLog> | undefined;
+  readonly #loops: Guarded<LoopDetector> | undefined;
   readonly #takeoverGrace = new TakeoverGrace();
   #epochOffsetMs = 0;
   #nowMs = 0;
   #effects: ControllerEffect[] = [];
 
-  constructor(config: ControllerConfig, cib: Element, recovery?: Guarded<RecoveryLog>) {
+  constructor(config: ControllerConfig, cib: Element, { recovery, loops }: Partial<MachineObservers> = {}) {
     this.#config = config;
     this.#recovery = recovery;
+    this.#loops = loops;
     this.#cib = cib;
     this.#configuration = configurationAt(cib, lastWritten(cib));
     this.#fences = new Fences(config, this.#incarnations, (effect) => this.#effects.push(effect));
     this.#planning = new Planning({
       engine: this.#engine,
       fences: this.#fences,
+      loops,
       options: () => this.#options,
       startupUntilMs: () => this.#startupUntilMs,
       onReport: (report) => this.#withContext((context) => this.#onReport(report, context)),
@@ -154,6 +158,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#effects = [];
     this.#nowMs = nowMs;
     if (INTERRUPTING.has(input.type)) this.#planning.interrupt();
+    this.#loops?.run((loops) => loops.input(input));
 
     switch (input.type) {
       case "tick":
@@ -248,7 +253,10 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       isFencingRemote: (name) => this.#fences.isFencingRemote(name),
       send: (to, order) => sendOrder(to, order, context),
       replan: (reason) => this.#planning.atOnce(reason),
-      onResult: (result, isFault, before) => this.#recovery?.run((log) => log.result(result, isFault, before, context)),
+      onResult: (result, isFault, before) => {
+        this.#recovery?.run((log) => log.result(result, isFault, before, context));
+        this.#loops?.run((loops) => loops.result(result));
+      },
       onLoss: (node, before) => this.#recovery?.run((log) => log.nodeLost(node, before, context)),
     };
     return context;
@@ -324,6 +332,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#engine.clear();
     this.#planning.clear();
     this.#recovery?.run((log) => log.clear());
+    this.#loops?.run((loops) => loops.clear());
     this.#fences.giveUpRequests();
   }
 
@@ -334,10 +343,13 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     if (this.#configuration !== before) {
       const isByRule = this.#configuration.element === before.element;
       if (isByRule && this.#isActing()) this.#planning.afterChange("a date rule has changed its result", this.#nowMs);
+      if (isByRule) this.#loops?.run((loops) => loops.restart());
       this.#engine.retryNow();
       const { retries } = this.#engine.fences;
       if (retries.hasFailures && (isByRule || fenceSetup(cib) !== fenceSetup(this.#cib))) retries.resetBackoff();
     }
+
+    const previous = this.#cib;
     this.#cib = cib;
     this.#incarnations.cib(cib);
     const { self } = this.#config;
@@ -346,6 +358,8 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     if (own !== undefined) this.#ownUnclean = uncleanBefore(cib, own);
     const difference = this.#writer?.committed(cib);
     if (difference === undefined) return;
+
+    this.#loops?.run((loops) => loops.changed(difference, previous, cib, this.#engine.pendingOperations));
     const place = formatChangedPath(difference, (id) => nodeNamed(this.#config, id)?.name ?? id);
     this.#planning.afterChange(`${place} has changed`, this.#nowMs);
   }

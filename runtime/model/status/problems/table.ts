@@ -237,6 +237,13 @@ const PROBLEMS = {
     command: commandLine("resource", "why", resource),
     resource,
   }),
+  "transition-loop": (resources: string) => {
+    const title = `The cluster repeats the same actions on ${resources}`;
+    const cause = "No new failure or change explains that, so it is a bug in the scheduler or in an agent.";
+    const fix =
+      'Save the evidence with "systole report". "systole resource unmanage ID" then ends the actions on a resource.';
+    return { ...critical(title), cause, fix, message: `${title}. ${cause} ${fix}`, command: commandLine("report") };
+  },
   "role-changing": (resource: string, node: string, pending: string) => ({
     ...benign(`${resource} is ${pending} on ${node}`),
     resource,
@@ -257,6 +264,7 @@ const PROBLEMS = {
   "order-cycle": quoting("Order constraints form a cycle"),
   "unfenced-stateful": quoting("The unfenced mode can destroy data"),
   "clone-meta-missing": quoting("A clone lacks an option that its agent needs"),
+  "not-promotable": quoting("A promotable clone has an agent that cannot promote"),
   "roster-pending": quoting("A change of the members or the key is not finished"),
   "plug-shared": quoting("A fence can power off the wrong machine"),
   "address-shared": quoting("Several resources have the same address"),

@@ -6,9 +6,11 @@ import { earliest } from "../../../kernel/machine.ts";
 import type { Properties } from "../../../model/cib/properties.ts";
 import { nodeState } from "../../../model/cib/status-section.ts";
 import type { DisturbingPlan, Plan } from "../../messages.ts";
+import type { Guarded } from "../../observers.ts";
 import { admittedNodes } from "../../roster/admission.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
 import { type ControllerContext, configurationOf } from "../effects.ts";
+import type { LoopDetector } from "../loops/detector.ts";
 import { unpinServices } from "../maintenance/cluster-restart.ts";
 import { withDeletedServicesProbed } from "../maintenance/deleted-services.ts";
 import { withKeptServicesProbed, withOnlyKeptProbes } from "../maintenance/kept-services.ts";
@@ -41,6 +43,7 @@ export interface PlanningDeps {
   readonly engine: TransitionEngine;
   /** Operator-requested fences use the timeout of the last plan. */
   readonly fences: { timeoutMs: number };
+  readonly loops: Guarded<LoopDetector> | undefined;
   readonly options: () => Properties;
   /** End of the wait for unseen nodes. */
   readonly startupUntilMs: () => number;
@@ -250,6 +253,7 @@ export class Planning {
     this.#deps.engine.begin(graph, this.#count, reason, context);
     this.#planRecheck(graph.recheckAtEpochSeconds, context);
     this.#reportProblems(plan.problems, context);
+    this.#deps.loops?.run((loops) => loops.planned(graph, this.#deps.engine.pendingOperations, context));
     if (graph.synapses.length === 0) unpinServices(context);
     else if (!continuesProbing) {
       const text = formatTransition(graph, this.#count, reason);
@@ -285,6 +289,7 @@ export class Planning {
     if (this.#followUps >= MAX_FOLLOW_UP_PLANS) {
       const text = `${MAX_FOLLOW_UP_PLANS} plans in a row have led to another one; waiting for a change. This is a bug in Systole: please report it with the CIB`;
       context.report({ kind: "transition", code: "restless", text, severity: "error" });
+      this.#deps.loops?.run((loops) => loops.suspended(run.graph, context));
       return;
     }
     this.#followUps += 1;

@@ -10,6 +10,7 @@ import { Controller, type ControllerEffect } from "../../../../runtime/services/
 import type { Scheduler, WantedVoters } from "../../../../runtime/services/controller/effects.ts";
 import type { ControllerInput } from "../../../../runtime/services/controller/inputs.ts";
 import type { PlanRequest } from "../../../../runtime/services/messages.ts";
+import { machineObservers } from "../../../../runtime/services/observers.ts";
 import type { Operation, OperationResult } from "../../../../runtime/services/operation.ts";
 import type { ScheduleOptions } from "../../../../runtime/services/scheduler/result.ts";
 import type { GraphAction, Synapse } from "../../../../runtime/services/transition.ts";
@@ -94,7 +95,8 @@ export class Harness {
     const { nodes } = this;
     const shared = { md5Hex: () => "0", digest: () => "0", runId: RUN_ID, timeZoneOffsetMinutes: 0 };
     const wanted = voters === undefined ? {} : { voters };
-    this.controller = new Controller({ self: 1, nodes, ...wanted, schedule, plansInBackground, ...shared }, this.cib);
+    const config = { self: 1, nodes, ...wanted, schedule, plansInBackground, ...shared };
+    this.controller = new Controller(config, this.cib, { loops: machineObservers().loops });
     this.give({ type: "wall-clock", epochMs: 1_700_000_000_000 });
   }
 
