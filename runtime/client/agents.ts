@@ -24,7 +24,6 @@ export interface Agent {
   readonly timeouts: Readonly<Record<string, string>>;
   /** Absent for agents that cannot be queried. */
   readonly parameters?: Plugin["parameters"];
-  readonly verbs?: Plugin["verbs"];
   readonly cloneMeta?: CloneMeta;
 }
 
@@ -43,10 +42,10 @@ export async function findAgent(
   const isForeign = provider !== "systole";
   const reference = `ocf:${provider}:${type}`;
   try {
-    const { timeouts, parameters, verbs, cloneMeta } = isForeign
+    const { timeouts, parameters, cloneMeta } = isForeign
       ? await findPlugin(connection, agentName, undefined)
       : await pluginNamed(connection, type, agentName, "resource-agent", candidates);
-    return { reference, attributes, timeouts, parameters, verbs, ...given({ cloneMeta }) };
+    return { reference, attributes, timeouts, parameters, ...given({ cloneMeta }) };
   } catch (error) {
     if (!force || !isLookupFailure(error)) throw error;
     return { reference, attributes, timeouts: {} };
@@ -144,11 +143,4 @@ export function refuseMissing({ reference, parameters = [] }: Agent, given: Read
   const lines = missing.map(({ name, description, type }) => `${name}=…  ${description || type}`);
   const text = `${reference} needs ${what}. Nothing was changed.`;
   throw new SystoleError("missing-parameter", text, { details: lines, data: { option: "parameters" } });
-}
-
-/** An agent without a promote action would fail on every node. */
-export function refusePromotion({ reference, verbs = [] }: Agent): void {
-  if (verbs.length === 0 || verbs.includes("promote")) return;
-  const text = `${reference} cannot be promoted. Nothing was changed. "clone" runs it on every node without promotion.`;
-  throw refused("not-promotable", text);
 }

@@ -7,7 +7,7 @@ import { KEPT_SECRET } from "../../model/as-code/kept-secrets.ts";
 import { idOf, subtree } from "../../model/cib/elements.ts";
 import { BLOT } from "../../model/secrets.ts";
 import { type Problem, problemText } from "../../model/validate.ts";
-import { invalidData } from "../../os/errors.ts";
+import { invalidData, SystoleError } from "../../os/errors.ts";
 import { isBlocking } from "../../protocol/control/change-check.ts";
 import type { Connection } from "../connection.ts";
 import { ignoring } from "../errors.ts";
@@ -17,7 +17,7 @@ import type { Check } from "./change.ts";
 /** The node has to start the plugins that are not running yet. */
 const CHECK_TIMEOUT_MS = 60_000;
 
-const OF_CLONES: ReadonlySet<string> = new Set(["clone-meta", "exclusive-cloned"]);
+const OF_CLONES: ReadonlySet<string> = new Set(["clone-meta", "exclusive-cloned", "not-promotable"]);
 
 interface CheckOptions {
   /** Turns all problems into warnings. */
@@ -27,6 +27,11 @@ interface CheckOptions {
   /** The digests of offered bundles, which `next` is to run with. */
   readonly plugins?: readonly string[];
   readonly format?: (problem: Problem<string>) => string;
+}
+
+/** The text of a clone's problem names the resource, and stays the same when that joins or leaves a group. */
+function keyOf(problem: Problem<string>): string {
+  return OF_CLONES.has(problem.code) ? problem.text : problemText(problem);
 }
 
 /** Returns the warnings. @throws SystoleError for new problems that would stop a resource or keep it from starting */
@@ -39,12 +44,12 @@ export async function refuseUnusable(
   const found = await problemsOf(connection, next, plugins);
   if (found.length === 0) return [];
 
-  const before = new Set((running === undefined ? [] : await problemsOf(connection, running)).map(problemText));
+  const before = new Set((running === undefined ? [] : await problemsOf(connection, running)).map(keyOf));
   const existing = subtree(running).filter(({ name }) => name === "primitive");
   const scope = { isTargeted, existingIds: new Set(existing.map(idOf)) };
-  const refused = found.filter((problem) => !force && !before.has(problemText(problem)) && isBlocking(problem, scope));
+  const refused = found.filter((problem) => !force && !before.has(keyOf(problem)) && isBlocking(problem, scope));
   if (refused.length === 0) {
-    return found.filter((problem) => !isTargeted || !before.has(problemText(problem))).map(format);
+    return found.filter((problem) => !isTargeted || !before.has(keyOf(problem))).map(format);
   }
 
   // A misspelt name also leaves the right one missing, so the misspelling is the cause to report.
@@ -60,11 +65,18 @@ export async function refuseUnusable(
   }
 
   const count = refused.length === 1 ? "an error" : `${refused.length} errors`;
-  throw invalidData(
-    { relayed: refused[0]?.code ?? "invalid" },
+  throw refusal(
+    refused[0]?.code ?? "invalid",
     `Nothing was changed, because of ${count}:`,
     refused.map((problem) => (isTargeted ? problem.text : format(problem))),
   );
+}
+
+/** The exit code of `not-promotable` is 1, unlike that of the other problems. */
+function refusal(code: string, text: string, details: readonly string[] = []): SystoleError {
+  return code === "not-promotable"
+    ? new SystoleError(code, text, { details })
+    : invalidData({ relayed: code }, text, details);
 }
 
 export function checkAgents(connection: Connection, force: boolean): Check {
@@ -87,8 +99,8 @@ export function checkClones(connection: Connection): Check {
     const found = await ofClones(next);
     const before = new Set(found.length === 0 ? [] : (await ofClones(now)).map(({ text }) => text));
     const added = found.filter(({ text }) => !before.has(text));
-    const error = added.find(({ severity }) => severity === "error");
-    if (error !== undefined) throw invalidData({ relayed: error.code }, `${error.text} Nothing was changed.`);
+    const error = added.find((problem) => isBlocking(problem, { isTargeted: true, existingIds: new Set() }));
+    if (error !== undefined) throw refusal(error.code, `${error.text} Nothing was changed.`);
     return added.map(({ text }) => text);
   };
 }

@@ -3,7 +3,7 @@
 import { given } from "../../kernel/objects.ts";
 import { createEdits, type GroupPlace, type NewResource } from "../../model/edits/create.ts";
 import type { OperationSpec } from "../../model/edits/operation-syntax.ts";
-import { type Agent, findAgent, findDevice, refuseMissing, refusePromotion } from "../agents.ts";
+import { type Agent, findAgent, findDevice, refuseMissing } from "../agents.ts";
 import { type Pairs, toPairs } from "../arguments.ts";
 import { checkAgents } from "../change/agent-check.ts";
 import { Change } from "../change/change.ts";
@@ -28,7 +28,7 @@ export interface CreateOptions {
   readonly disabled?: boolean;
   /** The only nodes on which it may run, the preferred one first. */
   readonly on?: readonly string[];
-  /** Accepts a missing agent, and unknown or missing parameters. */
+  /** Accepts an agent that is missing or cannot promote, and unknown or missing parameters. */
   readonly force?: boolean;
 }
 
@@ -69,7 +69,6 @@ function create(session: Session, options: CreateOptions, agent: Agent, defaultM
   };
 
   if (!force) refuseMissing(agent, new Set(resource.params.map(([name]) => name)));
-  if (!force && clone === "promotable") refusePromotion(agent);
 
   const otherwise = `"${id}" stays in the configuration.`;
   return new Change(session, {

@@ -9,7 +9,7 @@ import { findResource, plan } from "../../model/edits/plan.ts";
 import { cloneEdits, enclosingClone, groupEdits, uncloneEdits, ungroupEdits } from "../../model/edits/structure.ts";
 import { primitiveOf, type Update, updateEdits } from "../../model/edits/update.ts";
 import { clusterStatus } from "../../model/status.ts";
-import { type Agent, findAgentOf, refusePromotion } from "../agents.ts";
+import { type Agent, findAgentOf } from "../agents.ts";
 import { type Pairs, toPairs } from "../arguments.ts";
 import type { Binder } from "../binding/binder.ts";
 import { checkAgents, checkClones } from "../change/agent-check.ts";
@@ -41,7 +41,7 @@ export async function updateResource(session: Session, id: string, options: Upda
     ...given({ monitor: monitor === false ? "" : monitor, advised: agent?.timeouts }),
     anyName: force,
   };
-  const needsCheck = params.length > 0 || meta.some(([name]) => name === "clone-max");
+  const needsCheck = params.length > 0 || meta.some(([name]) => name === "clone-max" || name === "promotable");
   const check = needsCheck ? checkAgents(session, force) : undefined;
   return new Change(session, { edit: (cib) => updateEdits(cib, id, update), check, force });
 }
@@ -64,8 +64,6 @@ export function ungroupResource(session: Session, id: string): Change {
 }
 
 export async function cloneResource(session: Session, id: string, { promotable = false } = {}): Promise<Change> {
-  const agent = promotable ? await currentAgent(session, id) : undefined;
-  if (agent !== undefined) refusePromotion(agent);
   const needed = await cloneMetaOf(session, id);
   return new Change(session, { edit: (cib) => cloneEdits(cib, id, promotable, needed), check: checkClones(session) });
 }

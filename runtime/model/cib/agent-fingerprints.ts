@@ -3,19 +3,22 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { isClone } from "./resources.ts";
 
-export const AGENT_SECTIONS = ["resources", "alerts"];
+export const AGENT_SECTIONS = ["resources", "rsc_defaults", "alerts"];
 /** Elements that name an agent. */
 const AGENT_USERS = new Set(["primitive", "template", "bundle", "alert"]);
 /** The only meta attributes that can make a resource unable to run (use-check.ts). */
-const CHECKED_META = new Set(["remote-node", "clone-max"]);
+const CHECKED_META = new Set(["remote-node", "clone-max", "promotable"]);
 
 /** By id. Skips the subtrees that both configurations share. */
 export function agentFingerprints(configuration: Element, other: Element): Map<string, string> {
   const prints = new Map<string, string>();
   const visit = (element: Element, clone: unknown): void => {
-    if (AGENT_USERS.has(element.name))
+    // A clone may get `promotable` from the defaults, or from a set of another resource.
+    if (AGENT_USERS.has(element.name) || element.attributes["name"] === "promotable")
       prints.set(element.attributes["id"] ?? "", JSON.stringify([clone, checkedPart(element)]));
-    const inner = isClone(element) ? childrenNamed(element, "meta_attributes").flatMap(checkedPart) : clone;
+    const inner = isClone(element)
+      ? [element.name, ...childrenNamed(element, "meta_attributes").flatMap(checkedPart)]
+      : clone;
     for (const child of element.children) visit(child, inner);
   };
   for (const section of AGENT_SECTIONS) {
@@ -28,5 +31,6 @@ export function agentFingerprints(configuration: Element, other: Element): Map<s
 function checkedPart({ name, attributes, children }: Element): unknown[] {
   if (name === "op") return [attributes["name"]];
   if (name !== "meta_attributes") return [attributes, ...children.flatMap(checkedPart)];
+  if (attributes["id-ref"] !== undefined) return [attributes];
   return children.filter((pair) => CHECKED_META.has(pair.attributes["name"] ?? "")).flatMap(checkedPart);
 }

@@ -8,7 +8,14 @@ import { REMOTE_AGENT, serviceNameProblem } from "../../model/agent-names.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { parametersByNode } from "../../model/cib/node-attributes.ts";
 import { agentOf, readParameters, readResource } from "../../model/cib/resources.ts";
-import { clonedIn, cloneMetaProblem, exclusiveProblem } from "../../model/clone-requirements.ts";
+import {
+  type Abilities,
+  clonedIn,
+  cloneMetaProblem,
+  exclusiveProblem,
+  promotablesIn,
+  promotionProblem,
+} from "../../model/clone-requirements.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { isFenceAgent, KINDS, referenceOf, SANDBOXED_KINDS, type SandboxedKind } from "../../model/plugin-kinds.ts";
 import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
@@ -63,6 +70,7 @@ export async function checkUse(
   for (const found of foundNamed(survey, "primitive")) {
     await pace();
     await checkPrimitive(found, cib, { lookup, installed, transport }, checking);
+    await checkPromotion(found, cib, { lookup, installed }, checking);
   }
   await checkFenceAgents(cib, fenceAgents, checking);
 
@@ -149,6 +157,36 @@ async function checkPrimitive(
   if (kind !== "resource-agent") return;
   for (const owner of owners) await checkOperations(owner, agent, checking);
   checkClone(found, cib, manifest, problems);
+}
+
+/** A warning, so that a configuration that has it stays valid. A change that introduces it is refused (`isBlocking`). */
+async function checkPromotion(
+  found: Found,
+  cib: Element,
+  { lookup, installed }: { readonly lookup: Lookup; readonly installed: AgentLookup },
+  { survey, problems }: CheckState,
+): Promise<void> {
+  const { element, place } = found;
+  const resource = promotablesIn(configurationAt(cib, momentNow())).get(element.attributes["id"] ?? "");
+  if (resource === undefined) return;
+
+  const { class: agentClass = "ocf", provider, type = "" } = resource.config.attributes;
+  const plugin = KINDS["resource-agent"].usedBy(resource.config);
+  let abilities: Abilities | undefined;
+  if (plugin !== undefined) {
+    const manifest = await lookup({ kind: "resource-agent", name: plugin });
+    if (typeof manifest !== "string") abilities = manifest;
+  } else if (agentClass === "ocf" && provider !== undefined && place.parent?.name !== "bundle") {
+    const metadata = await installed({ provider, type });
+    const operations = [element, survey.byId.get(element.attributes["template"] ?? "")?.element]
+      .flatMap((owner) => childrenNamed(owner, "operations"))
+      .flatMap((section) => (survey.byId.get(section.attributes["id-ref"] ?? "")?.element ?? section).children)
+      .flatMap(({ attributes }) => attributes["name"] ?? []);
+    if (typeof metadata !== "string") abilities = { actions: metadata.actions.map(({ name }) => name), operations };
+  }
+
+  const text = promotionProblem(resource.id, agentClass, abilities);
+  if (text !== undefined) problems.add("warning", "not-promotable", place, text);
 }
 
 function checkWatchdog({ element, place }: Found, cib: Element, problems: Problems): void {

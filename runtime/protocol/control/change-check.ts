@@ -28,7 +28,7 @@ export function isBlocking(
   { severity, code, id = "" }: Problem<string>,
   { isTargeted, existingIds }: CheckScope,
 ): boolean {
-  if (severity === "error") return true;
+  if (severity === "error" || code === "not-promotable") return true;
   return isTargeted ? LIKELY_TYPOS.has(code) : NO_AGENT.has(code) && existingIds.has(id);
 }
 

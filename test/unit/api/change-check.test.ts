@@ -3,10 +3,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ChangeCheck } from "../../../runtime/api/change-check.ts";
+import { readAgentMetadata } from "../../../runtime/formats/agent-metadata.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
 import { bundledManifest } from "../../../runtime/plugin-host/catalogue/bundled.ts";
-import { checkUse } from "../../../runtime/plugin-host/catalogue/use-check.ts";
+import { type AgentLookup, checkUse } from "../../../runtime/plugin-host/catalogue/use-check.ts";
 
 const RESOURCES = [{ name: "configuration" }, { name: "resources" }];
 const pathOf = (id: string) => [...RESOURCES, { name: "primitive", id }];
@@ -24,14 +25,20 @@ const replace = (resources: string): CibEdit => ({
   element: parseXml(configuration(resources)),
 });
 
-function harness() {
-  const cib = parseXml(`<cib admin_epoch="0" epoch="5">${configuration(primitive("web") + BROKEN)}<status/></cib>`);
+/** The metadata of a script lists the action that it is named after. */
+const installed: AgentLookup = async ({ type }) => {
+  const actions = type === "silent" ? "" : `<action name="${type}"/>`;
+  return readAgentMetadata(`<resource-agent name="${type}"><actions>${actions}</actions></resource-agent>`) ?? "";
+};
+
+function harness(resources = primitive("web") + BROKEN) {
+  const cib = parseXml(`<cib admin_epoch="0" epoch="5">${configuration(resources)}<status/></cib>`);
   const state = { checks: 0, hasPlugins: true };
   const check = new ChangeCheck({
     host: { cib, stored: { recentRequests: [{ id: "committed" }] } },
     findProblems(next) {
       state.checks += 1;
-      return checkUse(next, state.hasPlugins ? bundledManifest : async () => "There is no such plugin.");
+      return checkUse(next, state.hasPlugins ? bundledManifest : async () => "There is no such plugin.", installed);
     },
   });
   let count = 0;
@@ -107,4 +114,48 @@ test("refuses a reference to a secret inside a longer value, which nothing would
     assert.equal(await withArguments(value), "embedded-reference", value);
   for (const value of ["secret:file:/etc/db", "--top-secret:file:/etc/db", "show secret:all"])
     assert.equal(await withArguments(value), "admitted", value);
+});
+
+const PROMOTABLE = '<meta_attributes id="m"><nvpair id="m1" name="promotable" value="true"/></meta_attributes>';
+const UNIT = '<primitive id="p" class="systemd" type="unit"/>';
+const promotable = (content: string): string => `<clone id="c">${PROMOTABLE}${content}</clone>`;
+const script = (type: string, content = ""): string =>
+  `<primitive id="p" class="ocf" provider="lab" type="${type}">${content}</primitive>`;
+const bundle = (content: string, promoted: number): string =>
+  `<bundle id="b"><podman image="i" promoted-max="${promoted}"/><network control-port="3121"/>${content}</bundle>`;
+
+test("refuses to make an agent promotable that cannot promote", async () => {
+  for (const resources of [
+    ...["systemd", "lsb", "service", "stonith"].map((name) => promotable(UNIT.replace("systemd", name))),
+    promotable(primitive("p")),
+    promotable(script("start")),
+    promotable(`<group id="g">${primitive("db", "stateful")}${UNIT}</group>`),
+    `<template id="t" class="ocf" provider="systole" type="dummy"/>${promotable('<primitive id="p" template="t"/>')}`,
+    `<master id="c">${UNIT}</master>`,
+    bundle(UNIT, 1),
+    bundle(primitive("p"), 1),
+  ])
+    assert.equal(await harness().codeOf([replace(resources)]), "not-promotable", resources);
+
+  const { codeOf } = harness(`<clone id="c">${UNIT}</clone>`);
+  assert.equal(await codeOf([put(promotable(UNIT))]), "not-promotable");
+  assert.equal(
+    await codeOf([put(`<rsc_defaults>${PROMOTABLE}</rsc_defaults>`, RESOURCES.slice(0, 1))]),
+    "not-promotable",
+  );
+});
+
+test("admits an agent that may be able to promote, and changes to a clone that never could", async () => {
+  for (const resources of [
+    promotable(primitive("p", "stateful")),
+    promotable(script("promote")),
+    promotable(script("silent")),
+    promotable(script("start", '<operations><op id="o" name="promote" interval="0"/></operations>')),
+    bundle(script("start"), 1),
+    bundle(UNIT, 0),
+  ])
+    assert.equal(await harness().codeOf([replace(resources)]), "admitted", resources);
+
+  const grown = promotable(`<group id="g">${UNIT}${primitive("db", "stateful")}</group>`);
+  assert.equal(await harness(promotable(UNIT)).codeOf([replace(grown)]), "admitted");
 });

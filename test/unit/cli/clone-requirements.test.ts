@@ -187,3 +187,32 @@ test("a clone of ext4 fails cib verify and cib apply", async (t) => {
     assert.match(out + err, /exclusive-cloned/);
   }
 });
+
+const UNIT = "resource create unit systemd:unit --no-wait";
+
+for (const commands of [
+  [`${UNIT} --promotable`],
+  [`${UNIT} --group g`, "resource promotable g"],
+  [`${UNIT} --clone`, "resource update unit-clone --meta promotable=true"],
+  [`resource create kv ${REDIS} --group g`, "resource promotable g", UNIT, "resource group g unit"],
+]) {
+  test(`a unit is not made promotable by: ${commands.at(-1)}`, async (t) => {
+    const node = await startNode(t);
+    for (const command of commands.slice(0, -1)) assert.equal((await node.run(command)).code, 0, command);
+    const before = node.cib;
+    const { code, out, err } = await node.run(`${commands.at(-1)} --json`);
+    assert.equal(code, 1);
+    assert.match(out + err, /not-promotable/);
+    assert.equal(node.cib, before);
+  });
+}
+
+test("a promotable unit that was forced stays valid and editable, with a warning", async (t) => {
+  const node = await startNode(t);
+  assert.equal((await node.run(`${UNIT} --promotable --force`)).code, 0);
+  assert.equal((await node.run("resource update unit-clone --meta clone-max=1")).code, 0);
+  assert.ok(clusterStatus(node.cib).reportedProblems?.some(({ code }) => code === "not-promotable"));
+
+  const { code, out } = await node.run("cib verify - --json", { stdin: (await node.run("cib query")).out });
+  assert.deepEqual([code, out.match(/not-promotable/g)?.length], [0, 1]);
+});

@@ -4,6 +4,7 @@ import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/ele
 import type { EventCode } from "../../../kernel/event-codes.ts";
 import { flatMap } from "../../../kernel/objects.ts";
 import type { ConfiguredResource } from "../../../model/cib/resources.ts";
+import { promotionProblem } from "../../../model/clone-requirements.ts";
 import { leadingInteger, MAX_COUNT } from "../../../model/values/score.ts";
 import type { Problem } from "../result.ts";
 import type { Bundle, Primitive } from "./definitions.ts";
@@ -69,12 +70,10 @@ export function foreignSetProblems({ id, foreignReferences, children }: Configur
 }
 
 export function promotionProblems(primitives: readonly Primitive[]): Problem[] {
-  return primitives
-    .filter(({ agent }) => agent.class !== "ocf")
-    .map(({ id, agent }) => {
-      const text = `"${id}" is in a promotable clone, but an agent of the class ${agent.class} cannot be promoted. Use an OCF agent, or a plain clone.`;
-      return errorIn(id, "agent-not-promotable", text);
-    });
+  return flatMap(primitives, ({ id, agent }) => {
+    const text = promotionProblem(id, agent.class);
+    return text === undefined ? [] : [warningIn(id, "agent-not-promotable", text)];
+  });
 }
 
 /** `option` sets the size of a clone or bundle. */
