@@ -105,7 +105,7 @@ export function refuseInvalid(cib: Element, file: string): readonly Problem[] {
 }
 
 /** @throws SystoleError with all errors, if there are any */
-export function refuse(problems: readonly Problem[], file: string): void {
+export function refuse(problems: readonly Problem<string>[], file: string): void {
   const errors = problems.filter((problem) => problem.severity === "error");
   if (errors.length === 0) return;
   const [first] = errors;

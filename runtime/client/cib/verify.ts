@@ -1,8 +1,10 @@
-// Verifies a CIB without a cluster: its grammar, its agents, the programs that this machine lacks, and quorum.
+// Verifies a CIB without a cluster: its grammar, constraints and agents, the programs that are missing here, and quorum.
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import type { ProblemCode } from "../../kernel/error-codes.ts";
+import type { EventCode } from "../../kernel/event-codes.ts";
 import { serviceNameProblem } from "../../model/agent-names.ts";
 import { capacityProblems } from "../../model/capacity.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
@@ -26,6 +28,7 @@ import {
 } from "../../plugin-host/describing.ts";
 import { votersText } from "../../services/controller/voters.ts";
 import { uncarriedProblems } from "./carried-state.ts";
+import { schedulerProblems } from "./scheduler-problems.ts";
 
 type Exists = (path: string) => boolean;
 
@@ -97,9 +100,11 @@ export function environmentProblems(cib: Element, exists: Exists = existsSync): 
   return [...quorumProblemsOfFile(configuration, votersText(cib) !== undefined), ...problems.list()];
 }
 
-export async function verifyCib(cib: Element): Promise<Problem[]> {
+export async function verifyCib(cib: Element): Promise<Problem<ProblemCode | EventCode>[]> {
+  const validated = validateCib(cib);
   return [
-    ...validateCib(cib),
+    ...validated,
+    ...schedulerProblems(cib, validated),
     ...capacityProblems(cib),
     ...(await unusable(cib)),
     ...environmentProblems(cib),

@@ -40,6 +40,10 @@ function pathText(place: Place): string {
   return `/${steps.reverse().join("/")}`;
 }
 
+export function locationOf(place: Place): Pick<Problem, "element" | "id" | "path"> {
+  return { element: place.name, ...given({ id: place.id }), path: pathText(place) };
+}
+
 /**
  * Collects problems. Errors and warnings have separate bounds, so that warnings neither hide an error nor become one.
  */
@@ -60,8 +64,7 @@ export class Problems {
       this.#more[severity] += 1;
       return;
     }
-    const where = { element: place.name, ...given({ id: place.id }), path: pathText(place) };
-    found.push({ severity, code, ...where, text });
+    found.push({ severity, code, ...locationOf(place), text });
   }
 
   /** True once further errors are only counted, so that computing hints is wasted. */

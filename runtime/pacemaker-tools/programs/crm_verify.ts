@@ -2,6 +2,7 @@
 // succeeds. So the advice that only Systole gives is printed from -VVV on, and never fails the check.
 
 import { scheduleNow } from "../../client/change/plan.ts";
+import { namesCloneMember, OF_STATE } from "../../client/cib/scheduler-problems.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { problemText, validateCib } from "../../model/validate.ts";
 import { withStoredDeviceType } from "../agents/device-names.ts";
@@ -19,8 +20,8 @@ interface Finding {
   readonly fails: boolean;
 }
 
-/** The scheduler's problems that concern the cluster's state, not its configuration. */
-const OF_STATE: ReadonlySet<string> = new Set(["multiply-active", "unclean-not-fenced", "stopped-until-unfenced"]);
+/** A running cluster may have these problems of the scheduler, and its configuration must stay editable. */
+const TOLERATED: ReadonlySet<string> = new Set([...OF_STATE, "agent-not-promotable", "constraint-enforced"]);
 
 export const tool = defineTool({
   summary: "Checks a CIB. -V prints its errors, -VV also its warnings, and -VVV also advice.",
@@ -62,15 +63,12 @@ function findingsOf(cib: Element): Finding[] {
     return { level: problem.code === "clone-member" ? "warning" : "notice", text, fails: false };
   });
   if (findings.some(({ fails }) => fails)) return findings;
-  const members = problems.filter(({ code }) => code === "clone-member");
-  const isReported = (id: string | undefined): boolean =>
-    members.some((problem) => problem.id === id || problem.path.includes(`[@id='${id}']`));
-  const scheduled = scheduleNow(cib).problems.filter(({ element }) => !isReported(element));
+  const scheduled = scheduleNow(cib).problems.filter(({ element }) => !namesCloneMember(element, problems));
   return [
     ...findings,
     ...scheduled.map(
       ({ severity, code, text }): Finding =>
-        OF_STATE.has(code) ? { level: "warning", text, fails: false } : { level: severity, text, fails: true },
+        TOLERATED.has(code) ? { level: "warning", text, fails: false } : { level: severity, text, fails: true },
     ),
   ];
 }

@@ -112,3 +112,15 @@ test("more resources than these nodes can run are valid, with a warning", async 
   assert.equal(code, 0);
   assert.match(out, /warning: .*1600 resources\. A cluster of 64 nodes can run 14\d\d/);
 });
+
+for (const status of ["", '<status><node_state id="1" uname="n1" in_ccm="false" expected="member"/></status>']) {
+  test(`the scheduler's warnings about the configuration are shown ${status ? "with" : "without"} a status`, async () => {
+    const meta = '<meta_attributes id="m"><nvpair id="s" name="resource-stickiness" value="-1"/></meta_attributes>';
+    const resources = `<resources><primitive id="p" class="ocf" provider="systole" type="dummy">${meta}</primitive></resources>`;
+    const stdin = `<cib><configuration><crm_config/><nodes><node id="1" uname="n1"/></nodes>${resources}<constraints/></configuration>${status}</cib>`;
+    const { code, out } = await systole(["cib", "verify", "-", "--json"], { stdin });
+    assert.equal(code, 0);
+    assert.match(out, /"code":"stickiness-negative","element":"primitive","id":"p"/);
+    assert.doesNotMatch(out, /unclean-not-fenced/);
+  });
+}

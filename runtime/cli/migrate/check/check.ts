@@ -2,17 +2,19 @@
 // each node is lost.
 
 import { scheduleOptionsAt } from "../../../client/schedule-options.ts";
-import { readServices, type Services } from "../../../client/what-if/services.ts";
+import { readServices, type Services, serviceId } from "../../../client/what-if/services.ts";
 import { someNames } from "../../../client/what-if/wording.ts";
 import type { Simulation } from "../../../formats/simulate/report.ts";
 import { parseXml } from "../../../formats/xml.ts";
 import { childrenNamed, type Element, withChildren } from "../../../kernel/cib/element.ts";
+import { listed } from "../../../model/values/wording.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import type { Cluster } from "../../../services/scheduler/mod.ts";
 import { readCluster } from "../../../services/scheduler/read.ts";
 import { withoutPasswords } from "../convert/convert.ts";
 import { Draft } from "../convert/draft.ts";
 import { surveyedCorosync } from "../convert/node-file.ts";
+import { remark } from "../convert/problems.ts";
 import { clusterNodes } from "../convert/state.ts";
 import { surveyedCib } from "../source/survey.ts";
 import {
@@ -22,7 +24,6 @@ import {
   type FailoverMode,
   type Finding,
   isBlocking,
-  note,
   type Survey,
 } from "../types.ts";
 import { behaviourDifferences } from "./behaviour.ts";
@@ -89,11 +90,15 @@ function lostServices(before: Services, after: Services): string[] {
     .map(({ id }) => id);
 }
 
+function actionText(verb: string, subject: string, detail: string): string {
+  return detail === "" ? `${verb} ${subject}` : `${verb} ${subject} (${detail})`;
+}
+
 async function tryPlans(cib: Element, lost: string | undefined, epochMs: number, planner: PacemakerPlanner) {
   const simulation = planWithSystole(cib, lost, epochMs);
   const actions = (simulation.schedule?.summary ?? [])
     .filter(({ verb, blocked }) => verb !== "Leave" && !blocked)
-    .map(({ verb, subject, detail }) => `${verb} ${subject}${detail === "" ? "" : ` (${detail})`}`);
+    .map(({ verb, subject, detail }) => actionText(verb, subject, detail));
   try {
     const differences = comparePlans(await planner(cib, lost), parseXml(simulation.graphXml()));
     return { simulation, actions, differences, findings: [] } satisfies Trial;
@@ -104,18 +109,40 @@ async function tryPlans(cib: Element, lost: string | undefined, epochMs: number,
   }
 }
 
-/** The migration ends maintenance only if nothing then happens to a service. */
-function presentFindings({ simulation: { schedule } }: Trial, services: Services, { wasInMaintenance }: Conversion) {
-  const isService = (subject: string): boolean => services.has(subject) || services.has(subject.replace(/:\d+$/, ""));
-  const touched = (schedule?.summary ?? [])
-    .filter(({ verb, subject, blocked }) => verb !== "Leave" && !blocked && isService(subject))
-    .map(({ verb, subject }) => `${verb.toLowerCase()} ${subject}`);
-  const problems = (schedule?.problems ?? []).map(({ code, text }) => note(code, text));
-  if (touched.length === 0) return problems;
+/** A stop may follow only from the plan after the next. Clusters come to rest in far fewer. */
+const MAX_SUCCESSIVE_PLANS = 5;
 
-  const plan = `Out of maintenance, Systole would ${someNames(touched)}.`;
+/** What happens to services in a plan and in those that follow from it, such as "stop web (n1)". */
+function serviceActions(first: Simulation, services: Services, epochMs: number): string[] {
+  const actions = new Set<string>();
+  let simulation = first;
+  for (let plans = 0; plans < MAX_SUCCESSIVE_PLANS; plans += 1) {
+    const lines = (simulation.schedule?.summary ?? []).filter(
+      ({ verb, subject, blocked }) => verb !== "Leave" && !blocked && services.has(serviceId(services, subject)),
+    );
+    if (lines.length === 0) break;
+
+    for (const { verb, subject, detail } of lines) actions.add(actionText(verb.toLowerCase(), subject, detail));
+    simulation = planWithSystole(simulation.after, undefined, epochMs);
+  }
+  return [...actions];
+}
+
+/** The migration ends maintenance only if nothing then happens to a service. */
+function idleFindings(actions: readonly string[], { wasInMaintenance }: Conversion): Finding[] {
+  if (actions.length === 0) return [];
+
+  const plan = `Out of maintenance, Systole would ${listed(actions)}.`;
   const remedy = "Wait until Pacemaker is idle. If Pacemaker does not plan the same, adapt the constraints.";
-  return [wasInMaintenance ? difference("not-idle", plan) : blocking("not-idle", `${plan} ${remedy}`), ...problems];
+  return [wasInMaintenance ? difference("not-idle", plan) : blocking("not-idle", `${plan} ${remedy}`)];
+}
+
+/** The conversion has reported the problems that the survey has too. */
+function planFindings({ schedule }: Simulation, survey: Survey): Finding[] {
+  const surveyed = new Set(survey.problems.map(({ text }) => text));
+  return (schedule?.problems ?? [])
+    .filter(({ text }) => !surveyed.has(text))
+    .map(({ code, text }) => remark(code, text));
 }
 
 function failoverInput(survey: Survey, conversion: Conversion, surveyed: Element): FailoverInput | undefined {
@@ -141,7 +168,12 @@ export async function checkMigration(
   const input = failoverInput(survey, conversion, cib);
 
   const now: Trial = await tryPlans(cib, undefined, epochMs, planner);
-  const findings = [...conversion.findings, ...now.findings, ...presentFindings(now, services, conversion)];
+  const findings = [
+    ...conversion.findings,
+    ...now.findings,
+    ...idleFindings(serviceActions(now.simulation, services, epochMs), conversion),
+    ...planFindings(now.simulation, survey),
+  ];
   findings.push(...heldFindings(cluster, conversion));
   if (input !== undefined) findings.push(...behaviourDifferences(input));
 

@@ -13,7 +13,7 @@ import { WATCHDOG } from "../../../model/watchdog.ts";
 import { isInAlertDirectory } from "../../../node/config/config.ts";
 import { needsPacemaker } from "../../../plugin-host/describing.ts";
 import { configuredPrimitives, isFenceDevice } from "../source/primitives.ts";
-import { blocking, type Choices, type Finding, note, type Survey } from "../types.ts";
+import { blocking, type Choices, difference, type Finding, note, type Survey } from "../types.ts";
 import type { Draft } from "./draft.ts";
 
 type Problem = Survey["problems"][number];
@@ -50,11 +50,21 @@ export function problemFindings(draft: Draft, survey: Survey, surveyed: Element,
     if (needsPacemaker(agent) !== undefined && needsPacemaker(agent, "corosync") === undefined)
       return choices.keepsCorosync ? [] : [blocking(code, `${named} Add --transport corosync.`)];
 
+    if (code === "not-promotable") {
+      const takeover = agent["class"] === "ocf" ? "" : " Pacemaker ignores this resource, but Systole would start it.";
+      return [blocking(code, text + takeover)];
+    }
+
     const isNeeded = primitive !== undefined && (isFenceDevice(primitive) || runsOn(surveyed, survey.node, id));
     const blocks = severity === "error" || code === "agent-unsupported" || (MISSING.has(code) && isNeeded);
-    return [blocks ? blocking(code, named) : note(code, named)];
+    return [blocks ? blocking(code, named) : remark(code, named)];
   };
   return [...survey.problems.flatMap(judge), ...aclFindings(draft), ...packageNotes([...primitives.values()])];
+}
+
+/** The finding for a problem that does not block. */
+export function remark(code: string, text: string): Finding {
+  return code === "constraint-enforced" ? difference(code, text) : note(code, text);
 }
 
 function packageNotes(primitives: readonly ConfiguredResource[]): Finding[] {

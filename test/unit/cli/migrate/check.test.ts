@@ -145,3 +145,39 @@ test("a saved CIB's tickets and attributes are reported, unless the cluster has 
   assert.deepEqual(uncarriedProblems(saved, saved), []);
   assert.equal((await verifyCib(saved)).filter(({ code }) => code === "state-not-carried").length, 2);
 });
+
+async function checkVerified(site: Site, code: string) {
+  const problems = (await verifyCib(parseXml(surveyOf(site).cibXml))).filter((problem) => problem.code === code);
+  assert.equal(problems.length, 1);
+  return await check({ ...site, problems });
+}
+
+const metaSet = (name: string, value: string): string =>
+  `<meta_attributes id="m"><nvpair id="m-1" name="${name}" value="${value}"/></meta_attributes>`;
+
+test("a warning of the scheduler is printed once", async () => {
+  const resources = SWITCH + primitive("web", "systemd:web", {}, metaSet("resource-stickiness", "-1"));
+  const report = await checkVerified({ ...SITE, resources }, "stickiness-negative");
+  assert.equal(report.findings.filter(({ code }) => code === "stickiness-negative").length, 1);
+  assert.match(formatCheck(report), /resource-stickiness/);
+});
+
+test("a promotable clone of a unit blocks, also in maintenance", async () => {
+  const resources = `${SWITCH}<clone id="c">${metaSet("promotable", "true")}${primitive("unit", "systemd:unit")}</clone>`;
+  const report = await checkVerified({ resources, properties: { "maintenance-mode": "true" } }, "not-promotable");
+  assert.deepEqual(blockers(report), ["not-promotable"]);
+});
+
+test("every stop after the takeover is named with its node", async () => {
+  const ids = [..."abcdefghijkl"];
+  const { findings } = await check({
+    resources: `${SWITCH}<group id="all">${ids.map((id) => primitive(id, `systemd:${id}`)).join("")}</group>`,
+    running: Object.fromEntries(["switch", ...ids].map((id) => [id, "n2"])),
+    constraints: '<rsc_ticket id="t" rsc="all" ticket="site" loss-policy="stop"/>',
+  });
+  const text = findings.find(({ code }) => code === "not-idle")?.text ?? "";
+  assert.deepEqual(
+    text.match(/\w+ \w+ \(.*?\)/g),
+    ids.map((id) => `stop ${id} (n2)`),
+  );
+});
