@@ -65,7 +65,8 @@ function settlesUnder(release: typeof schedule, world: World, log?: Log): boolea
   for (let count = 0; count < MAX_PLANS; count += 1) {
     const plan = release(world.cib, { nowEpochSeconds: world.nowEpochSeconds, md5Hex });
     log?.(`release: ${summaryOf(plan)}`);
-    if (isAtRest(plan)) return true;
+    // What the release had to drop from its plan, it has not settled.
+    if (isAtRest(plan)) return plan.problems.every(({ code }) => code !== "plan-unsafe" && code !== "order-circle");
     execute(world, transitionElement(plan.graph, 1));
   }
   return false;

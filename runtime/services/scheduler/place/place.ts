@@ -4,7 +4,7 @@ import { flatMap } from "../../../kernel/objects.ts";
 import { groupOf } from "../compile/accidents.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import { isHalted } from "../observe/queries.ts";
-import type { Instance, Node, Service } from "../observe/state.ts";
+import type { Instance, Service } from "../observe/state.ts";
 import { unheardLocations } from "./accidents.ts";
 import { agendaOf, servicesByPrecedence } from "./agenda.ts";
 import { type AversionTerm, placeWithAversions } from "./aversions.ts";
@@ -17,7 +17,7 @@ import { consult } from "./look-ahead.ts";
 import type { Assignment, Placement, Term } from "./placement.ts";
 import { placePool } from "./pools.ts";
 import { promote } from "./promotion.ts";
-import { choosersOf, isPromoted, type Party, serviceOf } from "./rows.ts";
+import { choosersOf, currentNodeOf, isPromoted, type Party, serviceOf } from "./rows.ts";
 import { add, ban, isMandatory, sheetOf, totalOn } from "./terms.ts";
 
 const NOWHERE: Assignment = { role: "Stopped", terms: [], scores: [], why: { kind: "no-node" } };
@@ -39,9 +39,9 @@ export function place(cluster: Cluster, holds = NO_HOLDS): Placement {
   return { assignments, sequence, precedence, cutOff, holds, problems: unheardLocations(board) };
 }
 
-/** In a cycle, an instance is decided before its primary. If it breaks the bond, another round bans that node. */
+/** In a cycle, an instance is decided before its primary. If it breaks the bond, it is banned in another round. */
 function placeAll(cluster: Cluster, holds: Holds, aversions: readonly AversionTerm[]): Round {
-  const banned: [Party, Term][] = [];
+  const banned = new Map<Party, Term>();
   for (;;) {
     const board = openBoard(cluster, holds, aversions);
     for (const [party, term] of banned) add(sheetFor(board, party), term);
@@ -55,13 +55,15 @@ function placeAll(cluster: Cluster, holds: Holds, aversions: readonly AversionTe
       else bind(board, task.bond);
     }
 
-    const bansBefore = banned.length;
-    for (const bond of open.filter(({ score }) => isMandatory(score))) {
-      const nodes = followersOf(bond).map((follower) => breachOf(board, follower, bond));
-      const term = ban(cluster.nodes, bond.why, (node) => nodes.includes(node));
-      if (nodes.some(Boolean)) for (const follower of followersOf(bond)) banned.push([follower, term]);
-    }
-    if (banned.length === bansBefore) return { board, precedence };
+    const breaches = open
+      .flatMap((bond) => followersOf(bond).map((follower) => ({ bond, follower })))
+      .filter(({ bond, follower }) => !banned.has(follower) && breaks(board, follower, bond));
+    if (breaches.length === 0) return { board, precedence };
+
+    // Without the newcomers, the primary may stay with those that run.
+    const newcomers = breaches.filter(({ follower }) => nodeOf(board, follower) !== currentNodeOf(follower));
+    for (const { bond, follower } of newcomers.length > 0 ? newcomers : breaches)
+      banned.set(follower, ban(cluster.nodes, bond.why));
   }
 }
 
@@ -74,14 +76,13 @@ function followersOf({ dependent }: Bond): Instance[] {
   return [...choosersOf(dependent), ...successors];
 }
 
-/** The dependent's node, if the bond excludes it. */
-function breachOf(board: Board, dependent: Instance, bond: Bond): Node | undefined {
+function breaks(board: Board, dependent: Instance, bond: Bond): boolean {
   const node = nodeOf(board, dependent);
-  if (node === undefined || isPinned(board.holds, dependent)) return undefined;
+  if (!isMandatory(bond.score) || node === undefined || isPinned(board.holds, dependent)) return false;
 
   const trial = sheetOf(board.cluster.nodes, []);
   follow(board, trial, dependent, bond);
-  return totalOn(trial, node) < 0 ? node : undefined;
+  return totalOn(trial, node) < 0;
 }
 
 function bind(board: Board, bond: Bond): void {

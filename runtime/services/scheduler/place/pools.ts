@@ -1,7 +1,7 @@
 // Placement of a clone or bundle: running rows keep their nodes where they can, and the others are spread.
 
 import { addScores, INFINITY } from "../../../model/values/score.ts";
-import type { Instance, Node, Service } from "../observe/state.ts";
+import type { Instance, Node, Row, Service } from "../observe/state.ts";
 import { contentBans } from "./accidents.ts";
 import { type Board, closureOf, nodeOf, record, sheetFor } from "./board.ts";
 import { choose } from "./choice.ts";
@@ -11,7 +11,7 @@ import { ranked } from "./lists.ts";
 import { influencesOn, primaryPreferences, rankAhead } from "./look-ahead.ts";
 import type { Assignment, Term } from "./placement.ts";
 import { promotionAppeal } from "./promotion-score.ts";
-import { currentNodeOf, hasFailed, leadsOf, swapToStay } from "./rows.ts";
+import { currentNodeOf, hasFailed, leadOf, leadsOf, swapToStay } from "./rows.ts";
 import { add, ban, isMandatory, sheetOf, termOf, totalOn } from "./terms.ts";
 import { weigh } from "./trial.ts";
 
@@ -19,6 +19,8 @@ interface Spread {
   readonly board: Board;
   readonly service: Service;
   readonly perNode: number;
+  /** One member of each row that cannot leave its node. */
+  readonly pinned: readonly Instance[];
   /** The number of rows placed, by `Node.index`. */
   readonly counts: number[];
 }
@@ -33,25 +35,31 @@ interface Contender {
 
 export function placePool(board: Board, service: Service, size: number, perNode: number): void {
   const { nodes } = board.cluster;
-  const spread: Spread = { board, service, perNode, counts: nodes.map(() => 0) };
+  const isStuck = (member: Instance) => member.active.length > 0 && isPinned(board.holds, member);
+  const pinned = service.rows.flatMap((row) => membersOf(row).find(isStuck) ?? []);
+  const spread: Spread = { board, service, perNode, pinned, counts: nodes.map(() => 0) };
   const leads = leadsOf(service.rows);
   addPoolTerms(board, service, leads);
 
   const shared = sheetFor(board, service);
   const open = new Set(nodes.filter((node) => closureOf(board, node) === undefined && totalOn(shared, node) >= 0));
   const contenders = byPrecedence(spread, leads.map(contenderOf), open);
-  for (const contender of contenders) keepPinned(spread, contender);
   keepHomes(spread, contenders, open, size);
 
   for (const { lead } of contenders.filter(({ lead }) => !board.assignments.has(lead))) {
-    settle(spread, lead, choose(board, lead, weigh(board, lead, limitsOf(spread, spread.counts))));
+    settle(spread, lead, choose(board, lead, weigh(board, lead, limitsOf(spread, lead, spread.counts))));
   }
   swapToStay(service, board.assignments);
   if (service.definition.kind === "bundle") for (const lead of leads) completeReplica(board, lead);
 }
 
+/** Those that run on the row's node. */
+function membersOf(row: Row): readonly Instance[] {
+  return row.instances[0]?.service.definition.kind === "bundle" ? leadsOf([row]) : row.instances;
+}
+
 function contenderOf(lead: Instance): Contender {
-  const members = lead.service.definition.kind === "bundle" ? [lead] : lead.row.instances;
+  const members = membersOf(lead.row);
   const running = members.find(({ active }) => active.length > 0);
   return { lead, home: running && currentNodeOf(running), healthy: !members.some(hasFailed) };
 }
@@ -91,26 +99,13 @@ function standingScore({ standing }: Board, lead: Instance, node: Node): number 
   return (standing.terms.get(lead) ?? []).reduce((total, { scores }) => addScores(total, scores[node.index] ?? 0), 0);
 }
 
-/** A row that cannot leave takes its node before any other, whatever the scores say. */
-function keepPinned(spread: Spread, { lead, home }: Contender): void {
-  const { board, service, counts } = spread;
-  const members = service.definition.kind === "bundle" ? [lead] : lead.row.instances;
-  const pinned = members.find((member) => member.active.length > 0 && isPinned(board.holds, member));
-  if (pinned === undefined || home === undefined) return;
-
-  const limits =
-    pinned === lead ? [] : [ban(board.cluster.nodes, { kind: "group", primary: pinned }, (node) => node !== home)];
-  settle(spread, lead, choose(board, lead, weigh(board, lead, limits)));
-  counts[home.index] ||= 1;
-}
-
 /** Settles the rows that are entitled to their node, up to an even share for each open node. */
 function keepHomes(spread: Spread, contenders: readonly Contender[], open: ReadonlySet<Node>, size: number): void {
   const share = Math.min(spread.perNode, Math.max(1, Math.floor(size / open.size)));
-  let unplaced = contenders.filter(({ lead }) => !lead.row.surplus && !spread.board.assignments.has(lead)).length;
+  let unplaced = size;
 
   for (const { lead, home, healthy } of contenders) {
-    if (home === undefined || !healthy || lead.row.surplus || spread.board.assignments.has(lead)) continue;
+    if (home === undefined || !healthy || lead.row.surplus) continue;
     if (!open.has(home) || (spread.counts[home.index] ?? 0) >= share) continue;
 
     const assignment = stayAt(spread, lead, home, unplaced - 1);
@@ -126,7 +121,7 @@ function stayAt(spread: Spread, lead: Instance, home: Node, otherRows: number): 
   if (otherRows < 0) return undefined;
 
   const { board, counts, perNode } = spread;
-  const choice = choose(board, lead, weigh(board, lead, limitsOf(spread, counts)), home);
+  const choice = choose(board, lead, weigh(board, lead, limitsOf(spread, lead, counts)), home);
   if (choice.node === home) return choice;
   if (choice.node === undefined || totalOn(sheetFor(board, lead), home) <= -INFINITY) return undefined;
 
@@ -154,8 +149,16 @@ function addPoolTerms(board: Board, service: Service, leads: readonly Instance[]
   }
 }
 
-function limitsOf({ board, service, perNode }: Spread, counts: readonly number[]): Term[] {
-  const isFull = (node: Node) => (counts[node.index] ?? 0) >= perNode;
+/** A row that cannot leave fills its node for those that can, also before its turn. */
+function limitsOf({ board, service, perNode, pinned }: Spread, { row }: Instance, counts: readonly number[]): Term[] {
+  const taken = counts.slice();
+  for (const member of pinned.some((stuck) => stuck.row === row) ? [] : pinned) {
+    const home = currentNodeOf(member);
+    const isUncounted = nodeOf(board, leadOf(member.row)) !== home;
+    if (home !== undefined && isUncounted) taken[home.index] = (taken[home.index] ?? 0) + 1;
+  }
+
+  const isFull = (node: Node) => (taken[node.index] ?? 0) >= perNode;
   return [ban(board.cluster.nodes, { kind: "per-node-limit", service }, isFull)];
 }
 
@@ -171,7 +174,7 @@ function settle(spread: Spread, lead: Instance, assignment: Assignment): void {
 
   for (const member of service.definition.kind === "clone" ? followersOf(lead) : []) {
     followRow(board, member);
-    const limits = limitsOf(spread, copyCounts(board, member));
+    const limits = limitsOf(spread, member, copyCounts(board, member));
     record(board, member, choose(board, member, weigh(board, member, limits), currentNodeOf(member) ?? node));
   }
 }

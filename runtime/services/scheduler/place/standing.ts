@@ -186,24 +186,26 @@ function addStandstill({ nodes, instances }: Cluster, terms: Terms, promotionTer
   }
 }
 
-/** The held steps of one instance. After its first blocked start it may still stay where it runs. */
+/** The held steps of one instance. After its first blocked start, it may still keep its node and have any role there. */
 function addHolds({ nodes }: Cluster, terms: Terms, promotionTerms: Terms, steps: readonly BlockedStep[]): void {
-  const stop = steps.find(({ operation }) => operation === "stop");
-  const starts = steps.filter(({ operation }) => operation === "start");
+  const [stop, start, promote] = ["stop", "start", "promote"].map((verb) =>
+    steps.find(({ operation }) => operation === verb),
+  );
 
   for (const step of steps) {
     const { operation, instance, node } = step;
     const why = { kind: "blocked", step } as const;
     const lead = leadOf(instance.row) ?? instance;
     if (step === stop) append(terms, instance, termOn(nodes, why, node, INFINITY));
-    if (operation === "promote") append(promotionTerms, lead, ban(nodes, why));
+    if (operation === "promote" && (step !== promote || start === undefined))
+      append(promotionTerms, lead, ban(nodes, why));
     if (operation !== "start" || stop !== undefined) continue;
 
     // What blocks a copy of a clone may be peculiar to its node.
     for (const copy of copiesOf(instance)) {
       const isBanned = (other: Node) =>
         other === currentNodeOf(copy)
-          ? other === node && step !== starts[0]
+          ? other === node && step !== start
           : other === node || instance.service.pool === undefined;
       append(terms, copy, ban(nodes, why, isBanned));
     }
