@@ -4,11 +4,14 @@
 // list of resources.
 
 import { type Element, element, withChildren } from "../../kernel/cib/element.ts";
+import { CONNECTION_AGENT } from "../../model/agent-names.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import { addScores, formatScore, INFINITY, parseScore } from "../../model/values/score.ts";
+import { isActive } from "../../services/controller/status/history.ts";
 import type { Agent } from "../../services/scheduler/mod.ts";
 import { type FakeResult, type Recorder, withResult } from "./history-edit.ts";
+import { withSessionClosed, withSessionFenced, withSessionOpened } from "./session-edit.ts";
 import {
   editBelow,
   editNodeState,
@@ -48,7 +51,7 @@ export class StatusDraft {
 
   takeDown(node: string): void {
     this.#histories.delete(node.toLowerCase());
-    this.#cib = withNodeDown(this.#cib, node);
+    this.#cib = withSessionFenced(withNodeDown(this.#cib, node), node, this.#options.nowEpochSeconds);
   }
 
   /** Adds a result to the history of the resource, or else to an existing one under its `alias`. */
@@ -62,6 +65,16 @@ export class StatusDraft {
       resources[position] ??
       element("lrm_resource", { id: resource, class: agent.class, provider: agent.provider, type: agent.type });
     resources[position] = withResult(history, ran, this.#options);
+    if (agent.type === CONNECTION_AGENT.type && ran.result === OCF.ok) this.#recordSession(ran);
+  }
+
+  #recordSession({ resource: remote, operation, node }: FakeResult): void {
+    if (operation === "start" || operation === "migrate_from") this.#cib = withSessionOpened(this.#cib, remote, node);
+    if (operation !== "stop") return;
+
+    const histories =
+      this.#histories.get(remote.toLowerCase())?.resources ?? historiesOf(findNodeState(this.#cib, remote));
+    this.#cib = withSessionClosed(this.#cib, remote, node, histories.some(isActive));
   }
 
   /** Raises the fail count if the result is a failure, and describes the attributes that were set. */

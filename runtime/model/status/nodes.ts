@@ -21,11 +21,6 @@ export const INCARNATION = "systole-incarnation";
  */
 export const LEFT_RUNNING = "systole-left-running";
 
-/** False for a CIB of Pacemaker, which keeps the plans of Pacemaker. */
-export function isOwnStatus(cib: Element): boolean {
-  return nodeStates(cib).some(({ attributes }) => INCARNATION in attributes);
-}
-
 /** The node is lost, or is a member again without having been fenced. */
 export function needsFence({ state, restartedUnclean }: Pick<NodeStatus, "state" | "restartedUnclean">): boolean {
   return state === "unclean" || restartedUnclean === true;

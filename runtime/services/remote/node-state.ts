@@ -51,6 +51,11 @@ export function isConnected(state: Element | undefined): boolean {
   return state?.attributes["in_ccm"] === "true";
 }
 
+/** False for a state that no coordinator has written, such as Pacemaker's. */
+export function hasSessionRecord(state: Element | undefined): boolean {
+  return state?.attributes[ISSUED_EPOCH] !== undefined;
+}
+
 /** It has only an epoch: the node has neither connected nor been fenced, so anything may run there. */
 export function isUnseen({ attributes }: Element): boolean {
   return ISSUED_EPOCH in attributes && !("node_fenced" in attributes);
@@ -60,8 +65,8 @@ export function isUnseen({ attributes }: Element): boolean {
  * No daemon has been attached since the node was known to be empty: by its first key, a clean stop or a fence. So it
  * runs nothing.
  */
-export function isUnused({ attributes }: Element): boolean {
-  return ISSUED_EPOCH in attributes && "node_fenced" in attributes && attributes["expected"] === "down";
+export function isUnused(state: Element): boolean {
+  return !isUnseen(state) && state.attributes["expected"] === "down";
 }
 
 /** The attribute of a member on which the start of this connection has failed. */

@@ -1,7 +1,6 @@
 // Probes: a resource is looked for once on each node where its state is unknown and where it could run.
 
 import { parseBoolean } from "../../../model/values/text.ts";
-import { hasEpoch } from "../observe/queries.ts";
 import type { Instance, Node, Row } from "../observe/state.ts";
 import { unprobed } from "../steps/unprobed.ts";
 import type { Chore } from "./chore.ts";
@@ -25,7 +24,7 @@ function isProbed({ cluster, steps, reachable, lasting }: Outlook, node: Node): 
   if (cluster.distrusted.has(node) || !(reachable.has(node) || lasting.has(node))) return false;
   if (node.kind === "member") return true;
   // A deleted node only winds down. It may be a former replica, whose container is no place for other agents.
-  if (cluster.links.get(node)?.connection.removed === true && hasEpoch(node)) return false;
+  if (cluster.links.get(node)?.connection.removed === true && node.state !== undefined) return false;
   if (node.kind === "remote") return parseBoolean(node.attributes.get("resource-discovery-enabled")) !== false;
 
   // Nothing is left to find in a guest whose host is started, stopped or moved.

@@ -4,7 +4,6 @@
 // guest. A failed probe counts as a copy.
 
 import { memoize } from "../../../kernel/objects.ts";
-import { isOwnStatus } from "../../../model/status/nodes.ts";
 import { copiesOf } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { groupOf } from "./accidents.ts";
@@ -19,7 +18,6 @@ function findOutsiders(cluster: Cluster): Outsiders {
   const guests = [...cluster.links].flatMap(([node, { host }]) =>
     host === undefined || host.primitive.implicit !== undefined ? [] : [{ node, machine: host }],
   );
-  if (guests.length === 0 || !isOwnStatus(cluster.definitions.cib)) return new Map();
 
   // A machine runs on a member, and so does its group.
   const grouped = guests.flatMap(({ machine }) =>

@@ -5,7 +5,6 @@ import { configuredNodes } from "../../../model/cib/sections.ts";
 import { REDACTED } from "../../../model/embedded-passwords.ts";
 import { digestText, filterForDigest, metaName } from "../../../model/history/digest-text.ts";
 import { parameterRecord, spellingsOf, synonymsOf } from "../../../model/records/renamed-parameters.ts";
-import { isOwnStatus } from "../../../model/status/nodes.ts";
 import type { Definitions, NodeValues, Primitive, Values } from "./definitions.ts";
 import { findOperation, operationOf } from "./operations.ts";
 import { parametersOf, usesHostAddress, withOperationParameters } from "./parameters.ts";
@@ -49,9 +48,8 @@ export function changeOf(definitions: Definitions, primitive: Primitive, node: N
   // A probe may report the parameters with which the service was started.
   if (intervalMs === 0 && compareAs("start", node.name) === "none") return "none";
 
-  if (primitive.tolerated !== undefined && isOwnStatus(definitions.cib)) {
-    for (const overrides of primitive.tolerated()) if (compareAs(name, node.name, overrides) === "none") return "none";
-  }
+  for (const overrides of primitive.tolerated?.() ?? [])
+    if (compareAs(name, node.name, overrides) === "none") return "none";
 
   // The container may run on a remote or guest node. If it moves, its connection restarts in any case.
   const hosts = usesHostAddress(primitive) ? nodeNames(definitions) : [];

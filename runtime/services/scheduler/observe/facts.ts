@@ -12,7 +12,6 @@ import { type Drift, driftOf, hasOtherAgent } from "./drift.ts";
 import { type Expiry, expiryOf } from "./expiry.ts";
 import type { FailCount } from "./fail-counts.ts";
 import type { Home } from "./inventory.ts";
-import { hasEpoch } from "./queries.ts";
 import type { Exclusion, Fact, Node } from "./state.ts";
 import { type FactDraft, failureOf, type History, isActive, type Survey } from "./survey.ts";
 
@@ -109,7 +108,7 @@ function recoveryOf(definitions: Definitions, primitive: Primitive, node: Node, 
   const isRemote = primitive.connectsTo !== undefined && primitive.hostedBy === undefined;
   if (isRemote && !meta.has("on-fail")) return "restart";
   // The fence of a guest is the restart of its machine or container.
-  if (node.kind === "guest" && hasEpoch(node) && sameText(meta.get("on-fail"), "restart-container")) return "fence";
+  if (node.kind === "guest" && sameText(meta.get("on-fail"), "restart-container")) return "fence";
   return onFail === "restart-container" ? "restart-host" : onFail;
 }
 

@@ -10,9 +10,10 @@ import { type Reading, readFact } from "./facts.ts";
 import { failCountsOn, NO_FAILURES } from "./fail-counts.ts";
 import { addOrphan, type Home, homeOf, orphanOf } from "./inventory.ts";
 import { hasMigrated, observeMigration, type Peer } from "./migrations.ts";
-import { hasOwnerRecord, observeOwnership } from "./ownership.ts";
+import { observeOwnership } from "./ownership.ts";
 import { factOn } from "./queries.ts";
 import { isBroken, isConnected, type LinkDraft } from "./remotes.ts";
+import { ownerAmong } from "./sessions.ts";
 import {
   distrust,
   type FactDraft,
@@ -32,13 +33,13 @@ export interface Reader extends Binder {
 
 export function readHistories(reader: Reader, nodes: readonly NodeDraft[]): void {
   const migrated: [InstanceDraft, Reading][] = [];
-  const owned = new Set<InstanceDraft>();
+  const connections = new Set<InstanceDraft>();
   const leftBehind: [InstanceDraft, NodeDraft][] = [];
   for (const node of nodes) {
     for (const reading of readingsOn(reader, node)) {
       const instance = attach(reader, reading);
       if (instance === undefined) continue;
-      if (hasOwnerRecord(reader.survey, instance)) owned.add(instance);
+      if (instance.primitive.connectsTo !== undefined) connections.add(instance);
       else if (hasMigrated(reading)) migrated.push([instance, reading]);
       if (node.presence === "offline" && isActive(reading.fact)) leftBehind.push([instance, node]);
     }
@@ -50,7 +51,8 @@ export function readHistories(reader: Reader, nodes: readonly NodeDraft[]): void
     return node && { node, entries: historiesOn(node).get(historyId)?.entries ?? NONE };
   };
   for (const [instance, reading] of migrated) observeMigration(reader.survey, instance, reading, peerOf);
-  for (const connection of owned) observeOwnership(reader.survey, connection, nodes);
+  for (const connection of connections)
+    observeOwnership(reader.survey, connection, ownerAmong(nodes, connection, reader.survey.definitions.cib));
 }
 
 /** Adds the fail counts that have no history. */
@@ -105,8 +107,8 @@ function readingsOn(reader: Reader, node: NodeDraft): Reading[] {
   // running. Its shutdown locks count all the same.
   const isAway = !fencingEnabled && node.presence === "offline" && !isConnected(reader.links.get(node));
   const hasKept = isAway && node.maintenance && nodeRecord(survey.definitions.cib, node.id, KEPT_STATE) !== undefined;
-  if (isAway && !shutdownLock && !hasKept) return [];
-  const hasOnlyLocks = isAway && !hasKept && !isPacemakerState(survey, node);
+  const hasOnlyLocks = isAway && !hasKept;
+  if (hasOnlyLocks && !shutdownLock) return [];
 
   const failCounts = failCountsOn(node);
   const readings: Reading[] = [];
@@ -118,14 +120,6 @@ function readingsOn(reader: Reader, node: NodeDraft): Reading[] {
     readings.push(readFact(survey, home, { id, node, element, entries }, failures, reader.nodes));
   }
   return readings;
-}
-
-/**
- * With shutdown-lock, Pacemaker reads the whole history of a node that is away, and so never recovers from its crash.
- * Only plans for its CIBs do that.
- */
-function isPacemakerState({ definitions }: Survey, { state }: NodeDraft): boolean {
-  return !definitions.properties.unfenced && state?.attributes["systole-incarnation"] === undefined;
 }
 
 function attach(reader: Reader, reading: Reading): InstanceDraft | undefined {

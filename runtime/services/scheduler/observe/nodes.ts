@@ -3,11 +3,10 @@
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { valuesOf } from "../../../model/cib/attribute-sets.ts";
 import { configuredNodes } from "../../../model/cib/sections.ts";
-import { nodeStates } from "../../../model/cib/status-section.ts";
 import { leadingInteger } from "../../../model/values/score.ts";
 import { compareNames, isTrue, sameText } from "../../../model/values/text.ts";
-import { isUnseen } from "../../remote/node-state.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
+import { seenStates } from "./sessions.ts";
 import type { Node } from "./state.ts";
 import type { NodeDraft } from "./survey.ts";
 
@@ -26,10 +25,10 @@ export function listNodes(definitions: Definitions, connections: readonly Primit
   const byId = new Map([...identities.values()].map((identity) => [identity.id, identity]));
 
   const states = new Map<Identity, Element | undefined>();
-  for (const state of nodeStates(definitions.cib)) {
+  for (const state of seenStates(definitions.cib)) {
     const { id = "", uname = "" } = state.attributes;
     const identity = byId.get(id) ?? identities.get(uname.toLowerCase());
-    if (identity !== undefined && !isUnseen(state)) states.set(identity, state);
+    if (identity !== undefined) states.set(identity, state);
   }
   for (const identity of identities.values()) if (!states.has(identity)) states.set(identity, undefined);
 

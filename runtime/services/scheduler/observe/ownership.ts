@@ -1,25 +1,16 @@
-// Where a connection is, by the coordinator's record of its owner. The histories alone mislead after an interrupted
+// Where a connection is, by the member that owns its session. The histories alone mislead after an interrupted
 // migration or the return of a former owner: they show a failure or a second copy, although the daemon obeys only one
 // member, and the node would be fenced or its services restarted.
 
 import { type Entry, entriesOf, STATUS } from "../../../model/history/entries.ts";
-import { INCARNATION } from "../../../model/status/nodes.ts";
-import { ISSUED_EPOCH, ownerOf, type RemoteOwner, remoteState } from "../../remote/node-state.ts";
 import { ensureFact, type FactDraft, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./survey.ts";
 
 const MIGRATING: ReadonlySet<string | undefined> = new Set(["migrate_to", "migrate_from"]);
 const OPENING: ReadonlySet<string | undefined> = new Set(["start", "migrate_from"]);
 
-/** False for other resources, and for a status that Pacemaker has written. */
-export function hasOwnerRecord({ definitions }: Survey, { primitive: { connectsTo } }: InstanceDraft): boolean {
-  return connectsTo !== undefined && remoteState(definitions.cib, connectsTo)?.attributes[ISSUED_EPOCH] !== undefined;
-}
-
 /** Takes the place of the rules for migrations. What another member has left of the connection only needs a stop. */
-export function observeOwnership(survey: Survey, connection: InstanceDraft, nodes: readonly NodeDraft[]): void {
-  const recorded = ownerOf(survey.definitions.cib, connection.primitive.connectsTo ?? "");
-  const member = nodes.find((node) => node.presence === "online" && recorded !== undefined && isOwner(node, recorded));
-  const isTrusted = member !== undefined && !survey.distrusted.has(member);
+export function observeOwnership(survey: Survey, connection: InstanceDraft, member: NodeDraft | undefined): void {
+  const isTrusted = member?.presence === "online" && !survey.distrusted.has(member);
   if (isTrusted) observeArrival(connection, member);
 
   const owner = connection.facts.find((fact) => isTrusted && fact.node === member && isActive(fact));
@@ -35,11 +26,6 @@ export function observeOwnership(survey: Survey, connection: InstanceDraft, node
   }
 }
 
-/** A member that has restarted since has lost its sessions. */
-function isOwner({ id, state }: NodeDraft, { member, incarnation }: RemoteOwner): boolean {
-  return id === `${member}` && Number(state?.attributes[INCARNATION] ?? incarnation) === incarnation;
-}
-
 /** The target of a migration is the owner before its result is recorded. */
 function observeArrival(connection: InstanceDraft, member: NodeDraft): void {
   const source = connection.facts.find((fact) => {
@@ -50,12 +36,12 @@ function observeArrival(connection: InstanceDraft, member: NodeDraft): void {
 }
 
 /** It has left the member, or has failed to arrive there. */
-function isGivenUp(fact: FactDraft): boolean {
+export function isGivenUp(fact: FactDraft): boolean {
   const last = lastChange(fact);
   return last?.operation === "migrate_to" || (last?.operation === "migrate_from" && last.result !== 0);
 }
 
-function lastChange({ history }: FactDraft): Entry | undefined {
+export function lastChange({ history }: FactDraft): Entry | undefined {
   const entries = history === undefined ? [] : entriesOf(history);
   return entries.findLast((entry) => entry.status !== STATUS.pending && entry.intervalMs === 0);
 }

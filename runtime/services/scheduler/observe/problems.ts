@@ -3,11 +3,11 @@
 import { flatMap } from "../../../kernel/objects.ts";
 import { errorIn, warningIn } from "../define/problems.ts";
 import type { Problem } from "../result.ts";
-import { hasEpoch, hasStandbyAttribute, isFenceable, isHalted } from "./queries.ts";
+import { hasStandbyAttribute, isFenceable, isHalted } from "./queries.ts";
 import type { Instance, Observation } from "./state.ts";
 
 export function problemsOf(observation: Observation): Problem[] {
-  return flatMap([missingDevice, multiplyActive, unfenceable, idleStandby, heldByLock], (find) => find(observation));
+  return flatMap([missingDevice, multiplyActive, unfenceable, idleStandby], (find) => find(observation));
 }
 
 function missingDevice(observation: Observation): Problem[] {
@@ -20,7 +20,7 @@ function missingDevice(observation: Observation): Problem[] {
 
 /** A daemon obeys only the latest of its connections. */
 function hasSingleOwner(instance: Instance, links: Observation["links"]): boolean {
-  return [...links].some(([node, { connection }]) => connection === instance && hasEpoch(node));
+  return [...links].some(([node, { connection }]) => connection === instance && node.state !== undefined);
 }
 
 function multiplyActive({ instances, definitions, links }: Observation): Problem[] {
@@ -57,18 +57,5 @@ function idleStandby({ nodes }: Observation): Problem[] {
     .map(({ id, name }) => {
       const text = `Node "${name}" belongs to a bundle, so its standby attribute has no effect. Ban the bundle from the node of its container instead.`;
       return warningIn(id, "standby-ignored", text);
-    });
-}
-
-function heldByLock({ definitions, instances }: Observation): Problem[] {
-  const { fencingEnabled, shutdownLock } = definitions.properties;
-  if (fencingEnabled || !shutdownLock) return [];
-
-  const hosts = new Set(instances.flatMap(({ active }) => active.map(({ node }) => node)));
-  return [...hosts]
-    .filter(({ kind, presence, maintenance }) => kind === "member" && presence === "offline" && !maintenance)
-    .map(({ id, name }) => {
-      const text = `Node "${name}" left without stopping its resources. With shutdown-lock=true and without fencing they are not recovered, whatever shutdown-lock-limit says. Enable fencing, or set shutdown-lock=false.`;
-      return warningIn(id, "shutdown-lock-blocks-recovery", text);
     });
 }

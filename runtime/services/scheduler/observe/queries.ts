@@ -2,7 +2,6 @@
 
 import { flatMap } from "../../../kernel/objects.ts";
 import { isTrue } from "../../../model/values/text.ts";
-import { ISSUED_EPOCH } from "../../remote/node-state.ts";
 import type { Role } from "../define/definitions.ts";
 import type { Distrust, Fact, Instance, Node, Observation } from "./state.ts";
 
@@ -45,11 +44,6 @@ export function stillResponds(distrusted: ReadonlyMap<Node, Distrust>, node: Nod
   const reason = distrusted.get(node)?.kind;
   const isSentenced = reason === "failed-operation" || reason === "ticket-lost" || reason === "requested";
   return isSentenced && node.kind === "member" && node.presence === "online";
-}
-
-/** False for the remote and guest nodes in a CIB of Pacemaker, which keeps the plans of Pacemaker. */
-export function hasEpoch({ state }: Node): boolean {
-  return state !== undefined && ISSUED_EPOCH in state.attributes;
 }
 
 /** Whether or not that has any effect. */

@@ -6,7 +6,8 @@ import { LEFT_RUNNING } from "../../../model/status/nodes.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { type Inventory, orphanOf } from "./inventory.ts";
-import { hasEpoch, stillResponds } from "./queries.ts";
+import { stillResponds } from "./queries.ts";
+import { isExpected } from "./sessions.ts";
 import type { Instance } from "./state.ts";
 import { distrust, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./survey.ts";
 
@@ -83,7 +84,7 @@ export function freezeHosts(
 ): void {
   for (const [node, { host }] of links) {
     if (host !== undefined && definitions.options.connectFirst?.has(node.name) === true) host.frozen ??= "unmanaged";
-    if (host === undefined || !node.maintenance || !hasEpoch(node) || distrusted.has(node)) continue;
+    if (host === undefined || !node.maintenance || distrusted.has(node)) continue;
 
     const isHealthy =
       host.active.length > 0 && !hasFailed(host) && !host.active.some((fact) => distrusted.has(fact.node));
@@ -127,9 +128,14 @@ function observeGuest(survey: Survey, node: NodeDraft, link: LinkDraft, host: In
   const isDown = (instance: InstanceDraft): boolean =>
     hasFailed(instance) || instance.facts.some((fact) => isActive(fact) && isLost(fact.node));
 
-  const isExpected = hasEpoch(node) && node.state?.attributes["expected"] === "member";
   const hasOwner = connection.facts.some((fact) => isActive(fact) && !isLost(fact.node));
-  if (isExpected && !hasOwner && !isBroken(connection) && host.facts.some(isActive) && !isDown(host)) {
+  if (
+    !hasOwner &&
+    !isBroken(connection) &&
+    host.facts.some(isActive) &&
+    !isDown(host) &&
+    isExpected(node, connection)
+  ) {
     link.isOwnerless = true;
     return;
   }

@@ -3,7 +3,7 @@
 // A fence that runs a device waits only for other such fences, in node order. So no cycle can include or delay it.
 
 import { NONE } from "../../../kernel/objects.ts";
-import { factOn, hasEpoch, sharedFactOn } from "../observe/queries.ts";
+import { factOn, sharedFactOn } from "../observe/queries.ts";
 import type { Instance } from "../observe/state.ts";
 import type { NodeStep, RoleStep } from "../steps/step.ts";
 import type { Context } from "./context.ts";
@@ -40,7 +40,7 @@ function orderFences({ agenda, draft }: Context, fences: readonly NodeStep[]): v
     if (link === undefined) continue;
 
     // After a cleanup, a machine that runs looks stopped until it is probed.
-    if (link.host?.active.length === 0 && hasEpoch(fence.node)) {
+    if (link.host?.active.length === 0 && fence.node.state !== undefined) {
       // A probe that needs a new connection could close a cycle.
       const probes = agenda.choresOf(link.host, "probe").filter(({ node }) => node.presence === "online");
       draft.link(probes, [fence], "host");

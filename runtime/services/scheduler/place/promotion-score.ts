@@ -1,7 +1,7 @@
 // Promotion scores: the node attributes by which agents say where they can be promoted.
 
 import { addScores, parseScore } from "../../../model/values/score.ts";
-import { copiesOf, hasEpoch } from "../observe/queries.ts";
+import { copiesOf } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { type Board, closureOf, nodeOf, sheetFor } from "./board.ts";
 import type { Term } from "./placement.ts";
@@ -47,7 +47,7 @@ function memberScore(board: Board, instance: Instance, node: Node): number | und
     return values.get(`master-${historyId}`) ?? values.get(`master-${id}`) ?? shared;
   };
   // An agent that names no node writes its score for the guest.
-  const text = scoreIn(attributes) ?? (usesHost && hasEpoch(node) ? scoreIn(node.attributes) : undefined);
+  const text = scoreIn(attributes) ?? (usesHost && node.state !== undefined ? scoreIn(node.attributes) : undefined);
   return text === undefined || !isCredible(instance, node) ? undefined : (parseScore(text) ?? 0);
 }
 

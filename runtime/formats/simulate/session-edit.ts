@@ -1,0 +1,28 @@
+// Keeps the coordinator's record of a remote or guest node's session in step with the simulated operations.
+
+import { type Element, withAttributes } from "../../kernel/cib/element.ts";
+import { INCARNATION, LEFT_RUNNING } from "../../model/status/nodes.ts";
+import { formatOwner, hasSessionRecord, issuedEpoch, OWNER, ownerOf } from "../../services/remote/node-state.ts";
+import { editNodeState, findNodeState } from "./status-edit.ts";
+
+export function withSessionOpened(cib: Element, remote: string, member: string): Element {
+  const { id, [INCARNATION]: incarnation = "0" } = findNodeState(cib, member)?.attributes ?? {};
+  const owner = formatOwner({ member: Number(id), incarnation: Number(incarnation), epoch: issuedEpoch(cib, remote) });
+  const connected = { in_ccm: "true", expected: "member", node_fenced: "0" };
+  return editRecord(cib, remote, { ...connected, [OWNER]: owner, [LEFT_RUNNING]: undefined });
+}
+
+/** Only the owner's stop ends a session. `isBusy`: resources are still active on the node. */
+export function withSessionClosed(cib: Element, remote: string, member: string, isBusy: boolean): Element {
+  if (ownerOf(cib, remote)?.member !== Number(findNodeState(cib, member)?.attributes["id"])) return cib;
+  return editRecord(cib, remote, { in_ccm: "false", expected: isBusy ? "member" : "down", [OWNER]: undefined });
+}
+
+export function withSessionFenced(cib: Element, remote: string, epochSeconds: number): Element {
+  return editRecord(cib, remote, { node_fenced: `${epochSeconds}`, [OWNER]: undefined, [LEFT_RUNNING]: undefined });
+}
+
+/** A status without the record gets none, since the scheduler derives it from the histories. */
+function editRecord(cib: Element, remote: string, changes: Readonly<Record<string, string | undefined>>): Element {
+  return editNodeState(cib, remote, (state) => (hasSessionRecord(state) ? withAttributes(state, changes) : state));
+}

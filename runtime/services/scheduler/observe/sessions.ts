@@ -1,0 +1,52 @@
+// What the coordinator records of the session with a remote or guest node. A status without that record, such as
+// Pacemaker's, gets the one that its histories imply. No other part of the scheduler can tell the two apart.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import { nodeStates } from "../../../model/cib/status-section.ts";
+import { compareWithoutCallIds, entriesOf, historiesOf } from "../../../model/history/entries.ts";
+import { replay } from "../../../model/history/replay.ts";
+import { INCARNATION } from "../../../model/status/nodes.ts";
+import { parseBoolean } from "../../../model/values/text.ts";
+import { hasSessionRecord, isUnseen, ownerOf, remoteState } from "../../remote/node-state.ts";
+import { isGivenUp, lastChange } from "./ownership.ts";
+import { type InstanceDraft, isActive, type NodeDraft } from "./survey.ts";
+
+/** A node for which only an epoch has been issued counts as one without a state. */
+export function seenStates(cib: Element): Element[] {
+  return nodeStates(cib).filter((state) => !isUnseen(state));
+}
+
+/** The member that the node's daemon obeys. One that has restarted since has lost its sessions. */
+export function ownerAmong(
+  members: readonly NodeDraft[],
+  connection: InstanceDraft,
+  cib: Element,
+): NodeDraft | undefined {
+  const name = connection.primitive.id;
+  if (!hasSessionRecord(remoteState(cib, name))) return lastConnected(connection);
+
+  const owner = ownerOf(cib, name);
+  const member = owner && members.find(({ id }) => id === `${owner.member}`);
+  const incarnation = member?.state?.attributes[INCARNATION];
+  return incarnation === undefined || Number(incarnation) === owner?.incarnation ? member : undefined;
+}
+
+function lastConnected({ facts }: InstanceDraft): NodeDraft | undefined {
+  const holders = facts.filter((fact) => isActive(fact) && fact.pending !== "start" && !isGivenUp(fact));
+  const latestFirst = holders.sort((a, b) => {
+    const [left, right] = [lastChange(a), lastChange(b)];
+    return left === undefined || right === undefined ? 0 : compareWithoutCallIds(right, left);
+  });
+  // A migration that has not arrived leaves the session with its source.
+  return (latestFirst[0] ?? facts.find((fact) => lastChange(fact)?.operation === "migrate_to"))?.node;
+}
+
+/** The node has been connected, and has been neither fenced nor left empty since. */
+export function isExpected({ state }: NodeDraft, connection: InstanceDraft): boolean {
+  if (state === undefined || hasSessionRecord(state)) return state?.attributes["expected"] === "member";
+  if (parseBoolean(state.attributes["in_ccm"]) === false) return false;
+
+  const policy = { promotable: true, managed: true, hasExpired: () => false, recoveryOf: () => "restart" as const };
+  const isBusy = historiesOf(state).some((history) => isActive(replay(entriesOf(history), policy)));
+  return isBusy || connection.facts.some(isActive);
+}
