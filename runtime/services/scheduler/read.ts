@@ -5,8 +5,8 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { Cluster } from "./compile/cluster.ts";
 import { compile } from "./compile/compile.ts";
 import { define } from "./define/define.ts";
+import type { ReadOptions } from "./define/definitions.ts";
 import { observe } from "./observe/observe.ts";
-import type { ScheduleOptions } from "./result.ts";
 
 export { changeOf, currentDigests } from "./define/changes.ts";
 export { define, primitivesWithin } from "./define/define.ts";
@@ -17,6 +17,6 @@ export { unlistedGuests } from "./observe/inventory.ts";
 export { observe } from "./observe/observe.ts";
 export { copiesOf, factOn, hasStandbyAttribute, isFenceable, roleOf } from "./observe/queries.ts";
 
-export function readCluster(cib: Element, options: ScheduleOptions): Cluster {
+export function readCluster(cib: Element, options: ReadOptions): Cluster {
   return compile(observe(define(cib, options)));
 }

@@ -1,6 +1,7 @@
 // Notifications: when a pool with notify=true changes, its instances that are active at that moment are told before and
 // after each kind of step.
 
+import { flatMap } from "../../../kernel/objects.ts";
 import type { Verb } from "../compile/cluster.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 import type { RoleStep, Steps } from "../steps/step.ts";
@@ -28,7 +29,7 @@ export function notifications(outlook: Outlook): Chore[] {
     const followsFence = steps.some(({ implied }) => implied === "fence");
 
     return MOMENTS.filter(({ verb }) => verbs.has(verb)).flatMap(({ verb, phase, after }) =>
-      audience.flatMap((instance) =>
+      flatMap(audience, (instance) =>
         listeningOn(outlook, instance, after).map(
           (node): Chore => ({ kind: "notify", instance, node, phase, verb, followsFence }),
         ),
@@ -38,13 +39,12 @@ export function notifications(outlook: Outlook): Chore[] {
 }
 
 /** The instances that notify each other. A bundle's containers and connections take no part. */
-export function audienceOf({ pool, rows }: Service): readonly Instance[] {
-  if (pool?.notify !== true) return [];
-  return rows.flatMap(({ instances }) => instances.filter(({ primitive }) => primitive.implicit === undefined));
+export function audienceOf({ rows }: Service): readonly Instance[] {
+  return flatMap(rows, ({ instances }) => instances.filter(({ primitive }) => primitive.implicit === undefined));
 }
 
 export function announcedSteps(steps: Steps, audience: readonly Instance[]): readonly RoleStep[] {
-  return audience.flatMap((instance) => stepsOf(steps, instance).filter(({ implied }) => implied !== "expected"));
+  return flatMap(audience, (instance) => stepsOf(steps, instance).filter(({ implied }) => implied !== "expected"));
 }
 
 function listeningOn(outlook: Outlook, instance: Instance, after: "nothing" | "stops" | "starts"): readonly Node[] {

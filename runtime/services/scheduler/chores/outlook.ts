@@ -50,6 +50,6 @@ export function stepsOf({ paths }: Steps, { index }: Instance): readonly RoleSte
   return steps.length === 0 ? steps : steps.filter(({ blocked }) => blocked === undefined);
 }
 
-export function stepOf(steps: Steps, instance: Instance, operation: RoleStep["operation"]): RoleStep | undefined {
-  return stepsOf(steps, instance).find((step) => step.operation === operation);
+export function stepOf({ paths }: Steps, { index }: Instance, operation: RoleStep["operation"]): RoleStep | undefined {
+  return paths[index]?.steps.find((step) => step.operation === operation && step.blocked === undefined);
 }

@@ -4,7 +4,6 @@ import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { NOT_RECURRING } from "../../../model/operations.ts";
 import type { Verb } from "../compile/cluster.ts";
 import type { Operation, Role } from "../define/definitions.ts";
-import { operationOf } from "../define/operations.ts";
 import { factOn } from "../observe/queries.ts";
 import type { Fact, Instance, Monitor, Node } from "../observe/state.ts";
 import type { Path } from "../steps/step.ts";
@@ -25,17 +24,25 @@ const INTERRUPTING: ReadonlySet<string> = new Set(["stop", "start", "reload-agen
 export function recurring(outlook: Outlook): Chore[] {
   const chores: Chore[] = [];
   for (const instance of outlook.cluster.instances) {
-    const operations = instance.primitive.operations.filter((operation, _, all) => recurs(operation, all));
-
     for (const fact of instance.facts) {
-      if (!outlook.reachable.has(fact.node)) continue;
-      for (const monitor of fact.monitors) chores.push(...cancellation(outlook, instance, fact, monitor));
+      for (const monitor of fact.monitors) {
+        const why = reasonToCancel(outlook, instance, fact, monitor);
+        if (why === undefined) continue;
+
+        const before = why === "role" ? firstChange(outlook, instance, fact.role) : undefined;
+        const { name, intervalMs } = monitor;
+        chores.push({ kind: "cancel", instance, node: fact.node, name, intervalMs, why, before });
+      }
     }
 
     if (!isMonitored(instance)) continue;
+    const { operations } = instance.primitive;
     for (const operation of operations) {
+      if (!recurs(operation, operations)) continue;
       for (const node of nodesFor(outlook, instance, operation)) {
-        if (!keepsRunning(outlook, instance, node, operation)) chores.push(begin(outlook, instance, node, operation));
+        if (keepsRunning(outlook, instance, node, operation)) continue;
+        const expectedResult = EXPECTED_RESULTS[operation.role ?? "Started"];
+        chores.push({ kind: "monitor", instance, node, operation, expectedResult });
       }
     }
   }
@@ -98,25 +105,11 @@ function keepsRunning({ cluster, steps }: Outlook, instance: Instance, node: Nod
   return reconnection === undefined || reconnection.migration !== undefined;
 }
 
-function begin({ cluster }: Outlook, instance: Instance, node: Node, { name, intervalMs, role }: Operation): Chore {
-  const operation = operationOf(cluster.definitions, instance.primitive, name, intervalMs, node);
-  return { kind: "monitor", instance, node, operation, expectedResult: EXPECTED_RESULTS[role ?? "Started"] };
-}
-
-function cancellation(outlook: Outlook, instance: Instance, fact: Fact, monitor: Monitor): Chore[] {
-  const why = reasonToCancel(outlook, instance, fact, monitor);
-  if (why === undefined) return [];
-
-  const before = why === "role" ? firstChange(outlook, instance, fact.role) : undefined;
-  const { name, intervalMs } = monitor;
-  return [{ kind: "cancel", instance, node: fact.node, name, intervalMs, why, before }];
-}
-
 /** An instance that leaves its node needs no cancellation, since the stop ends its recurring operations. */
 function reasonToCancel(outlook: Outlook, instance: Instance, fact: Fact, monitor: Monitor): CancelReason | undefined {
   const { primitive, removed, frozen } = instance;
   const { node } = fact;
-  if (removed) return undefined;
+  if (removed || !outlook.reachable.has(node)) return undefined;
 
   if (node.maintenance || primitive.settings.maintenance || frozen === "node-maintenance") {
     return fact.role !== "Stopped" && (node.maintenance || isKeptUp(node)) ? "maintenance" : undefined;

@@ -45,6 +45,6 @@ function isObsolete({ steps, reachable }: Outlook, instance: Instance, fact: Fac
     failed !== undefined || (node.kind === "guest" && !reachable.has(node));
   if (instance.active.some(isRecovering)) return false;
 
-  const isOrphan = instance.removed && instance.service.pool?.unique !== false;
+  const isOrphan = instance.service.pool?.unique !== false;
   return isOrphan && instance.active.every((active) => isStopped(active) || !reachable.has(active.node));
 }

@@ -14,10 +14,13 @@ type Outsiders = ReadonlyMap<Node, ReadonlyMap<Instance, Instance>>;
 
 export const outsidersOf = memoize(findOutsiders);
 
+/** The guests that belong to no bundle. */
+export function machineGuests({ links }: Cluster): { readonly node: Node; readonly machine: Instance }[] {
+  return [...links].flatMap(([node, { host }]) => (host && !host.primitive.implicit ? { node, machine: host } : []));
+}
+
 function findOutsiders(cluster: Cluster): Outsiders {
-  const guests = [...cluster.links].flatMap(([node, { host }]) =>
-    host === undefined || host.primitive.implicit !== undefined ? [] : [{ node, machine: host }],
-  );
+  const guests = machineGuests(cluster);
 
   // A machine runs on a member, and so does its group.
   const grouped = guests.flatMap(({ machine }) =>

@@ -22,6 +22,7 @@ import { type Position, primitiveOf, type Sketch, sketchedPrimitive } from "./pr
 import { errorIn } from "./problems.ts";
 import { clonePoolOf, settingsOf } from "./settings.ts";
 
+const ADDRESS_AGENT = { class: "ocf", provider: "heartbeat", type: "IPaddr2" };
 const MONITOR = { name: "monitor", interval: "60s" };
 
 export function bundleOf(environment: Environment, resource: ConfiguredResource): Bundle | Problem {
@@ -97,8 +98,8 @@ function replicaOf({ environment, resource, blueprint, content }: Parts, host: R
   });
   const container = { ...sketched, tolerated: () => resizedOptions(blueprint, host) };
   const isRepeated = blueprint.hosts.findIndex((other) => other.ip === ip) < index;
-  const address =
-    ip === undefined || isRepeated ? undefined : implied("address", addressSketch(resource.id, ip, network));
+  const binding = ip === undefined || isRepeated ? undefined : replicaAddress(resource.id, ip, network);
+  const address = binding && implied("address", { agent: ADDRESS_AGENT, operations: [MONITOR], ...binding });
   if (content === undefined) return { ip, address, container };
 
   const connection = implied("connection", {
@@ -110,12 +111,4 @@ function replicaOf({ environment, resource, blueprint, content }: Parts, host: R
   });
   // The content uses the capacity of the node that runs its container.
   return { ip, address, container: { ...container, utilization: content.utilization }, connection };
-}
-
-function addressSketch(bundle: string, ip: string, network: Blueprint["network"]): Sketch {
-  return {
-    ...replicaAddress(bundle, ip, network),
-    agent: { class: "ocf", provider: "heartbeat", type: "IPaddr2" },
-    operations: [MONITOR],
-  };
 }

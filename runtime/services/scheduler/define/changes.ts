@@ -36,7 +36,7 @@ export function changeOf(definitions: Definitions, primitive: Primitive, node: N
     const operation = findOperation(primitive.operations, operationName, intervalMs);
     const configured = parametersOf(definitions, primitive, node, hostName);
     const common = overrides === undefined ? configured : new Map([...configured, ...overrides]);
-    const parameters = operation === undefined ? common : withOperationParameters(definitions, common, operation, node);
+    const parameters = withOperationParameters(definitions, common, operation, node);
     const change = compareAllSpellings(definitions, { primitive, parameters, timeoutMs }, entry);
     // A reload would not receive the operation's own parameters.
     return change === "reload" && parameters !== common ? "restart" : change;
@@ -58,8 +58,7 @@ export function changeOf(definitions: Definitions, primitive: Primitive, node: N
 
 /** The digests that a probe and a start would have. */
 export function startDigests(definitions: Definitions, primitive: Primitive, node: NodeValues): string[] {
-  const { probe, start } = firstCalls(definitions, primitive, node);
-  return (start === undefined ? [probe] : [probe, start]).map((call) => callDigest(definitions, call, undefined));
+  return firstCalls(definitions, primitive, node).map((call) => callDigest(definitions, call, undefined));
 }
 
 /**
@@ -71,7 +70,7 @@ export function currentDigests(
   node: NodeValues,
   { attributes }: Element,
 ): Record<string, string> {
-  const { probe, start = probe } = firstCalls(definitions, primitive, node);
+  const [, start] = firstCalls(definitions, primitive, node);
   const { "op-force-restart": restartNames, "op-secure-params": secretNames } = attributes;
 
   const digests: Record<string, string> = { "op-digest": callDigest(definitions, start, undefined) };
@@ -81,15 +80,10 @@ export function currentDigests(
   return digests;
 }
 
-/** `start` is absent unless that operation is configured. */
-function firstCalls(definitions: Definitions, primitive: Primitive, node: NodeValues): { probe: Call; start?: Call } {
+function firstCalls(definitions: Definitions, primitive: Primitive, node: NodeValues): [probe: Call, start: Call] {
   const probe = { primitive, parameters: parametersOf(definitions, primitive, node), timeoutMs: undefined };
-  const operation = findOperation(primitive.operations, "start", 0);
-  if (operation === undefined) return { probe };
-  return {
-    probe,
-    start: { ...probe, parameters: withOperationParameters(definitions, probe.parameters, operation, node) },
-  };
+  const start = findOperation(primitive.operations, "start", 0);
+  return [probe, { ...probe, parameters: withOperationParameters(definitions, probe.parameters, start, node) }];
 }
 
 /** A plugin's parameter means the same under each of its names, so the entry may have been made with any of them. */

@@ -5,9 +5,10 @@ import { earliest } from "../../../kernel/machine.ts";
 import { flatMap } from "../../../kernel/objects.ts";
 import { type Configuration, configurationAt, hasDateRules, variableParts } from "../../../model/cib/configuration.ts";
 import { readProperties } from "../../../model/cib/properties.ts";
+import { engineOf } from "../../../model/cib/replicas.ts";
 import { type ConfiguredResource, isResource, primitivesOf, readResource } from "../../../model/cib/resources.ts";
 import { isTrue, parseBoolean, sameText } from "../../../model/values/text.ts";
-import type { Problem, ScheduleOptions } from "../result.ts";
+import type { Problem } from "../result.ts";
 import { bundleOf } from "./bundle.ts";
 import type { Clone, Definition, Definitions, Environment, Group, Primitive, Replica, Shared } from "./definitions.ts";
 import { guestConnectionOf } from "./guests.ts";
@@ -35,15 +36,12 @@ interface Reading {
 }
 
 /** What the configuration alone decides. */
-type Configured = Pick<
-  Definitions,
-  "properties" | "usesUnfencing" | "shared" | "changesAtEpochSeconds" | "resources" | "primitives" | "problems"
->;
+type Configured = Omit<Definitions, "cib" | "options" | "nowEpochSeconds" | "configuration" | "ruleInput">;
 
 /** A coordinator plans the same configuration again and again. Unless that depends on the time, it is read once. */
 const timeless = new WeakMap<Configuration, Configured>();
 
-export function define(cib: Element, options: ScheduleOptions): Definitions {
+export function define(cib: Element, options: Environment["options"]): Definitions {
   const { nowEpochSeconds, timeZoneOffsetMinutes: zoneMinutes = 0 } = options;
   const current = configurationAt(cib, { nowEpochSeconds, zoneMinutes });
   const configuration = current.element;
@@ -62,7 +60,7 @@ export function define(cib: Element, options: ScheduleOptions): Definitions {
 }
 
 function readConfiguration(setting: Omit<Environment, keyof Configured>): Configured {
-  const { options, configuration } = setting;
+  const { configuration } = setting;
   const { nowEpochSeconds, zoneMinutes, resolve } = setting.ruleInput;
   let changesAtEpochSeconds: number | undefined;
   const changesAt = (epochSeconds: number): void => {
@@ -80,15 +78,7 @@ function readConfiguration(setting: Omit<Environment, keyof Configured>): Config
   const shared: Shared = { operations: isUniform === false ? undefined : new Map(), digests: [] };
   const problems: Problem[] = [];
   const reading: Reading = {
-    environment: {
-      options,
-      nowEpochSeconds,
-      properties,
-      configuration,
-      ruleInput: watched.input,
-      usesUnfencing,
-      shared,
-    },
+    environment: { properties, usesUnfencing, shared, ...setting, ruleInput: watched.input },
     templateIds: childrenNamed(section, "template").map(({ attributes }) => attributes["id"]),
     problems,
   };
@@ -130,10 +120,8 @@ function mentionsUnfencing({ meta }: ConfiguredResource): boolean {
 function definitionOf(reading: Reading, resource: ConfiguredResource): Definition | undefined {
   const { name } = resource.config;
   if (resource.id === "") {
-    return ignore(
-      reading,
-      errorIn(name, "resource-without-id", `A <${name}> has no id, so it is ignored. Give it an id.`),
-    );
+    const text = `A <${name}> has no id, so it is ignored. Give it an id.`;
+    return ignore(reading, errorIn(name, "resource-without-id", text));
   }
 
   switch (name) {
@@ -142,9 +130,7 @@ function definitionOf(reading: Reading, resource: ConfiguredResource): Definitio
     case "bundle": {
       const bundle = bundleOf(reading.environment, resource);
       if (!("kind" in bundle)) return ignore(reading, bundle);
-      const replicas = (childNamed(bundle.element, "docker") ?? childNamed(bundle.element, "podman"))?.attributes[
-        "replicas"
-      ];
+      const replicas = engineOf(bundle.element)?.attributes["replicas"];
       reading.problems.push(...addressProblems(bundle), ...sizeProblems(bundle.id, "replicas", replicas));
       return bundle;
     }

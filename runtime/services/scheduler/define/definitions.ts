@@ -157,9 +157,14 @@ export interface Bundle extends Common {
 
 export type Definition = Primitive | Group | Clone | Bundle;
 
+export interface ReadOptions extends ScheduleOptions {
+  /** For display, never for a plan: no session is inferred where the status records none. */
+  readonly asRecorded?: boolean;
+}
+
 /** What applies to every resource. */
 export interface Environment {
-  readonly options: ScheduleOptions;
+  readonly options: ReadOptions;
   readonly nowEpochSeconds: number;
   readonly properties: Properties;
   /** The <configuration>, upgraded to the newest schema. */

@@ -30,7 +30,9 @@ export function operationOf(
     (MIGRATIONS.has(name) ? findOperation(primitive.operations, "migrate", intervalMs) : undefined);
   // Only a fence device's parameters, which may differ by node, affect an operation.
   const variesByNode = node !== undefined && primitive.isFenceDevice && primitive.hasParameterRules;
-  if (configured?.name === name && !borrows(configured) && !variesByNode) return configured;
+  // These take a default from the primitive's monitors.
+  const borrows = isProbe({ name, intervalMs }) || name === "demote";
+  if (configured?.name === name && !borrows && !variesByNode) return configured;
 
   const slot = { name, intervalMs, element: configured?.element };
   const isPlain = !primitive.isFenceDevice && primitive.hostedBy === undefined;
@@ -76,28 +78,22 @@ export function findOperation(
   return disabled;
 }
 
-interface Slot {
-  readonly name: string;
-  readonly intervalMs: number;
-  readonly element: Element | undefined;
-}
+type Slot = Pick<Operation, "name" | "intervalMs" | "element">;
 
-function isProbe({ name, intervalMs }: Pick<Slot, "name" | "intervalMs">): boolean {
+function isProbe({ name, intervalMs }: Slot): boolean {
   return name === "monitor" && intervalMs === 0;
-}
-
-/** Whether an operation takes a default from the primitive's monitors. */
-function borrows(operation: Operation): boolean {
-  return isProbe(operation) || operation.name === "demote";
 }
 
 function withDefaults(environment: Environment, primitive: Primitive, slot: Slot, node?: NodeValues): Operation {
   const { name, intervalMs, element } = slot;
   const meta = writtenMeta(environment, primitive, slot);
-  const timeoutMs = parseIntervalMs(deviceTimeout(environment, primitive, slot, node) ?? meta.get("timeout"));
+  // Starting or probing a fence device runs its monitor action.
+  const runsMonitor = primitive.isFenceDevice && (name === "start" || isProbe(slot));
+  const override = runsMonitor ? parametersOf(environment, primitive, node).get("pcmk_monitor_timeout") : undefined;
+  const timeoutMs = parseIntervalMs(override ?? meta.get("timeout")) || DEFAULT_TIMEOUT_MS;
   const startDelayMs = startDelayOf(environment, meta, intervalMs);
 
-  meta.set("timeout", `${timeoutMs || DEFAULT_TIMEOUT_MS}`);
+  meta.set("timeout", `${timeoutMs}`);
   if (startDelayMs !== undefined) meta.set("start-delay", `${startDelayMs}`);
   if (intervalMs > 0) meta.set("interval", `${intervalMs}`);
   else meta.delete("interval");
@@ -111,7 +107,7 @@ function withDefaults(environment: Environment, primitive: Primitive, slot: Slot
     name,
     intervalMs,
     role,
-    timeoutMs: timeoutMs || DEFAULT_TIMEOUT_MS,
+    timeoutMs,
     onFail: policyOf(environment, primitive, name, meta.get("on-fail")),
     enabled: (parseBoolean(enabled) ?? true) && (writtenRole === undefined || role !== undefined),
     meta,
@@ -158,17 +154,6 @@ function borrowedTimeout({ operations }: Primitive, slot: Slot): string | undefi
   return lender?.element?.attributes["timeout"];
 }
 
-/** Starting or probing a fence device runs its monitor action. */
-function deviceTimeout(
-  environment: Environment,
-  primitive: Primitive,
-  slot: Slot,
-  node?: NodeValues,
-): string | undefined {
-  if (!primitive.isFenceDevice || !(slot.name === "start" || isProbe(slot))) return undefined;
-  return parametersOf(environment, primitive, node).get("pcmk_monitor_timeout");
-}
-
 function startDelayOf({ ruleInput }: Environment, meta: Map<string, string>, intervalMs: number): number | undefined {
   const delay = meta.get("start-delay");
   if (delay !== undefined) return parseIntervalMs(delay);
@@ -197,12 +182,7 @@ function isPolicyAllowed({ name, intervalMs }: Slot, meta: Map<string, string>):
   return name === "promote" || (name === "monitor" && intervalMs > 0 && parseRole(meta.get("role")) === "Promoted");
 }
 
-function policyOf(
-  { properties }: Environment,
-  { hostedBy }: Primitive,
-  name: string,
-  text: string | undefined,
-): OnFail {
+function policyOf({ properties }: Environment, { hostedBy }: Primitive, name: string, text?: string): OnFail {
   const policy = text === "nothing" ? "ignore" : choiceOf(POLICIES, text);
   if (policy === "fence" && !properties.fencingEnabled) return "stop";
   // A node in standby would still have to stop the resource.

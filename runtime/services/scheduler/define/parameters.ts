@@ -39,9 +39,10 @@ function readOn({ ruleInput }: Environment, { element, ancestors }: Primitive, n
 export function withOperationParameters(
   { ruleInput }: Environment,
   parameters: Values,
-  { element }: Operation,
+  operation: Operation | undefined,
   node?: NodeValues,
 ): Values {
+  const element = operation?.element;
   if (element === undefined || element.children.length === 0) return parameters;
   const overrides = new Map<string, string>();
   readSets(element, "instance_attributes", overrides, { nodeAttributes: node?.attributes, ...ruleInput });

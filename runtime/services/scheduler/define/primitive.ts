@@ -69,15 +69,16 @@ function ancestorsOf({ parent }: ConfiguredResource): Element[] {
   return parent === undefined ? [] : [parent.config, ...ancestorsOf(parent)];
 }
 
-function utilizationOf({ ruleInput }: Environment, owners: readonly Element[]): Primitive["utilization"] {
+/** An earlier owner prevails. */
+export function utilizationOf(
+  { ruleInput }: Environment,
+  owners: readonly (Element | undefined)[],
+): Primitive["utilization"] {
   if (owners.every((owner) => childNamed(owner, "utilization") === undefined)) return NO_VALUES;
 
   const written = new Map<string, string>();
   for (const owner of owners) readSets(owner, "utilization", written, ruleInput);
-
-  const amounts = new Map<string, number>();
-  for (const [name, value] of written) amounts.set(name, leadingInteger(value) ?? 0);
-  return amounts;
+  return new Map([...written].map(([name, value]) => [name, leadingInteger(value) ?? 0]));
 }
 
 type Pairs = Readonly<Record<string, string | undefined>>;

@@ -4,6 +4,7 @@
 // These actions follow from the history, so a new coordinator finds them too. They are not verified, because they must
 // run even on a target that is banned by now: the resource is there already.
 
+import { flatMap } from "../../../kernel/objects.ts";
 import type { GraphAction } from "../../transition.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import type { Instance, Migration, Node } from "../observe/state.ts";
@@ -16,7 +17,7 @@ export function completionsOf(cluster: Cluster, placement: Placement, steps: Ste
   const actions = new InstanceActions(cluster, placement, steps);
   let id = firstId;
 
-  return cluster.instances.flatMap((instance) => {
+  return flatMap(cluster.instances, (instance) => {
     const [migration, another] = instance.migrations;
     if (migration === undefined || another !== undefined || !canComplete(cluster, instance, migration)) return [];
 
@@ -29,23 +30,14 @@ export function completionsOf(cluster: Cluster, placement: Placement, steps: Ste
   });
 }
 
-function canComplete(
-  { quorate, distrusted }: Cluster,
-  instance: Instance,
-  { kind, source, target }: Migration,
-): boolean {
+function canComplete({ quorate, distrusted }: Cluster, instance: Instance, migration: Migration): boolean {
+  if (migration.kind !== "half-done" && migration.kind !== "source-not-stopped") return false;
+
+  const ends = [migration.source, migration.target];
   const isSound = (node: Node) => node.presence === "online" && !node.maintenance && !distrusted.has(node);
-  const isHealthy = instance.active.every(
-    ({ node, failed }) => failed === undefined && [source, target].includes(node),
-  );
+  const isHealthy = instance.active.every(({ node, failed }) => failed === undefined && ends.includes(node));
   const mayMigrate = quorate && instance.primitive.settings.allowMigrate && instance.frozen === undefined;
-  return (
-    (kind === "half-done" || kind === "source-not-stopped") &&
-    mayMigrate &&
-    isHealthy &&
-    isSound(source) &&
-    isSound(target)
-  );
+  return mayMigrate && isHealthy && ends.every(isSound);
 }
 
 function remainingSteps(instance: Instance, migration: Migration): RoleStep[] {

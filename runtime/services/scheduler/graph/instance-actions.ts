@@ -1,8 +1,9 @@
 // The actions on instances, with the parameters and meta attributes that their agents receive.
 
+import { memoize } from "../../../kernel/objects.ts";
 import { metaName } from "../../../model/history/digest-text.ts";
 import { isNative } from "../../executor/ocf.ts";
-import type { GraphAction, GraphPrimitive } from "../../transition.ts";
+import type { GraphAction } from "../../transition.ts";
 import { containerOf } from "../chores/probes.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import type { Operation, Values } from "../define/definitions.ts";
@@ -24,8 +25,7 @@ const ANNOUNCED: ReadonlySet<string> = new Set(["demote", "stop", "start", "prom
 export class InstanceActions {
   readonly #cluster: Cluster;
   readonly #placement: Placement;
-  readonly #steps: Steps;
-  readonly #lists = new Map<Service, Values>();
+  readonly #listsOf: (service: Service) => Values;
   readonly #metaNames = new Map<string, string>();
   /** By instance index. An instance's probes on other nodes are usually the same. */
   readonly #lastProbes: (Content | undefined)[];
@@ -33,7 +33,7 @@ export class InstanceActions {
   constructor(cluster: Cluster, placement: Placement, steps: Steps) {
     this.#cluster = cluster;
     this.#placement = placement;
-    this.#steps = steps;
+    this.#listsOf = memoize((service: Service) => notifyLists(cluster, placement, steps, service));
     this.#lastProbes = cluster.instances.map(() => undefined);
   }
 
@@ -67,12 +67,14 @@ export class InstanceActions {
     if (last?.primitive?.id === id) return last;
 
     const operation = this.#operation(task);
+    const { class: agentClass, provider, type } = instance.primitive.agent;
+    const longId = id === instance.id ? undefined : instance.id;
     const content: Content = {
       kind: task.kind === "clear-failures" || task.kind === "release-lock" ? "cluster" : "resource",
       operation: operationName(task),
       operationKey: keyUnder(id, task),
-      internalOperationKey: id === instance.id ? undefined : keyUnder(instance.id, task),
-      primitive: primitiveOf(instance, id),
+      internalOperationKey: longId && keyUnder(longId, task),
+      primitive: { id, longId, class: agentClass, provider, type },
       attributes: this.#attributes(task, operation, this.#parameters(task, operation)),
       downed: downedBy(task),
     };
@@ -119,7 +121,8 @@ export class InstanceActions {
     addGiven(attributes, "CRM_meta_physical_host", host && this.#nodeDuring(task, host)?.name);
     addInstanceMeta(attributes, instance);
     addTaskMeta(attributes, task);
-    if (ANNOUNCED.has(operationName(task))) this.#notifyLists(instance)?.forEach(add);
+    const isNotified = instance.service.pool?.notify === true && instance.primitive.implicit === undefined;
+    if (isNotified && ANNOUNCED.has(operationName(task))) this.#listsOf(instance.service).forEach(add);
     return attributes;
   }
 
@@ -128,13 +131,6 @@ export class InstanceActions {
     const key = this.#metaNames.get(name) ?? metaName(name);
     this.#metaNames.set(name, key);
     return key;
-  }
-
-  #notifyLists({ service, primitive }: Instance): Values | undefined {
-    if (service.pool?.notify !== true || primitive.implicit !== undefined) return undefined;
-    const lists = this.#lists.get(service) ?? notifyLists(this.#cluster, this.#placement, this.#steps, service);
-    this.#lists.set(service, lists);
-    return lists;
   }
 
   /** Where a machine or container is while the task runs. If it moves, what winds down comes before the move. */
@@ -156,11 +152,6 @@ function windsDown(task: InstanceTask): boolean {
   if (task.kind === "notify") return task.verb === "demote" || task.verb === "stop";
   if (task.kind === "role") return ["demote", "stop", "migrate_to"].includes(task.operation);
   return task.kind === "cancel";
-}
-
-function primitiveOf(instance: Instance, id: string): GraphPrimitive {
-  const { class: agentClass, provider, type } = instance.primitive.agent;
-  return { id, longId: id === instance.id ? undefined : instance.id, class: agentClass, provider, type };
 }
 
 /** The stop of a connection takes its node down, unless the connection has migrated. */

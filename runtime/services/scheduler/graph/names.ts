@@ -1,17 +1,13 @@
 // The names of tasks in the graph, and the ids by which executors know instances.
 
 import { notifyKey, operationKey } from "../../../model/cib/operation-key.ts";
+import type { GraphAction } from "../../transition.ts";
 import type { Chore } from "../chores/chore.ts";
 import { factOn } from "../observe/queries.ts";
 import type { Task } from "../order/plan.ts";
 import type { NodeStep, RoleStep } from "../steps/step.ts";
 
 export type InstanceTask = RoleStep | Exclude<Chore, { readonly kind: "record-maintenance" }>;
-
-interface ActionName {
-  readonly operation: string;
-  readonly operationKey: string;
-}
 
 const OPERATIONS = {
   probe: "monitor",
@@ -25,7 +21,7 @@ const OPERATIONS = {
 const AFTER_START: ReadonlySet<string> = new Set(["start", "migrate_from", "promote", "notify"]);
 
 /** `fenceAction` is the cluster's fencing-action. */
-export function keyOf(task: Task, fenceAction = "reboot"): ActionName {
+export function keyOf(task: Task, fenceAction = "reboot"): Pick<GraphAction, "operation" | "operationKey"> {
   switch (task.kind) {
     case "barrier":
       return { operation: "barrier", operationKey: task.name };

@@ -2,6 +2,7 @@
 // bear no number.
 
 import { addRow, type Home, type Inventory } from "./inventory.ts";
+import { isAnonymous } from "./queries.ts";
 import type { Node } from "./state.ts";
 import { type FactDraft, type InstanceDraft, isActive, type RowDraft, type ServiceDraft } from "./survey.ts";
 
@@ -14,10 +15,6 @@ interface Claims {
 export interface Binder {
   readonly inventory: Inventory;
   readonly claims: Map<ServiceDraft, Claims>;
-}
-
-export function isAnonymous({ service, primitive }: Home): boolean {
-  return service.pool?.unique === false && primitive.implicit === undefined;
 }
 
 /** An anonymous copy gets the first row that is active nowhere as yet. `disposable` facts get a surplus row. */

@@ -25,11 +25,8 @@ const CONFIGURING: ReadonlySet<string> = new Set(["start", "monitor", "promote",
 const NO_DRIFT: Drift = { changed: undefined, monitors: [], outdatesCount: false, outdatesFailure: false };
 
 export function hasOtherAgent({ agent }: Primitive, { attributes }: Element): boolean {
-  return (
-    attributes["type"] !== agent.type ||
-    attributes["class"] !== agent.class ||
-    attributes["provider"] !== agent.provider
-  );
+  const { class: agentClass, provider, type } = attributes;
+  return type !== agent.type || agentClass !== agent.class || provider !== agent.provider;
 }
 
 /**
@@ -43,7 +40,8 @@ export function driftOf(
   expired: readonly Entry[],
 ): Drift {
   const { node, entries } = history;
-  if (entries.every(isEmptyProbe)) return NO_DRIFT;
+  // Most histories are no more than this.
+  if (entries.every((entry) => foundNothing(entry) && !isFailureCopy(entry))) return NO_DRIFT;
 
   const changeIn = (entry: Entry) => changeOf(definitions, primitive, node, entry.element);
   const monitors: Monitor[] = [];
@@ -64,12 +62,8 @@ export function driftOf(
         entry.status === STATUS.pending ||
         lapsed.some((failure) => failure.operation === name && failure.intervalMs === intervalMs);
       const earlier = monitors.findIndex((monitor) => monitor.name === name && monitor.intervalMs === intervalMs);
-      monitors[earlier < 0 ? monitors.length : earlier] = {
-        name,
-        intervalMs,
-        entry: element,
-        changed: differs || hasLapsed,
-      };
+      const position = earlier < 0 ? monitors.length : earlier;
+      monitors[position] = { name, intervalMs, entry: element, changed: differs || hasLapsed };
       outdatesCount ||= differs || findOperation(primitive.operations, name, intervalMs)?.enabled !== true;
     } else if (CONFIGURING.has(name) && !foundNothing(entry)) {
       const change = changeIn(entry);
@@ -82,11 +76,6 @@ export function driftOf(
   const change = failure?.operation === "start" || failure?.operation === "monitor" ? changeIn(failure) : "none";
   const outdatesFailure = change === "reload" || change === "restart";
   return { changed, monitors, outdatesCount, outdatesFailure };
-}
-
-/** Most histories are no more than this. */
-function isEmptyProbe(entry: Entry): boolean {
-  return foundNothing(entry) && !isFailureCopy(entry);
 }
 
 function foundNothing(entry: Entry): boolean {

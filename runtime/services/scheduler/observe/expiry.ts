@@ -27,7 +27,7 @@ export function expiryOf(
   const { reconnectMs } = primitive;
   const timeoutSeconds = Math.round(primitive.settings.failureTimeoutMs / 1000);
   const isLasting = timeoutSeconds === 0 || (count > 0 && isBlocked(primitive, entries));
-  if (isLasting) return { failCount: count, due: false, hasExpired: never };
+  if (isLasting) return { failCount: count, due: false, hasExpired: () => false };
 
   const isTimed = count > 0 && lastEpochSeconds > 0;
   const failCount = isTimed && nowEpochSeconds > lastEpochSeconds + timeoutSeconds ? 0 : count;
@@ -45,10 +45,6 @@ export function expiryOf(
   const hasExpired = (failure: Entry): boolean => failCount === 0 && isOld(failure);
   const isRecorded = count > 0 || (reconnectMs > 0 && entries.some((entry) => isFailure(entry) && isOld(entry)));
   return { failCount, due: isRecorded && entries.some(hasExpired), hasExpired };
-}
-
-function never(): boolean {
-  return false;
 }
 
 function isFailure(entry: Entry): boolean {

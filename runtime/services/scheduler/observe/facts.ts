@@ -7,11 +7,11 @@ import { verdictOf } from "../../../model/history/verdict.ts";
 import { sameText } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { operationOf } from "../define/operations.ts";
-import { isAnonymous } from "./binding.ts";
 import { type Drift, driftOf, hasOtherAgent } from "./drift.ts";
 import { type Expiry, expiryOf } from "./expiry.ts";
 import type { FailCount } from "./fail-counts.ts";
 import type { Home } from "./inventory.ts";
+import { isAnonymous } from "./queries.ts";
 import type { Exclusion, Fact, Node } from "./state.ts";
 import { type FactDraft, failureOf, type History, isActive, type Survey } from "./survey.ts";
 
@@ -50,21 +50,19 @@ export function readFact(
   const isMoot = state.failed !== undefined && (isGone || survey.distrusted.has(node));
   const failed = isMoot ? undefined : state.failed;
   const active = isActive(state);
+  const needsRecovery = failed?.recovery === "restart-host" || (active && failed?.recovery !== "ignore");
 
   const isComparable = node.presence === "online" && !service.orphan;
   const agentChanged = isComparable && history.element !== undefined && hasOtherAgent(primitive, history.element);
   const drift = driftOf(definitions, primitive, history, state.expired);
-  const unusable = state.failures.findLast(isUnusable);
+  const unusable = state.failures.findLast((entry) => verdictOf(entry, true) === "unusable");
 
   const fact: FactDraft = {
     node,
     role,
     historyId: history.id,
     known: state.known,
-    failed:
-      failed !== undefined && needsRecovery(failed.recovery, active)
-        ? { failure: failureOf(failed.entry), recovery: failed.recovery }
-        : undefined,
+    failed: failed && needsRecovery ? { failure: failureOf(failed.entry), recovery: failed.recovery } : undefined,
     failures: state.failures.length === 0 ? NONE : state.failures.map(failureOf),
     ignored: state.ignored && failureOf(state.ignored),
     unusable: unusable && failureOf(unusable),
@@ -85,10 +83,6 @@ export function readFact(
   return { home, history, fact, replay: isMoot ? { ...state, failed } : state };
 }
 
-function isUnusable(entry: Entry): boolean {
-  return verdictOf(entry, true) === "unusable";
-}
-
 function forgivenessOf(orphan: boolean, node: Node, { due, failCount }: Expiry, drift: Drift): Fact["forgiven"] {
   if (due) return "expired";
   if (orphan) return failCount > 0 && !node.leaving ? "removed" : undefined;
@@ -96,10 +90,6 @@ function forgivenessOf(orphan: boolean, node: Node, { due, failCount }: Expiry, 
   const isOutdated =
     drift.outdatesFailure || (failCount > 0 && drift.outdatesCount && !node.leaving && node.standby === undefined);
   return isOutdated && node.presence === "online" ? "parameters-changed" : undefined;
-}
-
-function needsRecovery(recovery: Recovery, active: boolean): boolean {
-  return recovery === "restart-host" || (active && recovery !== "ignore");
 }
 
 function recoveryOf(definitions: Definitions, primitive: Primitive, node: Node, failure: Entry): Recovery {

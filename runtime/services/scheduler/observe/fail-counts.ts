@@ -44,11 +44,8 @@ export function failCountsOn({ attributes }: Node): ReadonlyMap<string, FailCoun
  */
 export function chargeHosts({ instances }: Inventory): void {
   for (const { primitive, service, facts } of instances.values()) {
-    const host =
-      primitive.hostedBy === undefined || service.definition.kind === "bundle"
-        ? undefined
-        : instances.get(primitive.hostedBy);
-    if (host === undefined) continue;
+    const host = primitive.hostedBy === undefined ? undefined : instances.get(primitive.hostedBy);
+    if (host === undefined || service.definition.kind === "bundle") continue;
 
     for (const { node, failCount } of facts) {
       if (failCount === 0) continue;

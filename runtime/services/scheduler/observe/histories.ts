@@ -1,19 +1,19 @@
 // Reads the histories of a set of nodes into the facts of instances, and notes what they imply for those nodes.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import { flatMap, NONE } from "../../../kernel/objects.ts";
+import { flatMap, memoize, NONE } from "../../../kernel/objects.ts";
 import { type Entry, entriesOf, historiesOf } from "../../../model/history/entries.ts";
 import { KEPT_STATE, nodeRecord } from "../../../model/records/node-records.ts";
 import { isLocked } from "../../../model/records/shutdown-lock.ts";
-import { type Binder, bind, isAnonymous } from "./binding.ts";
+import { type Binder, bind } from "./binding.ts";
 import { type Reading, readFact } from "./facts.ts";
 import { failCountsOn, NO_FAILURES } from "./fail-counts.ts";
 import { addOrphan, type Home, homeOf, orphanOf } from "./inventory.ts";
 import { hasMigrated, observeMigration, type Peer } from "./migrations.ts";
 import { observeOwnership } from "./ownership.ts";
-import { factOn } from "./queries.ts";
+import { factOn, isAnonymous, requiresFencing } from "./queries.ts";
 import { isBroken, isConnected, type LinkDraft } from "./remotes.ts";
-import { ownerAmong } from "./sessions.ts";
+import { hasSession, ownerAmong } from "./sessions.ts";
 import {
   distrust,
   type FactDraft,
@@ -39,7 +39,7 @@ export function readHistories(reader: Reader, nodes: readonly NodeDraft[]): void
     for (const reading of readingsOn(reader, node)) {
       const instance = attach(reader, reading);
       if (instance === undefined) continue;
-      if (instance.primitive.connectsTo !== undefined) connections.add(instance);
+      if (hasSession(reader.survey, instance)) connections.add(instance);
       else if (hasMigrated(reading)) migrated.push([instance, reading]);
       if (node.presence === "offline" && isActive(reading.fact)) leftBehind.push([instance, node]);
     }
@@ -48,7 +48,7 @@ export function readHistories(reader: Reader, nodes: readonly NodeDraft[]): void
 
   const peerOf = (name: string | undefined, historyId: string): Peer | undefined => {
     const node = name === undefined ? undefined : reader.nodes.get(name);
-    return node && { node, entries: historiesOn(node).get(historyId)?.entries ?? NONE };
+    return node && { node, entries: (node.state && historiesIn(node.state))?.get(historyId)?.entries ?? NONE };
   };
   for (const [instance, reading] of migrated) observeMigration(reader.survey, instance, reading, peerOf);
   for (const connection of connections)
@@ -64,10 +64,8 @@ export function readBareFailCounts(reader: Reader): void {
       if (home === undefined || home.service.orphan || failures.count === 0) continue;
       const isCounted = isAnonymous(home) ? id === home.primitive.id : reader.inventory.instances.has(id);
       if (!isCounted || hasFactOn(reader, home, id, node)) continue;
-      attach(
-        reader,
-        readFact(reader.survey, home, { id, node, element: undefined, entries: [] }, failures, reader.nodes),
-      );
+      const history = { id, node, element: undefined, entries: NONE };
+      attach(reader, readFact(reader.survey, home, history, failures, reader.nodes));
     }
   }
 }
@@ -77,28 +75,15 @@ function hasFactOn({ inventory }: Reader, home: Home, id: string, node: NodeDraf
   return copies.some((copy) => copy?.primitive === home.primitive && copy.facts.some((fact) => fact.node === node));
 }
 
-interface Recorded {
-  readonly id: string;
-  readonly element: Element;
-  readonly entries: readonly Entry[];
-}
-
-/** By node_state. Between two plans, most nodes have nothing new to report. */
-const recorded = new WeakMap<Element, ReadonlyMap<string, Recorded>>();
-
-/** By id. Of two histories with one id, the first counts. */
-function historiesOn({ state }: NodeDraft): ReadonlyMap<string, Recorded> {
-  const known = state && recorded.get(state);
-  if (known !== undefined) return known;
-
-  const byId = new Map<string, Recorded>();
+/** By id. Of two histories with one id, the first counts. Between two plans, most node states do not change. */
+const historiesIn = memoize((state: Element) => {
+  const byId = new Map<string, { readonly element: Element; readonly entries: readonly Entry[] }>();
   for (const element of historiesOf(state)) {
     const { id } = element.attributes;
-    if (id !== undefined && !byId.has(id)) byId.set(id, { id, element, entries: entriesOf(element) });
+    if (id !== undefined && !byId.has(id)) byId.set(id, { element, entries: entriesOf(element) });
   }
-  if (state !== undefined) recorded.set(state, byId);
   return byId;
-}
+});
 
 function readingsOn(reader: Reader, node: NodeDraft): Reading[] {
   const { survey, inventory } = reader;
@@ -108,11 +93,11 @@ function readingsOn(reader: Reader, node: NodeDraft): Reading[] {
   const isAway = !fencingEnabled && node.presence === "offline" && !isConnected(reader.links.get(node));
   const hasKept = isAway && node.maintenance && nodeRecord(survey.definitions.cib, node.id, KEPT_STATE) !== undefined;
   const hasOnlyLocks = isAway && !hasKept;
-  if (hasOnlyLocks && !shutdownLock) return [];
+  if (node.state === undefined || (hasOnlyLocks && !shutdownLock)) return [];
 
   const failCounts = failCountsOn(node);
   const readings: Reading[] = [];
-  for (const { id, element, entries } of historiesOn(node).values()) {
+  for (const [id, { element, entries }] of historiesIn(node.state)) {
     if ((hasOnlyLocks || entries.length === 0) && !isLocked(element)) continue;
 
     const home = homeOf(inventory, id) ?? addOrphan(inventory, orphanOf(survey.definitions, element));
@@ -129,12 +114,8 @@ function attach(reader: Reader, reading: Reading): InstanceDraft | undefined {
 
   // A copy that need not wait for the fence must not hold a row back on a lost node, unless every node has a row
   // anyway.
-  const { requires } = home.primitive.settings;
-  const isDisposable =
-    (requires === "nothing" || requires === "quorum") &&
-    node.presence === "offline" &&
-    isActive(fact) &&
-    home.service.pool?.size !== reader.nodes.size;
+  const isLost = node.presence === "offline" && isActive(fact);
+  const isDisposable = isLost && !requiresFencing(home) && home.service.pool?.size !== reader.nodes.size;
   const instance = bind(reader, home, fact, isDisposable);
   if (instance === undefined) return undefined;
 

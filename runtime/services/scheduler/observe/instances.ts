@@ -2,6 +2,7 @@
 
 import { flatMap } from "../../../kernel/objects.ts";
 import { SHUTDOWN_LOCK } from "../../../model/records/shutdown-lock.ts";
+import { requiresFencing } from "./queries.ts";
 import type { Fact, Instance } from "./state.ts";
 import { type FactDraft, type InstanceDraft, isActive, recheckAt, type ServiceDraft, type Survey } from "./survey.ts";
 
@@ -37,17 +38,15 @@ function isReachable({ distrusted }: Survey, { node }: Fact): boolean {
 /** Those on reachable nodes come first. */
 function activeFacts(survey: Survey, { facts }: InstanceDraft): Fact[] {
   const active = facts.filter(isActive);
-  return active.length < 2
-    ? active
-    : active.sort((a, b) => Number(isReachable(survey, b)) - Number(isReachable(survey, a)));
+  if (active.length > 1) active.sort((a, b) => Number(isReachable(survey, b)) - Number(isReachable(survey, a)));
+  return active;
 }
 
-function isMultiplyActive(survey: Survey, { active, migrations, primitive }: Instance): boolean {
+function isMultiplyActive(survey: Survey, instance: Instance): boolean {
+  const { active, migrations } = instance;
   if (active.length < 2) return false;
 
-  const { requires } = primitive.settings;
-  const counted =
-    requires === "nothing" || requires === "quorum" ? active.filter((fact) => isReachable(survey, fact)) : active;
+  const counted = requiresFencing(instance) ? active : active.filter((fact) => isReachable(survey, fact));
   return counted.length > (migrations.some(({ kind }) => kind === "half-done") ? 2 : 1);
 }
 

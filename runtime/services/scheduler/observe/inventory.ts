@@ -25,7 +25,7 @@ export interface Inventory {
   readonly instances: Map<string, InstanceDraft>;
 }
 
-function guestsOf(definition: Definition): string[] {
+export function guestsOf(definition: Definition): string[] {
   if (definition.kind !== "bundle") return [];
   return definition.replicas.map(({ connection }) => connection?.connectsTo).filter((name) => name !== undefined);
 }

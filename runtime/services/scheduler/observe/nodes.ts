@@ -3,9 +3,9 @@
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { valuesOf } from "../../../model/cib/attribute-sets.ts";
 import { configuredNodes } from "../../../model/cib/sections.ts";
-import { leadingInteger } from "../../../model/values/score.ts";
 import { compareNames, isTrue, sameText } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
+import { utilizationOf } from "../define/primitive.ts";
 import { seenStates } from "./sessions.ts";
 import type { Node } from "./state.ts";
 import type { NodeDraft } from "./survey.ts";
@@ -71,13 +71,6 @@ function readNode(definitions: Definitions, identity: Identity, state: Element |
   const { id, name, kind, element } = identity;
   const isCoordinator = kind === "member" && sameText(definitions.cib.attributes["dc-uuid"], id);
   const attributes = attributesOf(definitions, identity, state, isCoordinator);
-  const capacity = new Map<string, number>();
-  for (const owner of [element, childNamed(state, "transient_attributes")]) {
-    if (childNamed(owner, "utilization") === undefined) continue;
-    for (const [resource, amount] of valuesOf(owner, "utilization", definitions.ruleInput)) {
-      capacity.set(resource, leadingInteger(amount) ?? 0);
-    }
-  }
   const isRemote = kind !== "member";
   const isSet = (attribute: string): boolean => state !== undefined && isTrue(attributes.get(attribute));
 
@@ -95,7 +88,7 @@ function readNode(definitions: Definitions, identity: Identity, state: Element |
     fenced: isRemote && Number(state?.attributes["node_fenced"]) > 0,
     recordedMaintenance: isRemote && Number(state?.attributes["node_in_maintenance"]) > 0,
     attributes,
-    capacity,
+    capacity: utilizationOf(definitions, [childNamed(state, "transient_attributes"), element]),
     state,
   };
 }

@@ -4,11 +4,11 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import { ticketStates } from "../../../model/cib/status-section.ts";
 import { standsStillWithoutQuorum } from "../../../model/standstill.ts";
 import { isTrue } from "../../../model/values/text.ts";
-import type { Definitions, Primitive } from "../define/definitions.ts";
+import type { Definition, Definitions } from "../define/definitions.ts";
 import { chargeHosts } from "./fail-counts.ts";
 import { type Reader, readBareFailCounts, readHistories } from "./histories.ts";
 import { completeInstances } from "./instances.ts";
-import { takeInventory, unlistedGuests } from "./inventory.ts";
+import { guestsOf, takeInventory, unlistedGuests } from "./inventory.ts";
 import { observeMembership } from "./membership.ts";
 import { lastingAttributes, listNodes, sortNodes } from "./nodes.ts";
 import { problemsOf } from "./problems.ts";
@@ -19,12 +19,7 @@ import { distrust, type NodeDraft, type Survey } from "./survey.ts";
 /** `frozenByTicket` are the ids of the instances that have lost a ticket with loss-policy=freeze. */
 export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<string> = new Set()): Observation {
   const { cib, resources, primitives, properties } = definitions;
-  const survey: Survey = {
-    definitions,
-    distrusted: new Map(),
-    failures: [],
-    recheckAtEpochSeconds: undefined,
-  };
+  const survey: Survey = { definitions, distrusted: new Map(), failures: [], recheckAtEpochSeconds: undefined };
   const removedConnections = findRemovedConnections(definitions);
 
   const nodes = listNodes(definitions, [...primitives, ...removedConnections]);
@@ -39,8 +34,8 @@ export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<st
   const reader: Reader = { survey, inventory, nodes: byName, links, claims: new Map() };
   readHistories(reader, members);
 
-  for (const tier of tiersOf(nodes, primitives)) {
-    for (const [node, link] of linksOf(inventory, new Map(tier.map((node) => [node.name, node])))) {
+  for (const tier of tiersOf(nodes, resources)) {
+    for (const [node, link] of linksOf(inventory, tier)) {
       links.set(node, link);
       observeLink(survey, node, link);
       // No fence has erased what it reported before it went away, such as a promotion score.
@@ -82,13 +77,10 @@ export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<st
 }
 
 /** Connections run on members, a guest's host may run on a remote node, and a bundle's container on either of these. */
-function tiersOf(nodes: readonly NodeDraft[], primitives: readonly Primitive[]): NodeDraft[][] {
+function tiersOf(nodes: readonly NodeDraft[], resources: readonly Definition[]): NodeDraft[][] {
   if (nodes.every(({ kind }) => kind === "member")) return [];
 
-  const containers = new Set(primitives.filter(({ implicit }) => implicit === "container").map(({ id }) => id));
-  const replicas = new Set(
-    primitives.filter(({ hostedBy = "" }) => containers.has(hostedBy)).map((one) => one.connectsTo),
-  );
+  const replicas = new Set(resources.flatMap(guestsOf));
   const guests = nodes.filter(({ kind }) => kind === "guest");
   return [
     nodes.filter(({ kind }) => kind === "remote"),

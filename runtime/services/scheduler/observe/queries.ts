@@ -15,23 +15,26 @@ export function roleOf({ active }: Instance): Role {
   return active.some((fact) => fact.role === "Promoted") ? "Promoted" : (active[0]?.role ?? "Stopped");
 }
 
+export function isAnonymous({ service, primitive }: Pick<Instance, "service" | "primitive">): boolean {
+  return service.pool?.unique === false && primitive.implicit === undefined;
+}
+
+export function requiresFencing({ primitive: { settings } }: Pick<Instance, "primitive">): boolean {
+  return settings.requires === "fencing" || settings.requires === "unfencing";
+}
+
 /** The instances that share its history: all copies in an anonymous clone or bundle, or else itself. */
 export function copiesOf(instance: Instance): readonly Instance[] {
   const { service, primitive } = instance;
-  if (service.pool?.unique !== false || primitive.implicit !== undefined) return [instance];
+  if (!isAnonymous(instance)) return [instance];
   return flatMap(service.rows, (row) => row.instances).filter((copy) => copy.primitive === primitive);
 }
 
 /** Its own fact on a node, or that of a copy. Without one, it has not been probed there. */
 export function sharedFactOn(instance: Instance, node: Node): Fact | undefined {
-  const own = factOn(instance, node);
-  if (own !== undefined) return own;
-
-  for (const copy of copiesOf(instance)) {
-    const fact = factOn(copy, node);
-    if (fact !== undefined) return fact;
-  }
-  return undefined;
+  let fact = factOn(instance, node);
+  if (fact === undefined) for (const copy of copiesOf(instance)) fact ??= factOn(copy, node);
+  return fact;
 }
 
 /** Without quorum, a partition may fence only its own members. */

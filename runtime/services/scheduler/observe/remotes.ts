@@ -1,5 +1,6 @@
 // The state of remote and guest nodes, which follows from that of their connection and their host.
 
+import { flatMap } from "../../../kernel/objects.ts";
 import { nodeStates } from "../../../model/cib/status-section.ts";
 import { historiesOf, isProbe } from "../../../model/history/entries.ts";
 import { LEFT_RUNNING } from "../../../model/status/nodes.ts";
@@ -21,19 +22,20 @@ export interface LinkDraft {
 export function findRemovedConnections(definitions: Definitions): Primitive[] {
   const found = new Map<string, Primitive>();
   let configured: ReadonlySet<string> | undefined;
-  for (const state of nodeStates(definitions.cib)) {
-    for (const history of historiesOf(state)) {
-      const { id, type, provider } = history.attributes;
-      if (type !== "remote" || provider !== "pacemaker" || id === undefined) continue;
-      configured ??= new Set(definitions.primitives.map((primitive) => primitive.id));
-      if (!configured.has(id) && !found.has(id)) found.set(id, orphanOf(definitions, history));
-    }
+  for (const history of flatMap(nodeStates(definitions.cib), historiesOf)) {
+    if (history.attributes["type"] !== "remote") continue;
+    const { id, provider } = history.attributes;
+    if (provider !== "pacemaker" || id === undefined || found.has(id)) continue;
+
+    configured ??= new Set(definitions.primitives.map((primitive) => primitive.id));
+    if (!configured.has(id)) found.set(id, orphanOf(definitions, history));
   }
   return [...found.values()];
 }
 
 /** The links to the given nodes. A host that is an orphan is known only once its node's history has been read. */
-export function linksOf({ instances }: Inventory, nodes: ReadonlyMap<string, NodeDraft>): Map<NodeDraft, LinkDraft> {
+export function linksOf({ instances }: Inventory, tier: readonly NodeDraft[]): Map<NodeDraft, LinkDraft> {
+  const nodes = new Map(tier.map((node) => [node.name, node]));
   const links = new Map<NodeDraft, LinkDraft>();
   for (const connection of instances.values()) {
     const { connectsTo, hostedBy } = connection.primitive;
@@ -129,13 +131,8 @@ function observeGuest(survey: Survey, node: NodeDraft, link: LinkDraft, host: In
     hasFailed(instance) || instance.facts.some((fact) => isActive(fact) && isLost(fact.node));
 
   const hasOwner = connection.facts.some((fact) => isActive(fact) && !isLost(fact.node));
-  if (
-    !hasOwner &&
-    !isBroken(connection) &&
-    host.facts.some(isActive) &&
-    !isDown(host) &&
-    isExpected(node, connection)
-  ) {
+  const runsOn = host.facts.some(isActive) && !isDown(host);
+  if (!hasOwner && runsOn && !isBroken(connection) && isExpected(survey, node, connection)) {
     link.isOwnerless = true;
     return;
   }

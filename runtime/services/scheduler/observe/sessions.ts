@@ -3,22 +3,29 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { nodeStates } from "../../../model/cib/status-section.ts";
-import { compareWithoutCallIds, entriesOf, historiesOf } from "../../../model/history/entries.ts";
-import { replay } from "../../../model/history/replay.ts";
+import { compareWithoutCallIds, historiesOf } from "../../../model/history/entries.ts";
 import { INCARNATION } from "../../../model/status/nodes.ts";
 import { parseBoolean } from "../../../model/values/text.ts";
+import { isActive as mayRun } from "../../controller/status/history.ts";
 import { hasSessionRecord, isUnseen, ownerOf, remoteState } from "../../remote/node-state.ts";
 import { isGivenUp, lastChange } from "./ownership.ts";
-import { type InstanceDraft, isActive, type NodeDraft } from "./survey.ts";
+import { type InstanceDraft, isActive, type NodeDraft, type Survey } from "./survey.ts";
 
 /** A node for which only an epoch has been issued counts as one without a state. */
 export function seenStates(cib: Element): Element[] {
   return nodeStates(cib).filter((state) => !isUnseen(state));
 }
 
+/** Every connection has one, unless the status is to be shown as it was recorded. */
+export function hasSession({ definitions: { cib, options } }: Survey, { primitive }: InstanceDraft): boolean {
+  return (
+    primitive.connectsTo !== undefined && (!options.asRecorded || hasSessionRecord(remoteState(cib, primitive.id)))
+  );
+}
+
 /** The member that the node's daemon obeys. One that has restarted since has lost its sessions. */
 export function ownerAmong(
-  members: readonly NodeDraft[],
+  nodes: readonly NodeDraft[],
   connection: InstanceDraft,
   cib: Element,
 ): NodeDraft | undefined {
@@ -26,7 +33,7 @@ export function ownerAmong(
   if (!hasSessionRecord(remoteState(cib, name))) return lastConnected(connection);
 
   const owner = ownerOf(cib, name);
-  const member = owner && members.find(({ id }) => id === `${owner.member}`);
+  const member = owner && nodes.find(({ id }) => id === `${owner.member}`);
   const incarnation = member?.state?.attributes[INCARNATION];
   return incarnation === undefined || Number(incarnation) === owner?.incarnation ? member : undefined;
 }
@@ -42,11 +49,9 @@ function lastConnected({ facts }: InstanceDraft): NodeDraft | undefined {
 }
 
 /** The node has been connected, and has been neither fenced nor left empty since. */
-export function isExpected({ state }: NodeDraft, connection: InstanceDraft): boolean {
+export function isExpected(survey: Survey, { state }: NodeDraft, connection: InstanceDraft): boolean {
   if (state === undefined || hasSessionRecord(state)) return state?.attributes["expected"] === "member";
-  if (parseBoolean(state.attributes["in_ccm"]) === false) return false;
+  if (!hasSession(survey, connection) || parseBoolean(state.attributes["in_ccm"]) === false) return false;
 
-  const policy = { promotable: true, managed: true, hasExpired: () => false, recoveryOf: () => "restart" as const };
-  const isBusy = historiesOf(state).some((history) => isActive(replay(entriesOf(history), policy)));
-  return isBusy || connection.facts.some(isActive);
+  return connection.facts.some(isActive) || historiesOf(state).some(mayRun);
 }

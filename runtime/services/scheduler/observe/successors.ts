@@ -35,7 +35,9 @@ export function configuredAs({ definitions }: Observation, instance: Instance, n
 export function successorsOf(cluster: Observation, orphan: Instance): Instance[] {
   // With stop-orphan-resources=false, no new resource would ever start.
   const isTemporary = cluster.definitions.properties.stopRemoved;
-  const added = new Set(isTemporary ? flatMap(orphan.active, ({ node }) => successorsOn(node)) : NONE);
+  // The ids of the primitives that were added with the orphan's deletion, or later.
+  const recordedOn = ({ node }: Fact) => node.state?.attributes[SUCCESSORS]?.split(" ") ?? NONE;
+  const added = new Set(isTemporary ? flatMap(orphan.active, recordedOn) : NONE);
 
   return cluster.instances.filter((instance) => {
     if (instance.removed) return false;
@@ -49,9 +51,4 @@ export function successorsOf(cluster: Observation, orphan: Instance): Instance[]
 function isRenamed(cluster: Observation, copy: Fact, instance: Instance): boolean {
   const started = startedAs(copy);
   return configuredAs(cluster, instance, copy.node).some((service) => started.includes(service));
-}
-
-/** The ids of the primitives that were added with the deletion of an orphan that this node leaves running, or later. */
-function successorsOn({ state }: Node): readonly string[] {
-  return state?.attributes[SUCCESSORS]?.split(" ") ?? NONE;
 }

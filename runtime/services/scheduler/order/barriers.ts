@@ -17,14 +17,10 @@ export function withoutIdleBarriers(plan: Plan): Plan {
   const awaited = new Set<Task>();
   const isNeeded = (task: Task) => task.kind !== "barrier" || awaited.has(task);
   for (const task of [...inputs.keys()].reverse()) {
-    if (isNeeded(task)) addBarriers(awaited, inputs.get(task) ?? NONE);
-    else inputs.delete(task);
+    if (!isNeeded(task)) inputs.delete(task);
+    for (const { first } of inputs.get(task) ?? NONE) if (first.kind === "barrier") awaited.add(first);
   }
   return { ...plan, tasks: plan.tasks.filter(isNeeded), inputs };
-}
-
-function addBarriers(barriers: Set<Task>, edges: readonly Edge[]): void {
-  for (const { first } of edges) if (first.kind === "barrier") barriers.add(first);
 }
 
 /** One edge for each task that is waited for. */

@@ -6,9 +6,11 @@
 import { append, groupBy, NONE } from "../../../kernel/objects.ts";
 import { componentsOf } from "./components.ts";
 import type { Edge, Inputs, Plan, Task } from "./plan.ts";
-import { PREFERENCES, rankOf } from "./rules.ts";
+import { PREFERENCES } from "./rules.ts";
 
 type Wait = Plan["omitted"][number];
+
+const GIVES_WAY: ReadonlySet<Edge["rule"]> = new Set(PREFERENCES);
 
 export function withoutCycles(drafted: readonly Task[], draftedInputs: Inputs): Plan {
   const tasks: Task[] = [];
@@ -56,7 +58,7 @@ function choosePreferences(component: readonly Task[], inputs: Inputs, omitted: 
 
   for (const task of component) {
     for (const edge of inputs.get(task) ?? NONE) {
-      if (rankOf(edge.rule) > 0 && members.has(edge.first)) append(candidates, edge.rule, { edge, task });
+      if (GIVES_WAY.has(edge.rule) && members.has(edge.first)) append(candidates, edge.rule, { edge, task });
       else append(kept, task, edge);
     }
   }

@@ -3,8 +3,7 @@
 // A fence that runs a device waits only for other such fences, in node order. So no cycle can include or delay it.
 
 import { NONE } from "../../../kernel/objects.ts";
-import { factOn, sharedFactOn } from "../observe/queries.ts";
-import type { Instance } from "../observe/state.ts";
+import { factOn, requiresFencing, sharedFactOn } from "../observe/queries.ts";
 import type { NodeStep, RoleStep } from "../steps/step.ts";
 import type { Context } from "./context.ts";
 import { IDLE } from "./phases.ts";
@@ -16,10 +15,6 @@ export function orderFencing(context: Context): void {
   orderFences(context, fences);
   orderImpliedSteps(context);
   orderRecovery(context, fences);
-}
-
-function requiresFencing({ primitive }: Instance): boolean {
-  return primitive.settings.requires === "fencing" || primitive.settings.requires === "unfencing";
 }
 
 function orderFences({ agenda, draft }: Context, fences: readonly NodeStep[]): void {
@@ -90,10 +85,8 @@ function orderImpliedSteps({ agenda, draft, phases, scopes }: Context): void {
 
 function orderRecovery({ agenda, draft }: Context, fences: readonly NodeStep[]): void {
   const isOfGuest = ({ implied }: NodeStep) => implied !== undefined;
-  const allFenced = draft.join(
-    "all_fenced",
-    fences.filter((fence) => !isOfGuest(fence)),
-  );
+  const real = fences.filter((fence) => !isOfGuest(fence));
+  const allFenced = draft.join("all_fenced", real);
   const guestsFenced = draft.join("guests_fenced", fences.filter(isOfGuest));
   const isRecovery = ({ operation }: RoleStep) =>
     operation === "start" || operation === "promote" || operation === "migrate_to";

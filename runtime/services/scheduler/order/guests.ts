@@ -1,14 +1,13 @@
 // The order around guests whose contents are unknown. Any resource may be active in a guest that has not been probed.
 
 import { NONE } from "../../../kernel/objects.ts";
+import { machineGuests } from "../compile/guests.ts";
 import { sharedFactOn } from "../observe/queries.ts";
 import { unprobedOn } from "../steps/unprobed.ts";
 import type { Context } from "./context.ts";
 
 export function orderUnprobedGuests({ agenda, draft }: Context): void {
-  const guests = [...agenda.cluster.links].flatMap(([node, { host }]) =>
-    host === undefined || host.primitive.implicit !== undefined ? NONE : { node, machine: host },
-  );
+  const guests = machineGuests(agenda.cluster);
   if (guests.length === 0) return;
 
   const machines = new Set(guests.map(({ machine }) => machine));

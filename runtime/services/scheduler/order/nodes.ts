@@ -31,10 +31,8 @@ export function orderCapacity({ agenda, draft }: Context): void {
   const freed = new Map<Node, readonly Task[]>();
   for (const [node, stops] of stopsByNode(agenda)) {
     const kinds = groupBy(stops, ({ migration }) => (migration === undefined ? "freed" : "vacated"));
-    freed.set(
-      node,
-      flatMap([...kinds], ([kind, steps]) => draft.join(`${node.name}_${kind}`, steps)),
-    );
+    const barriers = flatMap([...kinds], ([kind, steps]) => draft.join(`${node.name}_${kind}`, steps));
+    freed.set(node, barriers);
   }
 
   for (const step of agenda.roleSteps) {

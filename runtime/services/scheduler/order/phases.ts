@@ -62,10 +62,9 @@ export class Phases {
   }
 
   of(scope: Scope, verb: Verb): Phase {
-    const known = this.#phases[verb].get(scope);
-    if (known !== undefined) return known;
+    if (scope.kind === "instance") return this.#ofInstance(scope, verb);
 
-    const phase = scope.kind === "instance" ? this.#ofInstance(scope, verb) : this.#ofCollection(scope, verb);
+    const phase = this.#phases[verb].get(scope) ?? this.#ofCollection(scope, verb);
     this.#phases[verb].set(scope, phase);
     return phase;
   }

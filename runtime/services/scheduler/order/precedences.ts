@@ -1,7 +1,7 @@
 // Precedences between resources: what groups, clones, bundles, hosts and constraints say must happen first.
 
 import { INFINITY } from "../../../model/values/score.ts";
-import type { Cluster, Ordering, Subject, Verb } from "../compile/cluster.ts";
+import type { Cluster, Ordering, Verb } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
 import type { Instance } from "../observe/state.ts";
 import type { Context } from "./context.ts";
@@ -107,25 +107,19 @@ function* constraints({ agenda, scopes }: Context): Iterable<Precedence> {
   }
 }
 
-function* antiColocations(context: Context): Iterable<Precedence> {
-  for (const { score, dependent, dependentRole, primary, primaryRole } of context.agenda.cluster.colocations) {
+function* antiColocations({ agenda, scopes }: Context): Iterable<Precedence> {
+  for (const { score, dependent, dependentRole, primary, primaryRole } of agenda.cluster.colocations) {
     if (score > -INFINITY) continue;
-    yield* makeWay(context, [dependent, dependentRole], [primary, primaryRole]);
-    yield* makeWay(context, [primary, primaryRole], [dependent, dependentRole]);
+    yield* makeWay(scopes.ofSubject(dependent), scopes.ofSubject(primary), dependentRole, primaryRole);
+    yield* makeWay(scopes.ofSubject(primary), scopes.ofSubject(dependent), primaryRole, dependentRole);
   }
 }
 
-function* makeWay(
-  { scopes }: Context,
-  [leaving, leavingRole = "Started"]: readonly [Subject, Role | undefined],
-  [arriving, arrivingRole = "Started"]: readonly [Subject, Role | undefined],
-): Iterable<Precedence> {
-  const first = scopes.ofSubject(leaving);
-  const later = scopes.ofSubject(arriving);
+function* makeWay(first: Scope, later: Scope, leavingRole?: Role, arrivingRole?: Role): Iterable<Precedence> {
   const sameNode = first.kind === "instance" && later.kind === "instance";
 
-  for (const firstVerb of ROLE_CHANGES[leavingRole].departures) {
-    for (const laterVerb of ROLE_CHANGES[arrivingRole].arrivals) {
+  for (const firstVerb of ROLE_CHANGES[leavingRole ?? "Started"].departures) {
+    for (const laterVerb of ROLE_CHANGES[arrivingRole ?? "Started"].arrivals) {
       yield { first, firstVerb, later, laterVerb, rule: "anti-colocation", sameNode };
     }
   }

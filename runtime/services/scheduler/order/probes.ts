@@ -1,6 +1,6 @@
 // The order of probes. Their results may overturn the plan, so they come before the steps that they could change.
 
-import { append, flatMap, NONE } from "../../../kernel/objects.ts";
+import { append, flatMap, memoize, NONE } from "../../../kernel/objects.ts";
 import type { Instance } from "../observe/state.ts";
 import type { Agenda, InstanceChore } from "./agenda.ts";
 import type { Context } from "./context.ts";
@@ -25,20 +25,14 @@ export function orderProbes(context: Context, precedences: readonly Precedence[]
  * Joins a scope's probes, except those that wait for steps themselves: each of these must be able to give way alone.
  */
 function probeIndex({ agenda, draft }: Context): ProbesOf {
-  const index = new Map<Scope, readonly Task[]>();
   const waits = (probe: InstanceChore) => draft.inputs.has(probe);
 
-  return (scope) => {
-    const known = index.get(scope);
-    if (known !== undefined) return known;
-
+  return memoize((scope: Scope) => {
     const probes = flatMap(scope.instances, (instance) => agenda.choresOf(instance, "probe"));
     const waiting = probes.filter(waits);
     const immediate = waiting.length === 0 ? probes : probes.filter((probe) => !waits(probe));
-    const tasks = [...draft.join(`${scope.id}_probed`, immediate), ...waiting];
-    index.set(scope, tasks);
-    return tasks;
-  };
+    return [...draft.join(`${scope.id}_probed`, immediate), ...waiting];
+  });
 }
 
 function orderBeforeStarts({ agenda, draft, phases, scopes }: Context, probesOf: ProbesOf): void {
@@ -46,8 +40,7 @@ function orderBeforeStarts({ agenda, draft, phases, scopes }: Context, probesOf:
     const arrivals = [...agenda.stepsOf(instance, "migrate_to"), ...agenda.stepsOf(instance, "start")];
     const probes = agenda.choresOf(instance, "probe");
     draft.link(probes, agenda.stepsOf(instance, "reload-agent"), "probe");
-    if (scopes.poolOf(instance) === undefined) draft.link(probes, arrivals, "probe");
-    else draft.link(probes, arrivals, "probe-before-start");
+    draft.link(probes, arrivals, scopes.poolOf(instance) === undefined ? "probe" : "probe-before-start");
   }
 
   // The probe of one copy may find any other, so a pool starts when all are probed.

@@ -89,10 +89,3 @@ export const PREFERENCES = [
 ] as const;
 
 export type Rule = Requirement | (typeof PREFERENCES)[number];
-
-const RANKS: ReadonlyMap<Rule, number> = new Map(PREFERENCES.map((rule, index) => [rule, index + 1]));
-
-/** 0 for a requirement. The higher the rank, the sooner a rule gives way. */
-export function rankOf(rule: Rule): number {
-  return RANKS.get(rule) ?? 0;
-}

@@ -1,6 +1,7 @@
 // Scopes: the tree of things that start or stop as a whole, from a top-level resource down to its instances.
 
-import { flat, flatMap, NONE } from "../../../kernel/objects.ts";
+import { assert } from "../../../kernel/assert.ts";
+import { flat, flatMap, memoize, NONE } from "../../../kernel/objects.ts";
 import type { Cluster, Subject } from "../compile/cluster.ts";
 import type { Instance, Row, Service } from "../observe/state.ts";
 
@@ -19,32 +20,27 @@ export interface Scope {
 export class Scopes {
   /** Every group, pool and bundle, each after its parts. */
   readonly collections: Scope[] = [];
-  readonly #instances = new Map<Instance, Scope>();
+  readonly #instances: readonly Scope[];
   readonly #services = new Map<Service, Scope>();
-  readonly #selections = new Map<Subject, Scope>();
+  readonly #selectionOf = memoize(({ id, rows }: Subject) => this.#select(id, flat(rows)));
   readonly #parents = new Map<Scope, Scope>();
   readonly #pools = new Map<Instance, Scope>();
 
   constructor(cluster: Cluster) {
+    this.#instances = cluster.instances.map((instance) => {
+      return { kind: "instance", id: instance.id, parts: NONE, instances: [instance], ordered: false };
+    });
     for (const service of cluster.services) this.#services.set(service, this.#build(service));
   }
 
-  ofInstance(instance: Instance): Scope {
-    const known = this.#instances.get(instance);
-    if (known !== undefined) return known;
-
-    const scope: Scope = { kind: "instance", id: instance.id, parts: NONE, instances: [instance], ordered: false };
-    this.#instances.set(instance, scope);
+  ofInstance({ index }: Instance): Scope {
+    const scope = this.#instances[index];
+    assert(scope !== undefined, "the instance belongs to another cluster");
     return scope;
   }
 
   ofSubject(subject: Subject): Scope {
-    const known = subject.whole ? this.#services.get(subject.service) : this.#selections.get(subject);
-    if (known !== undefined) return known;
-
-    const scope = this.#select(subject.id, flat(subject.rows));
-    this.#selections.set(subject, scope);
-    return scope;
+    return (subject.whole ? this.#services.get(subject.service) : undefined) ?? this.#selectionOf(subject);
   }
 
   /** The group, pool or bundle that directly contains the scope. */
@@ -58,10 +54,8 @@ export class Scopes {
 
   #select(id: string, instances: readonly Instance[]): Scope {
     const parts = instances.map((instance) => this.ofInstance(instance));
-    const [only] = parts;
-    return only !== undefined && parts.length === 1
-      ? only
-      : { kind: "selection", id, parts, instances, ordered: false };
+    const only = parts.length === 1 ? parts[0] : undefined;
+    return only ?? { kind: "selection", id, parts, instances, ordered: false };
   }
 
   #build({ id, definition, rows }: Service): Scope {
