@@ -1,10 +1,21 @@
 // The history entries that a simulated operation leaves.
 
-import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { formatTransitionKey, notifyKey, operationKey } from "../../model/cib/operation-key.ts";
+import { filterChildren } from "../../model/cib/sections.ts";
 import { digestText, filterForDigest } from "../../model/history/digest-text.ts";
-import { ENTRY, lastFailureId, lastOperationId, STATUS } from "../../model/history/entries.ts";
+import {
+  ENTRY,
+  isLastFailure,
+  isLastOperation,
+  lastFailureId,
+  lastOperationId,
+  recordedResult,
+  recordedStatus,
+  STATUS,
+} from "../../model/history/entries.ts";
 import { type Author, entryElement, type NewEntry } from "../../model/history/entry-element.ts";
 import { isReload } from "../../model/history/failed-reload.ts";
 import { recordedReload } from "../../model/history/reload.ts";
@@ -12,6 +23,7 @@ import { leadingInteger } from "../../model/values/score.ts";
 import { ORIGIN, withMerged } from "./status-edit.ts";
 
 const AUTHOR: Author = { origin: ORIGIN["crm-debug-origin"], featureSet: "3.20.5" };
+const ROLE_CHANGES: ReadonlySet<string | undefined> = new Set(["start", "promote", "demote"]);
 const FAKE_COORDINATOR = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
 export interface FakeResult {
@@ -40,8 +52,8 @@ export function newestChange(element: Element): number {
 }
 
 /**
- * Adds a result to an lrm_resource. An entry that is overwritten keeps what only an agent could renew, such as its
- * restart digest.
+ * Adds a result to an lrm_resource. An entry that is overwritten keeps what only an agent could renew, such as the
+ * list of the parameters that force a restart.
  */
 export function withResult(history: Element, ran: FakeResult, { nowEpochSeconds, md5Hex }: Recorder): Element {
   const { resource, intervalMs, result, attributes } = ran;
@@ -63,13 +75,31 @@ export function withResult(history: Element, ran: FakeResult, { nowEpochSeconds,
     execTimeMs: 0,
     queueTimeMs: 0,
   };
+  const digestOf = (counts?: (name: string) => boolean) =>
+    attributes && md5Hex(digestText(filterForDigest(new Map(Object.entries(attributes))), counts));
   const details = given({
-    "op-digest": attributes && md5Hex(digestText(filterForDigest(new Map(Object.entries(attributes))))),
+    "op-digest": digestOf(),
     migrate_source: isMigration(operation) ? attributes?.["CRM_meta_migrate_source"] : undefined,
     migrate_target: isMigration(operation) ? attributes?.["CRM_meta_migrate_target"] : undefined,
   });
-  const entries = entryIds({ ...ran, operation }).map((id) => entryElement({ id, ...entry }, AUTHOR, details));
-  return entries.reduce(withMerged, history);
+  const entries = entryIds({ ...ran, operation }).map((id) => {
+    const former = childNamed(history, ENTRY, id)?.attributes ?? {};
+    const isListed = (name: string) => former["op-force-restart"]?.split(" ").includes(name) ?? true;
+    const renewed = given({ "op-restart-digest": former["op-restart-digest"] && digestOf(isListed) });
+    return entryElement({ id, ...entry }, AUTHOR, { ...details, ...renewed });
+  });
+
+  return filterChildren(entries.reduce(withMerged, history), (child) => !isOutdated(child, operation));
+}
+
+/**
+ * An executor runs the operations of a resource one by one, so those in flight have ended. A history of old Pacemaker
+ * versions keeps each change of role in an entry of its own, which no later result would replace.
+ */
+function isOutdated(entry: Element, operation: string): boolean {
+  if (recordedStatus(entry) === STATUS.pending) return true;
+  const isSeparate = !isLastOperation(entry) && !isLastFailure(entry) && recordedResult(entry) === OCF.ok;
+  return operation === "start" && isSeparate && ROLE_CHANGES.has(entry.attributes["operation"]);
 }
 
 function isMigration(operation: string): boolean {

@@ -1,6 +1,7 @@
 // Simulates the execution of a transition on the status section. All actions succeed, except the injected failures.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { CONNECTION_AGENT } from "../../model/agent-names.ts";
 import { parseOperationKey } from "../../model/cib/operation-key.ts";
 import { leadingInteger } from "../../model/values/score.ts";
 import { sameText } from "../../model/values/text.ts";
@@ -75,21 +76,26 @@ function runAction(run: Run, action: GraphAction): void {
   run.done.add(action.id);
   if (kind === "pseudo" || node === undefined) {
     printItem(run, `Pseudo action:   ${action.operationKey}${node === undefined ? "" : ` on ${node}`}`);
+    // The stop of its host has fenced a guest.
+    if (operation === "stonith" && node !== undefined) run.status.fenceGuest(node);
   } else if (kind === "resource" && primitive !== undefined) {
     runOperation(run, action, primitive, node);
   } else if (operation === "stonith") {
     runFence(run, action, node);
   } else {
     printItem(run, `Cluster action:  ${operation}${primitive === undefined ? "" : ` for ${primitive.id}`} on ${node}`);
+    // As in crm_simulate, failures stay on display. But that of a connection would have its node fenced again.
+    if (operation === "clear_failcount" && primitive?.type === CONNECTION_AGENT.type)
+      run.status.clearFailures(node, primitive.id);
   }
 }
 
 function runFence(run: Run, { attributes, nodeId }: GraphAction, node: string): void {
   const how = attributes["CRM_meta_stonith_action"];
   printItem(run, `Fencing ${node} (${how})`);
-  if (how === "on") return;
   run.status.addNode(node, nodeId);
-  run.status.takeDown(node);
+  if (how === "on") run.status.unfence(node, attributes);
+  else run.status.takeDown(node);
 }
 
 function runOperation(run: Run, action: GraphAction, primitive: GraphPrimitive, node: string): void {
@@ -100,7 +106,10 @@ function runOperation(run: Run, action: GraphAction, primitive: GraphPrimitive, 
     run,
     `Resource action: ${shownId.padEnd(15)} ${operation}${intervalMs > 0 ? `=${intervalMs}` : ""} on ${node}`,
   );
-  if (operation === "delete") return;
+  if (operation === "delete") {
+    run.status.forget(node, primitive.id);
+    return;
+  }
 
   // An instance of an anonymous clone has two ids.
   const { id: resource, longId } = primitive;

@@ -1,8 +1,16 @@
 // Keeps the coordinator's record of a remote or guest node's session in step with the simulated operations.
 
 import { type Element, withAttributes } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
 import { INCARNATION, LEFT_RUNNING } from "../../model/status/nodes.ts";
-import { formatOwner, hasSessionRecord, issuedEpoch, OWNER, ownerOf } from "../../services/remote/node-state.ts";
+import {
+  formatOwner,
+  hasSessionRecord,
+  issuedEpoch,
+  OWNER,
+  ownerOf,
+  remoteState,
+} from "../../services/remote/node-state.ts";
 import { editNodeState, findNodeState } from "./status-edit.ts";
 
 export function withSessionOpened(cib: Element, remote: string, member: string): Element {
@@ -19,10 +27,15 @@ export function withSessionClosed(cib: Element, remote: string, member: string, 
 }
 
 export function withSessionFenced(cib: Element, remote: string, epochSeconds: number): Element {
-  return editRecord(cib, remote, { node_fenced: `${epochSeconds}`, [OWNER]: undefined, [LEFT_RUNNING]: undefined });
+  const down = { in_ccm: "false", expected: "down", node_fenced: `${epochSeconds}` };
+  return editRecord(cib, remote, { ...down, [OWNER]: undefined, [LEFT_RUNNING]: undefined });
 }
 
-/** A status without the record gets none, since the scheduler derives it from the histories. */
+/** A state without the record gets none, since the scheduler derives it from the histories. It only tells of a fence. */
 function editRecord(cib: Element, remote: string, changes: Readonly<Record<string, string | undefined>>): Element {
-  return editNodeState(cib, remote, (state) => (hasSessionRecord(state) ? withAttributes(state, changes) : state));
+  const state = remoteState(cib, remote);
+  if (state === undefined) return cib;
+
+  const recorded = hasSessionRecord(state) ? changes : given({ node_fenced: changes["node_fenced"] });
+  return editNodeState(cib, remote, () => withAttributes(state, recorded));
 }

@@ -4,9 +4,11 @@
 // list of resources.
 
 import { type Element, element, withChildren } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
 import { CONNECTION_AGENT } from "../../model/agent-names.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
-import { historiesOf } from "../../model/history/entries.ts";
+import { filterChildren } from "../../model/cib/sections.ts";
+import { historiesOf, isLastFailure } from "../../model/history/entries.ts";
 import { addScores, formatScore, INFINITY, parseScore } from "../../model/values/score.ts";
 import { isActive } from "../../services/controller/status/history.ts";
 import type { Agent } from "../../services/scheduler/mod.ts";
@@ -19,6 +21,7 @@ import {
   transientAttribute,
   withNodeDown,
   withNodeState,
+  withoutPairs,
   withTransientAttribute,
 } from "./status-edit.ts";
 
@@ -54,6 +57,22 @@ export class StatusDraft {
     this.#cib = withSessionFenced(withNodeDown(this.#cib, node), node, this.#options.nowEpochSeconds);
   }
 
+  /** `attributes` are those of the action. */
+  unfence(node: string, attributes: Readonly<Record<string, string>>): void {
+    const records = given({
+      "#node-unfenced": `${this.#options.nowEpochSeconds}`,
+      "#digests-all": attributes["CRM_meta_digests_all"],
+      "#digests-secure": attributes["CRM_meta_digests_secure"],
+    });
+    for (const [name, value] of Object.entries(records))
+      this.#cib = editNodeState(this.#cib, node, (state) => withTransientAttribute(state, name, value));
+  }
+
+  fenceGuest(node: string): void {
+    this.#histories.set(node.toLowerCase(), indexed([]));
+    this.#cib = withSessionFenced(this.#cib, node, this.#options.nowEpochSeconds);
+  }
+
   /** Adds a result to the history of the resource, or else to an existing one under its `alias`. */
   record(ran: FakeResult, agent: Agent, alias = ran.resource): void {
     const { resource, node } = ran;
@@ -75,6 +94,25 @@ export class StatusDraft {
     const histories =
       this.#histories.get(remote.toLowerCase())?.resources ?? historiesOf(findNodeState(this.#cib, remote));
     this.#cib = withSessionClosed(this.#cib, remote, node, histories.some(isActive));
+  }
+
+  forget(node: string, resource: string): void {
+    const { resources } = this.#historyOf(node);
+    this.#histories.set(
+      node.toLowerCase(),
+      indexed(resources.filter(({ attributes }) => attributes["id"] !== resource)),
+    );
+  }
+
+  clearFailures(node: string, resource: string): void {
+    const { resources, positionById } = this.#historyOf(node);
+    const position = positionById.get(resource) ?? resources.length;
+    const history = resources[position];
+    if (history !== undefined) resources[position] = filterChildren(history, (entry) => !isLastFailure(entry));
+
+    const isCount = (name: string) =>
+      name.startsWith(`fail-count-${resource}#`) || name.startsWith(`last-failure-${resource}#`);
+    this.#cib = editNodeState(this.#cib, node, (state) => withoutPairs(state, isCount));
   }
 
   /** Raises the fail count if the result is a failure, and describes the attributes that were set. */
@@ -111,10 +149,14 @@ export class StatusDraft {
     const known = this.#histories.get(node.toLowerCase());
     if (known !== undefined) return known;
 
-    const resources = [...historiesOf(findNodeState(this.#cib, node))];
-    const positionById = new Map(resources.map(({ attributes }, position) => [attributes["id"] ?? "", position]));
-    const history = { resources, positionById };
+    const history = indexed([...historiesOf(findNodeState(this.#cib, node))]);
     this.#histories.set(node.toLowerCase(), history);
     return history;
   }
+}
+
+function indexed(resources: Element[]): NodeHistory {
+  const positions = resources.map(({ attributes }, position) => [attributes["id"] ?? "", position] as const);
+  // Of two histories with one id, the scheduler reads the first.
+  return { resources, positionById: new Map(positions.reverse()) };
 }

@@ -94,3 +94,14 @@ export function withTransientAttribute(state: Element, name: string, value: stri
   const path = [element("transient_attributes", { id }), element("instance_attributes", { id })];
   return editBelow(state, path, (set) => withPair(set, name, value));
 }
+
+/** Removes the matching <nvpair> elements at any depth. */
+export function withoutPairs(parent: Element, matches: (name: string) => boolean): Element {
+  const kept = parent.children.filter(
+    ({ name, attributes }) => name !== "nvpair" || !matches(attributes["name"] ?? ""),
+  );
+  return withChildren(
+    parent,
+    kept.map((child) => withoutPairs(child, matches)),
+  );
+}

@@ -33,10 +33,14 @@ function sessionOf(cib: Element, state: Element): Record<string, string | undefi
 function lastToConnect(cib: Element, remote: string): string | undefined {
   const results = nodeStates(cib).flatMap((member) =>
     historiesOf(member)
-      .filter((history) => history.attributes["id"] === remote && isActive(history))
+      .filter((history) => history.attributes["id"] === remote && (isActive(history) || isLeaving(history)))
       .flatMap(entriesOf)
       .filter(({ result, intervalMs }) => result === 0 && intervalMs === 0)
       .map(({ operation, epochSeconds }) => ({ member, rank: operation === "migrate_to" ? -1 : epochSeconds })),
   );
   return results.sort((a, b) => b.rank - a.rank)[0]?.member.attributes["id"];
+}
+
+function isLeaving(history: Element): boolean {
+  return entriesOf(history).at(-1)?.operation === "migrate_to";
 }
