@@ -1,16 +1,18 @@
 // Plans the reference cases, if they are present next to the project. Each plan must be equivalent to Pacemaker's, or
-// be listed in differences.txt.
+// be listed in differences.txt. It must be the same if Systole has written the status.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import { dateOf, readIndex } from "../../../runtime/cli/simulate/batch.ts";
 import { isEquivalent, planDifferences } from "../../../runtime/formats/plan-equivalence.ts";
 import { simulate } from "../../../runtime/formats/simulate/report.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
 import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";
+import { withMarks } from "./marks.ts";
 
 /** Later than any time in the cases. Used for those without a time of their own. */
 const CLOCK_EPOCH_SECONDS = 1_795_000_000;
@@ -29,14 +31,18 @@ function listedCases(): string[] {
 function judge(family: string, name: string, date: string | undefined) {
   const read = (extension: string) =>
     parseXml(readFileSync(join(REFERENCE_CASES, family, `${name}.${extension}`), "utf8"));
-  const options = { clockEpochSeconds: CLOCK_EPOCH_SECONDS, md5Hex, plan: true, run: true };
-  const { graphXml, schedule } = simulate(read("xml"), { ...options, ...(date === undefined ? {} : { date }) });
+  const time = { clockEpochSeconds: CLOCK_EPOCH_SECONDS, ...(date === undefined ? {} : { date }) };
+  const options = { ...time, md5Hex, plan: true, run: true };
+  const cib = read("xml");
+  const { graphXml, schedule } = simulate(cib, options);
+  const marked = simulate(withMarks(cib), { ...options, run: false, quiet: true });
 
   const differences = planDifferences(read("exp"), parseXml(graphXml()));
   return {
     id: `${family}/${name}`,
     differs: !isEquivalent(differences),
     isSlower: isEquivalent(differences) && differences.slower.length > 0,
+    dependsOnMarks: !isDeepStrictEqual(marked.schedule?.graph, schedule?.graph),
     isUnsafe: schedule?.problems.some(({ code }) => code === "plan-unsafe") === true,
   };
 }
@@ -50,6 +56,10 @@ test("plans are equivalent to those of the reference, and pass the verifier", { 
 
     assert.deepEqual(
       results.filter(({ isUnsafe }) => isUnsafe).map(({ id }) => id),
+      [],
+    );
+    assert.deepEqual(
+      results.filter(({ dependsOnMarks }) => dependsOnMarks),
       [],
     );
     assert.ok(

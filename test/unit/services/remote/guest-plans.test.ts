@@ -85,9 +85,9 @@ describe("what a guest's machine needs", () => {
     assert.ok(steps.some((step) => /^start disk n\d$/.test(step)));
   });
 
-  test("is probed there in a CIB of Pacemaker", () => {
+  test("is not probed there in a CIB of Pacemaker either", () => {
     const foreign: typeof member = (...given) => member(...given).replace('systole-incarnation="1"', "");
-    assert.ok(probedInGuest(cibWith("", { state: foreign })).includes("ip"));
+    assert.deepEqual(probedInGuest(cibWith("", { state: foreign })), probedInGuest(cibWith("")));
   });
 
   test("does not hold up a bundle if it is found in the guest all the same", () => {

@@ -129,8 +129,11 @@ for (const { node, on, host, service, resources, constraints } of KINDS) {
       assert.ok(planOf(cibWith(failedAndStopped, EXPECTED, ban)).includes(`stop ${host.at(-1)}`));
     });
 
-    test("a CIB of Pacemaker keeps Pacemaker's plan", () => {
-      assert.ok(planOf(cibWith(lostOwner, 'in_ccm="true" node_fenced="0"')).includes(`fence ${node}`));
+    test("a CIB of Pacemaker has the same plan", () => {
+      assert.deepEqual(
+        planOf(cibWith(lostOwner, 'in_ccm="true" node_fenced="0"')),
+        planOf(cibWith(lostOwner, EXPECTED)),
+      );
     });
   });
 }
