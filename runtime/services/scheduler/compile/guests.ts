@@ -3,7 +3,7 @@
 // A copy in the guest could not be stopped: its stop waits for that of the machine, which waits for everything in the
 // guest. A failed probe counts as a copy.
 
-import { memoize } from "../../../kernel/objects.ts";
+import { append, flat, flatMap, memoize } from "../../../kernel/objects.ts";
 import { copiesOf } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { groupOf } from "./accidents.ts";
@@ -21,32 +21,41 @@ export function machineGuests({ links }: Cluster): { readonly node: Node; readon
 
 function findOutsiders(cluster: Cluster): Outsiders {
   const guests = machineGuests(cluster);
+  if (guests.length === 0) return new Map();
 
   // A machine runs on a member, and so does its group.
   const grouped = guests.flatMap(({ machine }) =>
     groupOf(machine.service)?.colocated === true ? machine.row.instances.map((one) => [one, machine] as const) : [],
   );
+  const predecessors = predecessorsIn(cluster);
   return new Map(
     guests.map(({ node, machine }) => {
-      const needed = prerequisitesOf(cluster, machine).map((one) => [one, machine] as const);
+      const needed = prerequisitesOf(machine, predecessors).map((one) => [one, machine] as const);
       return [node, new Map([...grouped, ...needed].filter(([one]) => !isActiveOn(one, node)))];
     }),
   );
 }
 
-/** All that must start before the machine, directly or not. */
-function prerequisitesOf({ orderings }: Cluster, machine: Instance): Instance[] {
-  const mandatory = orderings.filter(({ kind, minimum }) => kind === "mandatory" && minimum === undefined);
-  const activated = ({ subject, verb }: Event) => (verb === "start" || verb === "promote" ? subject.rows.flat() : []);
+/** By instance: what a mandatory order starts or promotes directly before it. */
+function predecessorsIn({ orderings }: Cluster): ReadonlyMap<Instance, Instance[][]> {
+  const activated = ({ subject, verb }: Event) => (verb === "start" || verb === "promote" ? flat(subject.rows) : []);
+  const predecessors = new Map<Instance, Instance[][]>();
+  for (const { kind, minimum, first, then } of orderings) {
+    if (kind !== "mandatory" || minimum !== undefined) continue;
+    const earlier = flatMap(first, activated);
+    for (const instance of activated(then)) append(predecessors, instance, earlier);
+  }
+  return predecessors;
+}
 
+/** All that must start before the machine, directly or not. */
+function prerequisitesOf(machine: Instance, predecessors: ReadonlyMap<Instance, Instance[][]>): Instance[] {
   // The iteration reaches the instances that are added on the way.
   const chain = new Set([machine]);
   for (const instance of chain) {
     const { instances } = instance.row;
     const inGroup = groupOf(instance.service)?.ordered === true ? instances.slice(0, instances.indexOf(instance)) : [];
-    const ordered = mandatory.flatMap(({ first, then }) =>
-      activated(then).includes(instance) ? first.flatMap(activated) : [],
-    );
+    const ordered = flat(predecessors.get(instance) ?? []);
     for (const earlier of [...inGroup, ...ordered]) chain.add(earlier);
   }
   return [...chain].slice(1);

@@ -39,8 +39,10 @@ export function readHistories(reader: Reader, nodes: readonly NodeDraft[]): void
     for (const reading of readingsOn(reader, node)) {
       const instance = attach(reader, reading);
       if (instance === undefined) continue;
-      if (hasSession(reader.survey, instance)) connections.add(instance);
-      else if (hasMigrated(reading)) migrated.push([instance, reading]);
+      if (hasSession(reader.survey, instance)) {
+        // With a single holder and no migration, the owner makes no difference.
+        if (hasMigrated(reading) || instance.facts.filter(isActive).length > 1) connections.add(instance);
+      } else if (hasMigrated(reading)) migrated.push([instance, reading]);
       if (node.presence === "offline" && isActive(reading.fact)) leftBehind.push([instance, node]);
     }
   }
