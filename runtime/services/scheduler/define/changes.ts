@@ -5,7 +5,6 @@ import { configuredNodes } from "../../../model/cib/sections.ts";
 import { REDACTED } from "../../../model/embedded-passwords.ts";
 import { digestText, filterForDigest, metaName } from "../../../model/history/digest-text.ts";
 import { parameterRecord, spellingsOf, synonymsOf } from "../../../model/records/renamed-parameters.ts";
-import { isOwnStatus } from "../../../model/status/nodes.ts";
 import type { Definitions, NodeValues, Primitive, Values } from "./definitions.ts";
 import { findOperation, operationOf } from "./operations.ts";
 import { parametersOf, usesHostAddress, withOperationParameters } from "./parameters.ts";
@@ -37,7 +36,7 @@ export function changeOf(definitions: Definitions, primitive: Primitive, node: N
     const operation = findOperation(primitive.operations, operationName, intervalMs);
     const configured = parametersOf(definitions, primitive, node, hostName);
     const common = overrides === undefined ? configured : new Map([...configured, ...overrides]);
-    const parameters = operation === undefined ? common : withOperationParameters(definitions, common, operation, node);
+    const parameters = withOperationParameters(definitions, common, operation, node);
     const change = compareAllSpellings(definitions, { primitive, parameters, timeoutMs }, entry);
     // A reload would not receive the operation's own parameters.
     return change === "reload" && parameters !== common ? "restart" : change;
@@ -49,9 +48,8 @@ export function changeOf(definitions: Definitions, primitive: Primitive, node: N
   // A probe may report the parameters with which the service was started.
   if (intervalMs === 0 && compareAs("start", node.name) === "none") return "none";
 
-  if (primitive.tolerated !== undefined && isOwnStatus(definitions.cib)) {
-    for (const overrides of primitive.tolerated()) if (compareAs(name, node.name, overrides) === "none") return "none";
-  }
+  for (const overrides of primitive.tolerated?.() ?? [])
+    if (compareAs(name, node.name, overrides) === "none") return "none";
 
   // The container may run on a remote or guest node. If it moves, its connection restarts in any case.
   const hosts = usesHostAddress(primitive) ? nodeNames(definitions) : [];
@@ -60,8 +58,7 @@ export function changeOf(definitions: Definitions, primitive: Primitive, node: N
 
 /** The digests that a probe and a start would have. */
 export function startDigests(definitions: Definitions, primitive: Primitive, node: NodeValues): string[] {
-  const { probe, start } = firstCalls(definitions, primitive, node);
-  return (start === undefined ? [probe] : [probe, start]).map((call) => callDigest(definitions, call, undefined));
+  return firstCalls(definitions, primitive, node).map((call) => callDigest(definitions, call, undefined));
 }
 
 /**
@@ -73,7 +70,7 @@ export function currentDigests(
   node: NodeValues,
   { attributes }: Element,
 ): Record<string, string> {
-  const { probe, start = probe } = firstCalls(definitions, primitive, node);
+  const [, start] = firstCalls(definitions, primitive, node);
   const { "op-force-restart": restartNames, "op-secure-params": secretNames } = attributes;
 
   const digests: Record<string, string> = { "op-digest": callDigest(definitions, start, undefined) };
@@ -83,15 +80,10 @@ export function currentDigests(
   return digests;
 }
 
-/** `start` is absent unless that operation is configured. */
-function firstCalls(definitions: Definitions, primitive: Primitive, node: NodeValues): { probe: Call; start?: Call } {
+function firstCalls(definitions: Definitions, primitive: Primitive, node: NodeValues): [probe: Call, start: Call] {
   const probe = { primitive, parameters: parametersOf(definitions, primitive, node), timeoutMs: undefined };
-  const operation = findOperation(primitive.operations, "start", 0);
-  if (operation === undefined) return { probe };
-  return {
-    probe,
-    start: { ...probe, parameters: withOperationParameters(definitions, probe.parameters, operation, node) },
-  };
+  const start = findOperation(primitive.operations, "start", 0);
+  return [probe, { ...probe, parameters: withOperationParameters(definitions, probe.parameters, start, node) }];
 }
 
 /** A plugin's parameter means the same under each of its names, so the entry may have been made with any of them. */

@@ -7,12 +7,11 @@ import { verdictOf } from "../../../model/history/verdict.ts";
 import { sameText } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { operationOf } from "../define/operations.ts";
-import { isAnonymous } from "./binding.ts";
 import { type Drift, driftOf, hasOtherAgent } from "./drift.ts";
 import { type Expiry, expiryOf } from "./expiry.ts";
 import type { FailCount } from "./fail-counts.ts";
 import type { Home } from "./inventory.ts";
-import { hasEpoch } from "./queries.ts";
+import { isAnonymous } from "./queries.ts";
 import type { Exclusion, Fact, Node } from "./state.ts";
 import { type FactDraft, failureOf, type History, isActive, type Survey } from "./survey.ts";
 
@@ -51,21 +50,19 @@ export function readFact(
   const isMoot = state.failed !== undefined && (isGone || survey.distrusted.has(node));
   const failed = isMoot ? undefined : state.failed;
   const active = isActive(state);
+  const needsRecovery = failed?.recovery === "restart-host" || (active && failed?.recovery !== "ignore");
 
   const isComparable = node.presence === "online" && !service.orphan;
   const agentChanged = isComparable && history.element !== undefined && hasOtherAgent(primitive, history.element);
   const drift = driftOf(definitions, primitive, history, state.expired);
-  const unusable = state.failures.findLast(isUnusable);
+  const unusable = state.failures.findLast((entry) => verdictOf(entry, true) === "unusable");
 
   const fact: FactDraft = {
     node,
     role,
     historyId: history.id,
     known: state.known,
-    failed:
-      failed !== undefined && needsRecovery(failed.recovery, active)
-        ? { failure: failureOf(failed.entry), recovery: failed.recovery }
-        : undefined,
+    failed: failed && needsRecovery ? { failure: failureOf(failed.entry), recovery: failed.recovery } : undefined,
     failures: state.failures.length === 0 ? NONE : state.failures.map(failureOf),
     ignored: state.ignored && failureOf(state.ignored),
     unusable: unusable && failureOf(unusable),
@@ -86,10 +83,6 @@ export function readFact(
   return { home, history, fact, replay: isMoot ? { ...state, failed } : state };
 }
 
-function isUnusable(entry: Entry): boolean {
-  return verdictOf(entry, true) === "unusable";
-}
-
 function forgivenessOf(orphan: boolean, node: Node, { due, failCount }: Expiry, drift: Drift): Fact["forgiven"] {
   if (due) return "expired";
   if (orphan) return failCount > 0 && !node.leaving ? "removed" : undefined;
@@ -99,17 +92,13 @@ function forgivenessOf(orphan: boolean, node: Node, { due, failCount }: Expiry, 
   return isOutdated && node.presence === "online" ? "parameters-changed" : undefined;
 }
 
-function needsRecovery(recovery: Recovery, active: boolean): boolean {
-  return recovery === "restart-host" || (active && recovery !== "ignore");
-}
-
 function recoveryOf(definitions: Definitions, primitive: Primitive, node: Node, failure: Entry): Recovery {
   const { onFail, meta } = operationOf(definitions, primitive, failure.operation, failure.intervalMs, node);
   // A connection that fails to close is the remote node's fault, so this node is neither fenced nor blocked.
   const isRemote = primitive.connectsTo !== undefined && primitive.hostedBy === undefined;
   if (isRemote && !meta.has("on-fail")) return "restart";
   // The fence of a guest is the restart of its machine or container.
-  if (node.kind === "guest" && hasEpoch(node) && sameText(meta.get("on-fail"), "restart-container")) return "fence";
+  if (node.kind === "guest" && sameText(meta.get("on-fail"), "restart-container")) return "fence";
   return onFail === "restart-container" ? "restart-host" : onFail;
 }
 

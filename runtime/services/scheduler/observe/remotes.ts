@@ -1,12 +1,14 @@
 // The state of remote and guest nodes, which follows from that of their connection and their host.
 
+import { flatMap } from "../../../kernel/objects.ts";
 import { nodeStates } from "../../../model/cib/status-section.ts";
 import { historiesOf, isProbe } from "../../../model/history/entries.ts";
 import { LEFT_RUNNING } from "../../../model/status/nodes.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { type Inventory, orphanOf } from "./inventory.ts";
-import { hasEpoch, stillResponds } from "./queries.ts";
+import { stillResponds } from "./queries.ts";
+import { isExpected } from "./sessions.ts";
 import type { Instance } from "./state.ts";
 import { distrust, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./survey.ts";
 
@@ -20,19 +22,20 @@ export interface LinkDraft {
 export function findRemovedConnections(definitions: Definitions): Primitive[] {
   const found = new Map<string, Primitive>();
   let configured: ReadonlySet<string> | undefined;
-  for (const state of nodeStates(definitions.cib)) {
-    for (const history of historiesOf(state)) {
-      const { id, type, provider } = history.attributes;
-      if (type !== "remote" || provider !== "pacemaker" || id === undefined) continue;
-      configured ??= new Set(definitions.primitives.map((primitive) => primitive.id));
-      if (!configured.has(id) && !found.has(id)) found.set(id, orphanOf(definitions, history));
-    }
+  for (const history of flatMap(nodeStates(definitions.cib), historiesOf)) {
+    if (history.attributes["type"] !== "remote") continue;
+    const { id, provider } = history.attributes;
+    if (provider !== "pacemaker" || id === undefined || found.has(id)) continue;
+
+    configured ??= new Set(definitions.primitives.map((primitive) => primitive.id));
+    if (!configured.has(id)) found.set(id, orphanOf(definitions, history));
   }
   return [...found.values()];
 }
 
 /** The links to the given nodes. A host that is an orphan is known only once its node's history has been read. */
-export function linksOf({ instances }: Inventory, nodes: ReadonlyMap<string, NodeDraft>): Map<NodeDraft, LinkDraft> {
+export function linksOf({ instances }: Inventory, tier: readonly NodeDraft[]): Map<NodeDraft, LinkDraft> {
+  const nodes = new Map(tier.map((node) => [node.name, node]));
   const links = new Map<NodeDraft, LinkDraft>();
   for (const connection of instances.values()) {
     const { connectsTo, hostedBy } = connection.primitive;
@@ -83,7 +86,7 @@ export function freezeHosts(
 ): void {
   for (const [node, { host }] of links) {
     if (host !== undefined && definitions.options.connectFirst?.has(node.name) === true) host.frozen ??= "unmanaged";
-    if (host === undefined || !node.maintenance || !hasEpoch(node) || distrusted.has(node)) continue;
+    if (host === undefined || !node.maintenance || distrusted.has(node)) continue;
 
     const isHealthy =
       host.active.length > 0 && !hasFailed(host) && !host.active.some((fact) => distrusted.has(fact.node));
@@ -127,9 +130,9 @@ function observeGuest(survey: Survey, node: NodeDraft, link: LinkDraft, host: In
   const isDown = (instance: InstanceDraft): boolean =>
     hasFailed(instance) || instance.facts.some((fact) => isActive(fact) && isLost(fact.node));
 
-  const isExpected = hasEpoch(node) && node.state?.attributes["expected"] === "member";
   const hasOwner = connection.facts.some((fact) => isActive(fact) && !isLost(fact.node));
-  if (isExpected && !hasOwner && !isBroken(connection) && host.facts.some(isActive) && !isDown(host)) {
+  const runsOn = host.facts.some(isActive) && !isDown(host);
+  if (!hasOwner && runsOn && !isBroken(connection) && isExpected(survey, node, connection)) {
     link.isOwnerless = true;
     return;
   }
