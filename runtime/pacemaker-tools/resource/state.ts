@@ -12,7 +12,7 @@ import { resourceNotFound } from "./call.ts";
 
 export function clusterOf(cib: Element, nowEpochMs = Date.now()): Cluster {
   const nowEpochSeconds = Math.floor(nowEpochMs / 1_000);
-  return readCluster(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone });
+  return readCluster(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone, asRecorded: true });
 }
 
 export function primitivesOf(resource: Resource): Resource[] {

@@ -1,6 +1,5 @@
 // Plans, applies the plan, and plans again, until a cluster is at rest. It reports the harm that is done on the way.
 
-import { transitionElement } from "../../../runtime/formats/transition-xml.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
 import { type Schedule, type schedule, scheduleCluster } from "../../../runtime/services/scheduler/mod.ts";
 import { readCluster } from "../../../runtime/services/scheduler/read.ts";
@@ -10,7 +9,7 @@ import { breaksConstraint, covers, earlierMembers, hasToLeave, isHealthy, isUnde
 import type { Log, Story } from "./stories.ts";
 import { execute, type World } from "./world.ts";
 
-/** A bundle on a remote node needs five. */
+/** Enough for probes, connections, promotions and the recovery from a failed operation. */
 const MAX_PLANS = 8;
 
 /** "KIND: what". */
@@ -26,7 +25,7 @@ export function harmIn(story: Story, log?: Log): Harm | undefined {
 
 function* settle(world: World, { isPlain }: Story, log?: Log): Generator<Harm> {
   const history: Change[][] = [];
-  while (history.length < MAX_PLANS) {
+  for (let count = 0; count < MAX_PLANS; count += 1) {
     const { plan, course } = planFor(world, log);
     for (const { code, text } of plan.problems) if (code === "plan-unsafe") yield `unsafe: ${text}`;
     if (isAtRest(plan)) return;
@@ -39,11 +38,10 @@ function* settle(world: World, { isPlain }: Story, log?: Log): Generator<Harm> {
     for (const start of isPlain ? course.changes.filter(({ operation }) => operation === "start") : [])
       if (isBeneathDependent(course, start)) yield `start-beneath: ${textOf(start)}`;
 
-    const { failing } = world;
-    execute(world, transitionElement(plan.graph, 1));
+    world.hasNews = false;
+    execute(world, plan.graph);
     history.push([...stops, ...course.changes.filter(isArrival)]);
-    // An operation has failed, which is a new fault.
-    if (failing !== world.failing) history.length = 0;
+    if (world.hasNews) history.length = 0;
   }
   yield `restless: ${realActions(planFor(world).plan).join(", ")}`;
 }
@@ -67,7 +65,7 @@ function settlesUnder(release: typeof schedule, world: World, log?: Log): boolea
     log?.(`release: ${summaryOf(plan)}`);
     // What the release had to drop from its plan, it has not settled.
     if (isAtRest(plan)) return plan.problems.every(({ code }) => code !== "plan-unsafe" && code !== "order-circle");
-    execute(world, transitionElement(plan.graph, 1));
+    execute(world, plan.graph);
   }
   return false;
 }
@@ -75,7 +73,7 @@ function settlesUnder(release: typeof schedule, world: World, log?: Log): boolea
 function planFor({ cib, nowEpochSeconds }: World, log?: Log): { plan: Schedule; course: Course } {
   const cluster = readCluster(cib, { nowEpochSeconds, md5Hex });
   const plan = scheduleCluster(cluster);
-  log?.(`plan: ${summaryOf(plan)}`);
+  log?.(`plan: ${summaryOf(plan) || realActions(plan).join(", ")}`);
   return { plan, course: new Course(cluster, new Precedence(plan.graph.synapses)) };
 }
 

@@ -5,7 +5,7 @@ const HISTORIES = {
   stopped: ["monitor NODE 7"],
   runs: ["start NODE 0"],
   promoted: ["promote NODE 0"],
-  crashed: ["start NODE 0", "monitor NODE 7 10"],
+  crashed: ["start NODE 0", "monitor NODE 7 10 id=RESOURCE_last_failure_0"],
   blocked: ["start NODE 0", "stop NODE 1"],
   changed: ["start NODE 0 id=RESOURCE_last_0 with version=old"],
 };
@@ -34,7 +34,7 @@ export function resourceLines(id: string, { members, clone, scores }: Sketch, no
   const names = members.map((_, index) => (members.length === 1 ? content : `${id}${index}`));
 
   const lines = members.flatMap(({ states, meta = "", cpu = 1 }, index) => [
-    `primitive ${names[index]} ${meta} op stop interval=0 on-fail=block utilization cpu=${cpu}`,
+    `primitive ${names[index]} ${meta} ${Object.values(states).includes("crashed") ? "op monitor interval=10s" : ""} op stop interval=0 on-fail=block utilization cpu=${cpu}`,
     ...nodes.flatMap((node) =>
       HISTORIES[states[node] ?? "stopped"].map(
         (result) => `ran ${names[index]} ${result.replace("NODE", node).replace("RESOURCE", `${names[index]}`)}`,

@@ -52,7 +52,7 @@ function* smallStories(): Generator<Story> {
 function* playSite(seed: number, log?: Log): Generator<World> {
   const dice = new Dice(seed);
   const blueprint = randomCluster(dice);
-  const world = worldOf(cibFromLines(blueprint.lines.join("\n")));
+  const world = { ...worldOf(cibFromLines(blueprint.lines.join("\n"))), hasLiveAgents: true };
   log?.(blueprint.lines.join("\n"));
   yield world;
 

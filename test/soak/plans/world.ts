@@ -1,6 +1,5 @@
 // A cluster's CIB over time, and what the controller and the agents write into it when a plan is executed.
 
-import { inRunningOrder, planSteps } from "../../../runtime/formats/plan-equivalence.ts";
 import { type FakeResult, withResult } from "../../../runtime/formats/simulate/history-edit.ts";
 import {
   editBelow,
@@ -13,20 +12,20 @@ import {
   withNodeState,
   withTransientAttribute,
 } from "../../../runtime/formats/simulate/status-edit.ts";
-import {
-  childNamed,
-  type Element,
-  element,
-  withAttributes,
-  withChildren,
-} from "../../../runtime/kernel/cib/element.ts";
+import { type Element, element, withAttributes, withChildren } from "../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
+import { Precedence } from "../../../runtime/services/scheduler/verify/precedence.ts";
+import { attributesOnNode, type GraphAction, type TransitionGraph } from "../../../runtime/services/transition.ts";
 
 export interface World {
   cib: Element;
   nowEpochSeconds: number;
   /** The next operation of this name fails. */
   failing?: string | undefined;
+  /** Agents write node attributes. */
+  readonly hasLiveAgents?: boolean;
+  /** An operation has failed, or an agent has changed a node attribute. No plan could have foreseen that. */
+  hasNews?: boolean;
   /** The recurring monitors that run, by resource and node. */
   readonly monitors: Map<string, Call>;
   /** By remote or guest node: the member that last connected to it. */
@@ -39,23 +38,25 @@ export interface Call extends FakeResult {
   readonly agent: Readonly<Record<string, string | undefined>>;
 }
 
-/** By agent: the promotion score that it sets after each operation. */
-const PROMOTION_SCORES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+/** By agent: the promotion score or ping result that it sets after each operation. A stop removes it. */
+const AGENT_VALUES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  ping: { start: "1000" },
   drbd: { start: "10000" },
   pgsql: { start: "100", promote: "1000", demote: "100" },
   redis: { start: "1", promote: "1000", demote: "1" },
 };
 
 /** A failure ends the plan, as it does in the controller. */
-export function execute(world: World, graph: Element): void {
-  for (const { action } of inRunningOrder(planSteps(graph)).values()) {
+export function execute(world: World, graph: TransitionGraph): void {
+  for (const { action } of new Precedence(graph.synapses).runnable) {
     const call = callOf(action);
-    if (action.name === "pseudo_event" && call.operation !== "stonith") continue;
+    if (action.kind === "pseudo" && call.operation !== "stonith") continue;
 
     world.nowEpochSeconds += 1;
     world.cib = withNodeState(world.cib, call.node);
     if (call.operation === world.failing) {
       world.failing = undefined;
+      world.hasNews = true;
       fail(world, call, 1);
       return;
     }
@@ -63,10 +64,10 @@ export function execute(world: World, graph: Element): void {
   }
 }
 
-function callOf(action: Element): Call {
-  const attributes = childNamed(action, "attributes")?.attributes ?? {};
-  const { id: resource = "", class: standard, provider, type } = childNamed(action, "primitive")?.attributes ?? {};
-  const { operation = "", on_node: node = "" } = action.attributes;
+function callOf(action: GraphAction): Call {
+  const attributes = attributesOnNode(action);
+  const { id: resource = "", class: standard, provider, type } = action.primitive ?? {};
+  const { operation, node = "" } = action;
   const intervalMs = Number(attributes["CRM_meta_interval"] ?? 0);
   const target = Number(attributes["CRM_meta_op_target_rc"] ?? 0);
   const agent = { class: standard, provider, type };
@@ -86,7 +87,9 @@ const EFFECTS: Readonly<Record<string, (world: World, call: Call) => void>> = {
   cancel: (world, { resource, node, intervalMs }) => {
     if (world.monitors.get(`${resource} ${node}`)?.intervalMs === intervalMs)
       world.monitors.delete(`${resource} ${node}`);
-    erase(world, node, (id) => id === `${resource}_monitor_${intervalMs}`);
+    // Some reference cases spell the colon in an entry's id as a hyphen.
+    const key = `${resource}_monitor_${intervalMs}`;
+    erase(world, node, (id) => id === key || id === key.replace(":", "-"));
   },
   delete: (world, { resource, node }) => erase(world, node, (id) => id === resource),
   lrm_delete: (world, { resource, node }) => erase(world, node, (id) => id === resource),
@@ -101,15 +104,8 @@ function succeed(world: World, call: Call): void {
   record(world, call);
   if (call.intervalMs > 0) world.monitors.set(`${resource} ${node}`, call);
 
-  const scores = PROMOTION_SCORES[agent["type"] ?? ""];
-  const score = scores?.[operation];
-  if (score !== undefined) setAttribute(world, node, `master-${resource}`, score);
-  if (resource === "ping" && operation === "start") setAttribute(world, node, "pingd", "1000");
-  if (operation === "stop") {
-    world.monitors.delete(`${resource} ${node}`);
-    if (scores !== undefined || resource === "ping")
-      erase(world, node, (_, name) => name === (resource === "ping" ? "pingd" : `master-${resource}`));
-  }
+  if (operation === "stop") world.monitors.delete(`${resource} ${node}`);
+  publish(world, call);
 
   if (agent["type"] !== "remote" || operation === "monitor") return;
   // The stop that ends a migration leaves the connection up.
@@ -117,6 +113,17 @@ function succeed(world: World, call: Call): void {
   if (operation === "start" || operation === "migrate_from") world.connections.set(resource, node);
   const state = { remote_node: "true", in_ccm: `${isUp}`, ...(isUp ? { node_fenced: "0" } : {}) };
   world.cib = withMembership(withNodeState(world.cib, resource), resource, state);
+}
+
+function publish(world: World, { resource, operation, node, agent }: Call): void {
+  const name = agent["type"] === "ping" ? "pingd" : `master-${resource}`;
+  const values = world.hasLiveAgents ? AGENT_VALUES[agent["type"] ?? ""] : undefined;
+  const value = values?.[operation];
+  if (values === undefined || (value === undefined && operation !== "stop")) return;
+
+  world.hasNews = true;
+  if (value === undefined) erase(world, node, (_, other) => other === name);
+  else setAttribute(world, node, name, value);
 }
 
 export function fail(world: World, call: Call, result: number): void {

@@ -30,6 +30,8 @@ export function recurring(outlook: Outlook): Chore[] {
         if (why === undefined) continue;
 
         const before = why === "role" ? firstChange(outlook, instance, fact.role) : undefined;
+        if (!monitor.isCancellable && before === undefined) continue;
+
         const { name, intervalMs } = monitor;
         chores.push({ kind: "cancel", instance, node: fact.node, name, intervalMs, why, before });
       }

@@ -5,6 +5,8 @@ import type { Cluster } from "../compile/cluster.ts";
 import { withRelations } from "../compile/compile.ts";
 import type { Decisions } from "../explain/decisions.ts";
 import type { Fact, Instance, Node, Row, Service } from "../observe/state.ts";
+import { ranked } from "../place/lists.ts";
+import { isInterchangeable } from "../place/rows.ts";
 import type { Path } from "../steps/step.ts";
 
 /** Nodes and instances keep their indexes. */
@@ -19,6 +21,7 @@ export function projectionOf({ cluster, steps }: Decisions): Cluster {
 
   const services = cluster.services.map((service) => serviceAfter(service, steps.paths, nodes));
   const instances = flatMap(services, ({ rows }) => flatMap(rows, (row) => row.instances));
+  instances.sort((left, right) => left.index - right.index);
   const after = (instance: Instance) => instances[instance.index] ?? instance;
   const links = [...cluster.links].map(
     ([node, { connection, host }]) =>
@@ -33,15 +36,20 @@ function serviceAfter(before: Service, paths: readonly Path[], nodes: readonly N
   const rows: Row[] = [];
   const service = { ...before, rows };
 
-  for (const earlier of before.rows) {
+  // Interchangeable copies are numbered anew for each plan, in the order of their nodes.
+  const positionOf = ({ instances }: Row) =>
+    Math.min(...instances.map(({ index }) => paths[index]?.node?.index ?? nodes.length));
+
+  for (const earlier of isInterchangeable(before) ? ranked(before.rows, (row) => [-positionOf(row)]) : before.rows) {
     const instances: Instance[] = [];
-    const row = { ...earlier, instances };
+    const row = { index: rows.length, instances, surplus: before.rows[rows.length]?.surplus === true };
     rows.push(row);
 
     for (const instance of earlier.instances) {
       const facts = factsAfter(instance, paths[instance.index], nodes);
       const active = facts.filter(({ role }) => role !== "Stopped");
-      instances.push({ ...instance, service, row, facts, active, migrations: NONE, multiplyActive: active.length > 1 });
+      const state = { facts, active, migrations: NONE, multiplyActive: active.length > 1 };
+      instances.push({ ...instance, ...state, service, row, removed: service.orphan || row.surplus });
     }
   }
   return service;

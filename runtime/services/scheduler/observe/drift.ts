@@ -63,7 +63,8 @@ export function driftOf(
         lapsed.some((failure) => failure.operation === name && failure.intervalMs === intervalMs);
       const earlier = monitors.findIndex((monitor) => monitor.name === name && monitor.intervalMs === intervalMs);
       const position = earlier < 0 ? monitors.length : earlier;
-      monitors[position] = { name, intervalMs, entry: element, changed: differs || hasLapsed };
+      const isCancellable = earlier >= 0 || !isFailureCopy(entry);
+      monitors[position] = { name, intervalMs, entry: element, isCancellable, changed: differs || hasLapsed };
       outdatesCount ||= differs || findOperation(primitive.operations, name, intervalMs)?.enabled !== true;
     } else if (CONFIGURING.has(name) && !foundNothing(entry)) {
       const change = changeIn(entry);

@@ -142,6 +142,7 @@ function addFact(instance: InstanceDraft, fact: FactDraft): void {
   }
 
   const kept = isActive(fact) ? fact : rival;
+  kept.known ||= fact.known;
   kept.excludes ??= rival.excludes ?? fact.excludes;
   facts[facts.indexOf(rival)] = kept;
 }

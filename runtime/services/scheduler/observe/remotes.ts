@@ -126,6 +126,10 @@ function observeGuest(survey: Survey, node: NodeDraft, link: LinkDraft, host: In
   const { connection } = link;
   if (!host.primitive.settings.managed) return;
 
+  // A connection that has failed to close on one member is recovered once it works on another.
+  const isReconnected = connection.facts.some((fact) => isActive(fact) && fact.failed === undefined);
+  for (const fact of connection.facts) if (isReconnected && !isActive(fact)) fact.failed = undefined;
+
   const isLost = (carrier: NodeDraft) => survey.distrusted.has(carrier) && !stillResponds(survey.distrusted, carrier);
   const isDown = (instance: InstanceDraft): boolean =>
     hasFailed(instance) || instance.facts.some((fact) => isActive(fact) && isLost(fact.node));

@@ -66,6 +66,8 @@ export interface Monitor {
   readonly name: string;
   readonly intervalMs: number;
   readonly entry: Element;
+  /** It has an entry besides that of the last failure, which outlasts a cancellation. */
+  readonly isCancellable: boolean;
   /** Its definition has changed since it began. */
   readonly changed: boolean;
 }

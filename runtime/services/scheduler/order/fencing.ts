@@ -114,6 +114,8 @@ export function orderUnfencing({ agenda, draft }: Context): void {
   const unfenceOf = agenda.byNode("unfence");
   if (unfenceOf.size === 0) return;
 
+  draft.linkOnSameNode(agenda.nodeStepsOf("fence"), [...unfenceOf.values()], "stop-before-unfencing");
+
   for (const task of [...agenda.roleSteps, ...agenda.chores]) {
     const { isFenceDevice, settings } = task.instance.primitive;
     const unfence = unfenceOf.get(task.node);

@@ -38,7 +38,9 @@ export function choose(board: Board, instance: Instance, sheet: Sheet, preferred
   const [first] = best;
   if (first === undefined) {
     // Advice is given before capacities are known, and must not stop an instance either.
-    const binding = terms.filter(({ why }) => why.kind !== "colocation" || isMandatory(why.colocation.score));
+    const binding = terms.filter(({ why }) =>
+      why.kind === "colocation" ? isMandatory(why.colocation.score) : why.kind !== "dependent",
+    );
     const mayRetry = needsCapacity && instance.active.length > 0 && binding.length < terms.length;
     if (mayRetry) return choose(board, instance, sheetOf(nodes, binding), preferred);
     return { role: "Stopped", terms, scores, why: stop ?? { kind: "no-node" } };

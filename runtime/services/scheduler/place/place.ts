@@ -1,7 +1,3 @@
-// Placement: gives each instance a node and a role, greedily and in dependency order.
-
-import { flatMap } from "../../../kernel/objects.ts";
-import { groupOf } from "../compile/accidents.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import { isHalted } from "../observe/queries.ts";
 import type { Instance, Service } from "../observe/state.ts";
@@ -17,7 +13,7 @@ import { consult } from "./look-ahead.ts";
 import type { Assignment, Placement, Term } from "./placement.ts";
 import { placePool } from "./pools.ts";
 import { promote } from "./promotion.ts";
-import { choosersOf, currentNodeOf, isPromoted, type Party, serviceOf } from "./rows.ts";
+import { behindFrozen, choosersOf, currentNodeOf, isPromoted, type Party, serviceOf } from "./rows.ts";
 import { add, ban, isMandatory, sheetOf, totalOn } from "./terms.ts";
 
 const NOWHERE: Assignment = { role: "Stopped", terms: [], scores: [], why: { kind: "no-node" } };
@@ -55,9 +51,7 @@ function placeAll(cluster: Cluster, holds: Holds, aversions: readonly AversionTe
       else bind(board, task.bond);
     }
 
-    const breaches = open
-      .flatMap((bond) => followersOf(bond).map((follower) => ({ bond, follower })))
-      .filter(({ bond, follower }) => !banned.has(follower) && breaks(board, follower, bond));
+    const breaches = open.flatMap((bond) => offendersOf(board, bond, banned).map((follower) => ({ bond, follower })));
     if (breaches.length === 0) return { board, precedence };
 
     // Without the newcomers, the primary may stay with those that run.
@@ -67,13 +61,17 @@ function placeAll(cluster: Cluster, holds: Holds, aversions: readonly AversionTe
   }
 }
 
-/** A frozen member of a cloned group ignores the bond, so the next one must follow it too. */
 function followersOf({ dependent }: Bond): Instance[] {
-  if ("row" in dependent) return [dependent];
+  return "row" in dependent ? [dependent] : [...choosersOf(dependent), ...behindFrozen(dependent)];
+}
 
-  const rows = groupOf(dependent)?.colocated === true ? dependent.rows : [];
-  const successors = flatMap(rows, ({ instances }) => instances.filter((_, index) => instances[index - 1]?.frozen));
-  return [...choosersOf(dependent), ...successors];
+/** Whoever has chosen a node that breaks the bond. A banned row has its node from one that is left without. */
+function offendersOf(board: Board, bond: Bond, banned: ReadonlyMap<Party, Term>): Instance[] {
+  const followers = followersOf(bond);
+  const donor = followers.find((follower) => !banned.has(follower) && nodeOf(board, follower) === undefined);
+  return followers
+    .filter((follower) => breaks(board, follower, bond))
+    .flatMap((follower) => (banned.has(follower) ? (donor ?? []) : follower));
 }
 
 function breaks(board: Board, dependent: Instance, bond: Bond): boolean {

@@ -11,7 +11,7 @@ import { ranked } from "./lists.ts";
 import { influencesOn, primaryPreferences, rankAhead } from "./look-ahead.ts";
 import type { Assignment, Term } from "./placement.ts";
 import { promotionAppeal } from "./promotion-score.ts";
-import { currentNodeOf, hasFailed, leadOf, leadsOf, swapToStay } from "./rows.ts";
+import { currentNodeOf, hasFailed, homeOf, leadOf, leadsOf, swapToStay } from "./rows.ts";
 import { add, ban, isMandatory, sheetOf, termOf, totalOn } from "./terms.ts";
 import { weigh } from "./trial.ts";
 
@@ -154,7 +154,7 @@ function limitsOf({ board, service, perNode, pinned }: Spread, { row }: Instance
   const taken = counts.slice();
   for (const member of pinned.some((stuck) => stuck.row === row) ? [] : pinned) {
     const home = currentNodeOf(member);
-    const isUncounted = nodeOf(board, leadOf(member.row)) !== home;
+    const isUncounted = nodeOf(board, leadOf(member.row)) !== home && homeOf(row) !== home;
     if (home !== undefined && isUncounted) taken[home.index] = (taken[home.index] ?? 0) + 1;
   }
 

@@ -25,6 +25,12 @@ export function choosersOf(service: Service): Instance[] {
   return groupOf(service)?.colocated === false ? flatMap(service.rows, (row) => row.instances) : leadsOf(service.rows);
 }
 
+/** The members of a group that follow a frozen one. That ignores the group's bans, so they need them too. */
+export function behindFrozen(service: Service): Instance[] {
+  const rows = groupOf(service)?.colocated === true ? service.rows : [];
+  return flatMap(rows, ({ instances }) => instances.filter((_, index) => index > 0 && instances[index - 1]?.frozen));
+}
+
 /** The configured instances, without those that a bundle implies. Only they are promoted. */
 export function coreOf({ instances }: Row): readonly Instance[] {
   return instances.filter(({ primitive }) => primitive.implicit === undefined);
@@ -38,6 +44,11 @@ export function currentNodeOf(instance: Instance): Node | undefined {
   return instance.active[0]?.node;
 }
 
+/** The node on which a row runs, wholly or in part. */
+export function homeOf({ instances }: Row): Node | undefined {
+  return instances.find(({ active }) => active.length > 0)?.active[0]?.node;
+}
+
 export function isInterchangeable({ definition, pool }: Service): boolean {
   return definition.kind === "clone" && pool?.unique === false;
 }
@@ -49,7 +60,6 @@ export function swapToStay<Place extends { readonly node?: Node | undefined }>(
 ): void {
   const isOn = ({ instances }: Row, node: Node | undefined) =>
     node !== undefined && instances.some((instance) => places.get(instance)?.node === node);
-  const homeOf = ({ instances }: Row) => instances.find(({ active }) => active.length > 0)?.active[0]?.node;
 
   for (const row of isInterchangeable(service) ? service.rows : []) {
     const home = homeOf(row);

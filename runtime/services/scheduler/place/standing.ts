@@ -12,7 +12,7 @@ import type { AversionTerm } from "./aversions.ts";
 import type { BlockedStep, Holds } from "./holds.ts";
 import { baseScoreOf, healthOf, isBundleNode } from "./nodes.ts";
 import type { Source, Term } from "./placement.ts";
-import { choosersOf, currentNodeOf, isContent, isPromoted, leadOf, leadsOf, type Party } from "./rows.ts";
+import { behindFrozen, choosersOf, currentNodeOf, isContent, isPromoted, leadOf, leadsOf, type Party } from "./rows.ts";
 import { ban, termOf, termOn } from "./terms.ts";
 
 type Terms = Map<Party, Term[]>;
@@ -33,6 +33,12 @@ export function standingOf(cluster: Cluster, holds: Holds, aversions: readonly A
     const term = termOf(cluster.nodes, { kind: "location", location }, (node) => location.scores.get(node) ?? 0);
     if (location.role === "Promoted") addForPromotion(promotionTerms, location.subject, term);
     else for (const party of locatedBy(location.subject)) append(terms, party, term);
+
+    const isBanned = (node: Node) => (term.scores[node.index] ?? 0) <= -INFINITY;
+    for (const member of location.subject.whole && location.role !== "Promoted"
+      ? behindFrozen(location.subject.service)
+      : [])
+      append(terms, member, ban(cluster.nodes, term.why, isBanned));
   }
 
   for (const dependency of cluster.ticketDependencies.filter(isWithheld)) {

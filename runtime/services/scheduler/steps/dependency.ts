@@ -16,6 +16,8 @@ export type DependencyKind =
   /** A dependent runs on top of `first`, or of its promoted role, by a symmetrical ordering. */
   | "underlying"
   | "underlying-role"
+  /** `first` is a copy of a prerequisite, on the node to which a dependent is to migrate. */
+  | "vacating"
   /** A dependent is active, and would have to restart if `first` started. */
   | "beneath"
   | "colocated"

@@ -85,7 +85,10 @@ function lowered(situation: Situation, ordering: Ordering, rows: Rows, direction
   if (then.verb !== "start") return [whole, repeated];
 
   const base = event.verb === "promote" ? "underlying-role" : "underlying";
-  return [whole, repeated, between(base, whole.tie, flat(whole.first), whole.dependents)];
+  const targets = whole.dependents.map((instance) => situation.goals(instance).migration?.target).filter(Boolean);
+  const onTargets = flat(isLocal ? whole.first : []).filter((copy) => targets.includes(currentNodeOf(copy)));
+  const vacating = onTargets.map((copy) => between("vacating", whole.tie, [copy], whole.dependents));
+  return [whole, repeated, between(base, whole.tie, flat(whole.first), whole.dependents), ...vacating];
 }
 
 function repetition(dependency: Dependency, triggers: readonly Instance[]): Dependency {

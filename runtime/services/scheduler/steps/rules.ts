@@ -74,6 +74,7 @@ export const DEPENDENCY_RULES: readonly DependencyRule[] = [
   { name: "dependent-stays",      along: ["stacked"],               when: "no step",    gives: "no step" },
   { name: "dependent-frozen",     along: ["stacked"],               when: "frozen",     gives: "no step", only: isManaged },
   { name: "dependent-stays",      along: ["beneath", "sequence"],   when: "no stop",    gives: "no new start", backwards: true },
+  { name: "base-stops",           along: ["vacating"],              when: "stop",       gives: "no migrate" },
   { name: "base-restarts",        along: ["underlying"],            when: "restart",    gives: "no migrate" },
   { name: "base-restarts",        along: ["underlying-role"],       when: "demote",     gives: "no migrate" },
 
