@@ -87,9 +87,9 @@ const EFFECTS: Readonly<Record<string, (world: World, call: Call) => void>> = {
   cancel: (world, { resource, node, intervalMs }) => {
     if (world.monitors.get(`${resource} ${node}`)?.intervalMs === intervalMs)
       world.monitors.delete(`${resource} ${node}`);
-    // Some reference cases spell the colon in an entry's id as a hyphen.
+    // Some reference cases have entries with ids like CLONE-PRIMITIVE-N_monitor_INTERVAL.
     const key = `${resource}_monitor_${intervalMs}`;
-    erase(world, node, (id) => id === key || id === key.replace(":", "-"));
+    erase(world, node, (id) => id === key || (key.includes(":") && id.endsWith(key.replace(":", "-"))));
   },
   delete: (world, { resource, node }) => erase(world, node, (id) => id === resource),
   lrm_delete: (world, { resource, node }) => erase(world, node, (id) => id === resource),

@@ -74,9 +74,10 @@ function suits({ role: wanted }: Operation, role: Role): boolean {
  * The instance's node and role after the steps. Undefined if a blocked step keeps it from them: its operations then
  * stay as they are.
  */
-function plannedState({ placement, steps }: Outlook, { index }: Instance): Path | undefined {
+function plannedState({ placement, steps }: Outlook, { index, active }: Instance): Path | undefined {
   const assigned = placement.assignments[index];
   const path = steps.paths[index];
+  if (assigned?.why.kind === "blocked" && active.some(({ failed }) => failed !== undefined)) return undefined;
   return assigned?.node === path?.node && assigned?.role === path?.role ? path : undefined;
 }
 

@@ -4,6 +4,7 @@ import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/ele
 import { flat, flatMap } from "../../../kernel/objects.ts";
 import { idOf } from "../../../model/cib/elements.ts";
 import { primitivesIn } from "../../../model/cib/resources.ts";
+import { copiesOf } from "../observe/queries.ts";
 import type { Instance, Observation, Service } from "../observe/state.ts";
 import type { Subject } from "./cluster.ts";
 
@@ -30,11 +31,15 @@ export function namesIn({ services, definitions }: Observation): Names {
   for (const whole of wholes) {
     const { definition, pool } = whole.service;
     if (definition.kind === "clone") enclosing.set(definition.content.id, whole.id);
-    for (const { id, primitive } of pool === undefined ? [] : flat(whole.rows)) {
+    for (const instance of pool === undefined ? [] : flat(whole.rows)) {
+      const { id, primitive, row } = instance;
       if (id === primitive.id) continue;
       enclosing.set(primitive.id, whole.id);
-      // The name that anonymous copies share stands for their clone.
-      if (pool?.unique === true) continue;
+      if (pool?.unique === true || row.index > 0) continue;
+
+      // The name that anonymous copies share stands for their clone, except with the numbered histories of Pacemaker 1.
+      const facts = flatMap(copiesOf(instance), (copy) => copy.facts);
+      if (facts.length > 0 && facts.every(({ historyId }) => historyId !== primitive.id)) continue;
       subjects.set(primitive.id, definition.kind === "bundle" ? { ...whole, alias: primitive.id } : whole);
     }
   }

@@ -35,15 +35,24 @@ export function decide(cluster: Cluster): Ordered {
   return direct;
 }
 
-/** Steps that wait for each other in a cycle show only when they are ordered. They are held like other blocked ones. */
 function decisionsFor(cluster: Cluster): Ordered {
+  const decisions = ordered(atRest(decideFeasible(cluster), decideFeasible));
+  const { problems } = decisions;
+  if (problems.length === 0) return decisions;
+
+  // The next plans will meet the cycle too.
+  return { ...ordered(atRest(decisions, (next) => ordered(decideFeasible(next)))), problems };
+}
+
+/** Steps that wait for each other in a cycle show only when they are ordered. They are held like other blocked ones. */
+function ordered(unordered: Decisions): Ordered {
   const problems: Problem[] = [];
   let holds = NO_HOLDS;
-  let decisions = atRest(decideFeasible(cluster, holds), (next) => decideFeasible(next, NO_HOLDS));
+  let decisions = unordered;
 
   // Each further round holds another step, so the loop ends.
   for (;;) {
-    const { placement, steps } = decisions;
+    const { cluster, placement, steps } = decisions;
     const plan = order(cluster, steps, deriveChores(cluster, placement, steps));
     const cycle = reportCycle(cluster, plan.cyclic);
     if (cycle === undefined) return { ...decisions, plan, problems };

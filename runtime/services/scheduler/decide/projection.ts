@@ -9,9 +9,18 @@ import { ranked } from "../place/lists.ts";
 import { isInterchangeable } from "../place/rows.ts";
 import type { Path } from "../steps/step.ts";
 
+interface Outcome {
+  readonly paths: readonly Path[];
+  readonly nodes: readonly Node[];
+  /** Their history is erased. */
+  readonly fenced: ReadonlySet<Node>;
+}
+
 /** Nodes and instances keep their indexes. */
 export function projectionOf({ cluster, steps }: Decisions): Cluster {
-  const fenced = new Set(steps.nodeSteps.map((step) => step.operation === "fence" && !step.blocked && step.node));
+  const fenced = new Set(
+    steps.nodeSteps.flatMap(({ operation, blocked, node }) => (operation === "fence" && !blocked ? node : [])),
+  );
   const nodes = cluster.nodes.map((node): Node => {
     const connection = cluster.links.get(node)?.connection;
     const path = connection && steps.paths[connection.index];
@@ -19,7 +28,7 @@ export function projectionOf({ cluster, steps }: Decisions): Cluster {
     return fenced.has(node) ? { ...node, presence: "offline" } : node;
   });
 
-  const services = cluster.services.map((service) => serviceAfter(service, steps.paths, nodes));
+  const services = cluster.services.map((service) => serviceAfter(service, { paths: steps.paths, nodes, fenced }));
   const instances = flatMap(services, ({ rows }) => flatMap(rows, (row) => row.instances));
   instances.sort((left, right) => left.index - right.index);
   const after = (instance: Instance) => instances[instance.index] ?? instance;
@@ -32,7 +41,8 @@ export function projectionOf({ cluster, steps }: Decisions): Cluster {
   return withRelations({ ...cluster, nodes, services, instances, links: new Map(links), distrusted });
 }
 
-function serviceAfter(before: Service, paths: readonly Path[], nodes: readonly Node[]): Service {
+function serviceAfter(before: Service, outcome: Outcome): Service {
+  const { paths, nodes } = outcome;
   const rows: Row[] = [];
   const service = { ...before, rows };
 
@@ -46,7 +56,7 @@ function serviceAfter(before: Service, paths: readonly Path[], nodes: readonly N
     rows.push(row);
 
     for (const instance of earlier.instances) {
-      const facts = factsAfter(instance, paths[instance.index], nodes);
+      const facts = factsAfter(instance, outcome);
       const active = facts.filter(({ role }) => role !== "Stopped");
       const state = { facts, active, migrations: NONE, multiplyActive: active.length > 1 };
       instances.push({ ...instance, ...state, service, row, removed: service.orphan || row.surplus });
@@ -55,8 +65,9 @@ function serviceAfter(before: Service, paths: readonly Path[], nodes: readonly N
   return service;
 }
 
-function factsAfter({ id, facts }: Instance, path: Path | undefined, nodes: readonly Node[]): Fact[] {
-  const after = facts.slice();
+function factsAfter({ id, index, facts }: Instance, { paths, nodes, fenced }: Outcome): Fact[] {
+  const path = paths[index];
+  const after = facts.filter(({ node }) => !fenced.has(node));
   for (const { node, blocked } of path?.steps ?? NONE) {
     if (blocked !== undefined) continue;
 

@@ -5,7 +5,7 @@ import { flatMap, groupBy } from "../../../kernel/objects.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import { assignmentOf, type Decisions } from "../explain/decisions.ts";
 import { factOn } from "../observe/queries.ts";
-import { type BlockedStep, type Holds, holdOn } from "../place/holds.ts";
+import { type BlockedStep, type Holds, holdOn, NO_HOLDS } from "../place/holds.ts";
 import { place } from "../place/place.ts";
 import type { Assignment } from "../place/placement.ts";
 import { chainOf, type Premise, type RoleStep } from "../steps/step.ts";
@@ -14,7 +14,7 @@ import { deriveSteps } from "../steps/steps.ts";
 /** Bounds the time for a large cluster in which one node after another turns out to be blocked. */
 const MAX_ROUNDS = 24;
 
-export function decideFeasible(cluster: Cluster, known: Holds): Decisions {
+export function decideFeasible(cluster: Cluster, known = NO_HOLDS): Decisions {
   const first = round(cluster, known);
 
   let last = first;

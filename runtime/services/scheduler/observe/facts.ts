@@ -99,6 +99,8 @@ function recoveryOf(definitions: Definitions, primitive: Primitive, node: Node, 
   if (isRemote && !meta.has("on-fail")) return "restart";
   // The fence of a guest is the restart of its machine or container.
   if (node.kind === "guest" && sameText(meta.get("on-fail"), "restart-container")) return "fence";
+  // A bundle's node knows no standby, so the failure would outlast each restart.
+  if (onFail === "standby" && !primitive.implicit && primitive.ancestors[0]?.name === "bundle") return "restart";
   return onFail === "restart-container" ? "restart-host" : onFail;
 }
 

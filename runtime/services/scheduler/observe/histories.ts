@@ -132,7 +132,7 @@ function attach(reader: Reader, reading: Reading): InstanceDraft | undefined {
   return instance;
 }
 
-/** An anonymous clone may have several histories on a node. The active one counts, and the exclusion of any. */
+/** An anonymous clone may have several histories on a node. The active or unnumbered one counts, and any exclusion. */
 function addFact(instance: InstanceDraft, fact: FactDraft): void {
   const { facts } = instance;
   const rival = factOn(instance, fact.node);
@@ -141,8 +141,7 @@ function addFact(instance: InstanceDraft, fact: FactDraft): void {
     return;
   }
 
-  const kept = isActive(fact) ? fact : rival;
-  kept.known ||= fact.known;
+  const kept = isActive(fact) || (!isActive(rival) && fact.historyId === instance.primitive.id) ? fact : rival;
   kept.excludes ??= rival.excludes ?? fact.excludes;
   facts[facts.indexOf(rival)] = kept;
 }

@@ -16,7 +16,7 @@ import { INFINITY } from "../../../model/values/score.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import type { Primitive } from "../define/definitions.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
-import type { Assignment, Source, Term } from "./placement.ts";
+import type { Assignment, Limit, Source } from "./placement.ts";
 import { leadOf } from "./rows.ts";
 import { termOn } from "./terms.ts";
 
@@ -27,13 +27,6 @@ interface Aversion {
   /** It drives a healthy instance away, too. Otherwise it only keeps one from coming, or from being recovered there. */
   readonly isUrgent: boolean;
   readonly why: Source;
-}
-
-/** In a promotable clone it is a ban of the promoted role. */
-export interface AversionTerm {
-  readonly instance: Instance;
-  readonly isForPromotion: boolean;
-  readonly term: Term;
 }
 
 /**
@@ -115,7 +108,8 @@ function aversionsOf(cluster: Cluster): Aversion[] {
   return aversions;
 }
 
-function termsOf({ nodes }: Cluster, aversion: Aversion, step: number): AversionTerm[] {
+/** In a promotable clone they are bans of the promoted role. */
+function termsOf({ nodes }: Cluster, aversion: Aversion, step: number): Limit[] {
   const { instances, node, why } = aversion;
   if (STEPS[step]?.(aversion, presentOn(instances, node)) !== true) return [];
 
@@ -196,7 +190,7 @@ interface Trial {
 /** Each round moves at least one primitive to its next step, so the loop ends. */
 export function placeWithAversions<Result extends { readonly board: { readonly assignments: Assignments } }>(
   cluster: Cluster,
-  placeWith: (terms: readonly AversionTerm[]) => Result,
+  placeWith: (terms: readonly Limit[]) => Result,
 ): Result & { readonly cutOff: readonly Instance[] } {
   const plain = placeWith([]);
   const byPrimitive = groupBy(aversionsOf(cluster), ({ instances }): Primitive | undefined => instances[0]?.primitive);

@@ -5,11 +5,10 @@ import { addScores } from "../../../model/values/score.ts";
 import { groupOf } from "../compile/accidents.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import type { Instance, Node } from "../observe/state.ts";
-import type { AversionTerm } from "./aversions.ts";
 import { type Bond, type Bonds, bondsOf } from "./bonds.ts";
-import { type Holds, isPinned } from "./holds.ts";
+import { type Holds, isPinned, limitsOf } from "./holds.ts";
 import { unavailability } from "./nodes.ts";
-import type { Assignment, Term, Unavailability } from "./placement.ts";
+import type { Assignment, Limit, Term, Unavailability } from "./placement.ts";
 import { currentNodeOf, leadOf, type Party } from "./rows.ts";
 import { type Standing, standingOf } from "./standing.ts";
 import { add, ban, type Sheet, sheetOf } from "./terms.ts";
@@ -37,12 +36,12 @@ export interface Board {
   closureTerms?: readonly Term[] | undefined;
 }
 
-export function openBoard(cluster: Cluster, holds: Holds, aversions: readonly AversionTerm[]): Board {
+export function openBoard(cluster: Cluster, holds: Holds, aversions: readonly Limit[]): Board {
   const { nodes, definitions } = cluster;
   return {
     cluster,
     holds,
-    standing: standingOf(cluster, holds, aversions),
+    standing: standingOf(cluster, [...limitsOf(cluster, holds), ...aversions]),
     bonds: bondsOf(cluster),
     sheets: new Map(),
     assignments: new Map(),

@@ -3,14 +3,14 @@ import { isHalted } from "../observe/queries.ts";
 import type { Instance, Service } from "../observe/state.ts";
 import { unheardLocations } from "./accidents.ts";
 import { agendaOf, servicesByPrecedence } from "./agenda.ts";
-import { type AversionTerm, placeWithAversions } from "./aversions.ts";
+import { placeWithAversions } from "./aversions.ts";
 import { type Board, nodeOf, openBoard, record, sheetFor } from "./board.ts";
 import type { Bond } from "./bonds.ts";
 import { choose } from "./choice.ts";
 import { follow, primaryNodes } from "./colocation.ts";
 import { type Holds, isPinned, NO_HOLDS } from "./holds.ts";
 import { consult } from "./look-ahead.ts";
-import type { Assignment, Placement, Term } from "./placement.ts";
+import type { Assignment, Limit, Placement, Term } from "./placement.ts";
 import { placePool } from "./pools.ts";
 import { promote } from "./promotion.ts";
 import { behindFrozen, choosersOf, currentNodeOf, isPromoted, type Party, serviceOf } from "./rows.ts";
@@ -35,12 +35,16 @@ export function place(cluster: Cluster, holds = NO_HOLDS): Placement {
   return { assignments, sequence, precedence, cutOff, holds, problems: unheardLocations(board) };
 }
 
-/** In a cycle, an instance is decided before its primary. If it breaks the bond, it is banned in another round. */
-function placeAll(cluster: Cluster, holds: Holds, aversions: readonly AversionTerm[]): Round {
+/**
+ * In a cycle, an instance is decided before its primary. If it breaks the bond, another round bans it. One that
+ * runs is first told where the primary has gone.
+ */
+function placeAll(cluster: Cluster, holds: Holds, aversions: readonly Limit[]): Round {
   const banned = new Map<Party, Term>();
+  const guided = new Map<Party, Term>();
   for (;;) {
     const board = openBoard(cluster, holds, aversions);
-    for (const [party, term] of banned) add(sheetFor(board, party), term);
+    for (const [party, term] of [...guided, ...banned]) add(sheetFor(board, party), term);
 
     const precedence = servicesByPrecedence(board);
     const open: Bond[] = [];
@@ -56,8 +60,11 @@ function placeAll(cluster: Cluster, holds: Holds, aversions: readonly AversionTe
 
     // Without the newcomers, the primary may stay with those that run.
     const newcomers = breaches.filter(({ follower }) => nodeOf(board, follower) !== currentNodeOf(follower));
-    for (const { bond, follower } of newcomers.length > 0 ? newcomers : breaches)
-      banned.set(follower, ban(cluster.nodes, bond.why));
+    for (const { bond, follower } of newcomers.length > 0 ? newcomers : breaches) {
+      const mayFollow = follower.active.length > 0 && follower.service.pool === undefined && !guided.has(follower);
+      const term = ban(cluster.nodes, bond.why, (node) => !mayFollow || breaks(board, follower, bond, node));
+      (mayFollow ? guided : banned).set(follower, term);
+    }
   }
 }
 
@@ -74,8 +81,7 @@ function offendersOf(board: Board, bond: Bond, banned: ReadonlyMap<Party, Term>)
     .flatMap((follower) => (banned.has(follower) ? (donor ?? []) : follower));
 }
 
-function breaks(board: Board, dependent: Instance, bond: Bond): boolean {
-  const node = nodeOf(board, dependent);
+function breaks(board: Board, dependent: Instance, bond: Bond, node = nodeOf(board, dependent)): boolean {
   if (!isMandatory(bond.score) || node === undefined || isPinned(board.holds, dependent)) return false;
 
   const trial = sheetOf(board.cluster.nodes, []);

@@ -78,6 +78,13 @@ export interface Term {
   readonly why: Source;
 }
 
+/** A term that an earlier round of placement has led to. One for the promotion belongs to the lead of a row. */
+export interface Limit {
+  readonly instance: Instance;
+  readonly isForPromotion: boolean;
+  readonly term: Term;
+}
+
 /** The contest for the promoted role, for an instance that has a node. Only that node's scores count. */
 export interface Promotion {
   readonly terms: readonly Term[];

@@ -6,13 +6,10 @@ import { INFINITY } from "../../../model/values/score.ts";
 import { groupOf, splitRows } from "../compile/accidents.ts";
 import type { Cluster, Subject, TicketDependency } from "../compile/cluster.ts";
 import { outsidersOf } from "../compile/guests.ts";
-import { copiesOf } from "../observe/queries.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
-import type { AversionTerm } from "./aversions.ts";
-import type { BlockedStep, Holds } from "./holds.ts";
 import { baseScoreOf, healthOf, isBundleNode } from "./nodes.ts";
-import type { Source, Term } from "./placement.ts";
-import { behindFrozen, choosersOf, currentNodeOf, isContent, isPromoted, leadOf, leadsOf, type Party } from "./rows.ts";
+import type { Limit, Source, Term } from "./placement.ts";
+import { behindFrozen, choosersOf, currentNodeOf, isContent, isPromoted, leadsOf, type Party } from "./rows.ts";
 import { ban, termOf, termOn } from "./terms.ts";
 
 type Terms = Map<Party, Term[]>;
@@ -24,7 +21,7 @@ export interface Standing {
   readonly promotionTerms: ReadonlyMap<Party, readonly Term[]>;
 }
 
-export function standingOf(cluster: Cluster, holds: Holds, aversions: readonly AversionTerm[]): Standing {
+export function standingOf(cluster: Cluster, limits: readonly Limit[]): Standing {
   const terms: Terms = new Map();
   const promotionTerms: Terms = new Map();
 
@@ -53,8 +50,7 @@ export function standingOf(cluster: Cluster, holds: Holds, aversions: readonly A
   addNodeBans(cluster, terms);
   if (cluster.standstill) addStandstill(cluster, terms, promotionTerms);
   for (const instance of cluster.instances) addHistory(cluster, terms, instance);
-  for (const steps of holds.values()) addHolds(cluster, terms, promotionTerms, steps);
-  for (const { instance, isForPromotion, term } of aversions)
+  for (const { instance, isForPromotion, term } of limits)
     append(isForPromotion ? promotionTerms : terms, instance, term);
   return { terms, promotionTerms };
 }
@@ -189,32 +185,6 @@ function addStandstill({ nodes, instances }: Cluster, terms: Terms, promotionTer
     const isElsewhere = (node: Node) => instance.active.every((fact) => fact.node !== node);
     append(terms, instance, ban(nodes, why, isElsewhere));
     if (!isPromoted(instance)) append(promotionTerms, instance, ban(nodes, why));
-  }
-}
-
-/** The held steps of one instance. After its first blocked start, it may still keep its node and have any role there. */
-function addHolds({ nodes }: Cluster, terms: Terms, promotionTerms: Terms, steps: readonly BlockedStep[]): void {
-  const [stop, start, promote] = ["stop", "start", "promote"].map((verb) =>
-    steps.find(({ operation }) => operation === verb),
-  );
-
-  for (const step of steps) {
-    const { operation, instance, node } = step;
-    const why = { kind: "blocked", step } as const;
-    const lead = leadOf(instance.row) ?? instance;
-    if (step === stop) append(terms, instance, termOn(nodes, why, node, INFINITY));
-    if (operation === "promote" && (step !== promote || start === undefined))
-      append(promotionTerms, lead, ban(nodes, why));
-    if (operation !== "start" || stop !== undefined) continue;
-
-    // What blocks a copy of a clone may be peculiar to its node.
-    for (const copy of copiesOf(instance)) {
-      const isBanned = (other: Node) =>
-        other === currentNodeOf(copy)
-          ? other === node && step !== start
-          : other === node || instance.service.pool === undefined;
-      append(terms, copy, ban(nodes, why, isBanned));
-    }
   }
 }
 

@@ -60,7 +60,9 @@ export function survives(goal: Goal, verb: "stop" | "demote"): boolean {
   const { instance, held, copies } = goal;
   if (instance.frozen === undefined && !isHeld(goal, verb)) return false;
 
-  const isLost = held.some(({ blocked }) => blocked.kind === "unfenceable" || blocked.kind === "unreachable");
+  const isLost = held.some(
+    ({ blocked, implied }) => implied || blocked.kind === "unfenceable" || blocked.kind === "unreachable",
+  );
   return !isLost && copies.length === 1 && copies[0]?.failed === undefined;
 }
 

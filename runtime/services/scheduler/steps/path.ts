@@ -18,7 +18,9 @@ export function pathOf(goal: Goal, claims: Claims, fences: Fences): Path {
   ];
 
   // A held step is still wanted, and is shown as blocked.
-  for (const step of goal.held) if (!steps.some(({ operation }) => operation === step.operation)) steps.push(step);
+  const isOvertaken = ({ operation, node }: RoleStep) =>
+    steps.some((step) => step.operation === operation || (step.operation === "start" && step.node !== node));
+  for (const step of goal.held) if (!isOvertaken(step)) steps.push(step);
   return pathAlong(instance, steps);
 }
 

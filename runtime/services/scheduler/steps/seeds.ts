@@ -7,7 +7,7 @@ import { mayReplace, successorsOf } from "../observe/successors.ts";
 import { ranked } from "../place/lists.ts";
 import { hostsOf } from "./dependencies.ts";
 import { unreachable } from "./fencing.ts";
-import { type Goal, isActive, isHeld, isStuck } from "./goal.ts";
+import { type Goal, isActive, isHeld, isStuck, survives } from "./goal.ts";
 import type { Situation } from "./situation.ts";
 import type { Claim, Finding, Premise } from "./step.ts";
 import { needsUnfencing } from "./unfencing.ts";
@@ -75,8 +75,10 @@ function strandedMigrations({ instance }: Goal, note: Note): void {
 }
 
 /** The obstacle explains more than the placement that follows from it. */
-function holds({ held, node, role }: Goal, note: Note): void {
+function holds(goal: Goal, note: Note): void {
+  const { held, node, role } = goal;
   for (const { operation, blocked } of held) {
+    if (operation === "stop" && !survives(goal, "stop")) note("stop", blocked);
     if (operation === "stop" || operation === "demote") note(`no ${operation}`, blocked);
     else if (operation === "start" && node === undefined)
       for (const claim of ["no start", "stop"] as const) note(claim, blocked);
