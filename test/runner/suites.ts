@@ -20,6 +20,7 @@ const COSTLY = [
   "conformance/tcp-transport.test.ts",
   "conformance/virtual-machine.test.ts",
   "golden/cli/commands.test.ts",
+  "property/scheduler/rest.test.ts",
   "unit/api/server.test.ts",
   "unit/cli/apply-records.test.ts",
   "unit/cli/cib-file.test.ts",

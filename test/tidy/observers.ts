@@ -15,6 +15,7 @@ const OBSERVERS = [
   "api/readiness/",
   "model/availability/replay",
   "node/availability/",
+  "services/controller/loops/",
   "node/diagnostics/disk-space.ts",
   "node/events/event-history.ts",
   "node/planner/causes.ts",

@@ -37,7 +37,7 @@ function checkCloneMember({ place, value }: FoundReference, target: Found, probl
   if (!RESOURCE_ELEMENTS.some((name) => name === target.place.name)) return;
   for (let above = target.parent?.place; above !== undefined; above = above.parent) {
     if (above.name !== "clone" && above.name !== "master") continue;
-    const text = `${value} is inside ${above.id}. Use ${above.id}. This constraint is ignored whenever ${value} has no history, as after a cleanup or a start of the cluster.`;
+    const text = `${value} is inside ${above.id}. Use ${above.id}. This constraint applies to the whole clone, or is ignored if it names a group or the clone is globally unique.`;
     problems.add("warning", "clone-member", place, text);
   }
 }

@@ -7,6 +7,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { given, NONE } from "../../kernel/objects.ts";
 import type { Cluster } from "./compile/cluster.ts";
 import { decide } from "./decide/decide.ts";
+import { asWanted } from "./decide/rounds.ts";
 import { assignmentOf, type Decisions } from "./explain/decisions.ts";
 import { explainCluster } from "./explain/explanation.ts";
 import { taskReason } from "./explain/reasons/tasks.ts";
@@ -27,8 +28,9 @@ export function schedule(cib: Element, options: ScheduleOptions): Schedule {
 }
 
 export function scheduleCluster(observed: Cluster): Schedule {
-  const decisions = decide(observed);
-  const { cluster, placement, steps, plan } = decisions;
+  const decided = decide(observed);
+  const { cluster, placement, steps, plan } = decided;
+  const decisions = asWanted(decided);
   const { options } = cluster.definitions;
 
   const causeOf = (task: Task) => {
@@ -39,7 +41,7 @@ export function scheduleCluster(observed: Cluster): Schedule {
   const completions = completionsOf(cluster, placement, steps, plan.tasks.length + 1);
 
   const { problems: violations, dropped } = reportViolations(verdict, plan.tasks);
-  const explanation = options.explain === true ? explainCluster({ ...decisions, dropped }) : undefined;
+  const explanation = options.explain === true ? explainCluster({ ...decisions, plan, dropped }) : undefined;
 
   return {
     graph: completions.length === 0 ? verdict.graph : { ...verdict.graph, completions },
@@ -53,7 +55,7 @@ export function scheduleCluster(observed: Cluster): Schedule {
       ...cluster.problems,
       ...placement.problems,
       ...unfencingProblems(cluster, steps.nodeSteps),
-      ...decisions.problems,
+      ...decided.problems,
       ...violations,
     ],
     quorate: cluster.quorate,

@@ -16,8 +16,16 @@ const LISTED = [
   ...WARNING_CODES.map((code) => `warning ${code}`),
 ];
 
-/** Released codes of conditions that cannot arise any more: no plan waits for an action that it lacks. */
-const RETIRED = ["event waits-for-nothing"];
+/** Released codes of conditions that cannot arise any more. */
+const RETIRED = [
+  "event anti-colocation-ineffective",
+  "event colocation-never-demotes",
+  "event interleave-leaves-stopped",
+  "event loss-policy-ineffective",
+  "event promotion-without-peer",
+  "event shutdown-lock-blocks-recovery",
+  "event waits-for-nothing",
+];
 
 /** The source of the program without the lists. */
 const source = ["runtime", "sdk"]

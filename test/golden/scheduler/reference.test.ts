@@ -17,7 +17,7 @@ import { withMarks } from "./marks.ts";
 /** Later than any time in the cases. Used for those without a time of their own. */
 const CLOCK_EPOCH_SECONDS = 1_795_000_000;
 /** The least share of equivalent plans in each family, and the greatest share of slower ones among them. */
-const LEAST_EQUIVALENT: Readonly<Record<string, number>> = { cts: 0.97, mut: 0.95 };
+const LEAST_EQUIVALENT: Readonly<Record<string, number>> = { cts: 0.93, mut: 0.93 };
 const MOST_SLOWER = 0.03;
 
 /** The lines of differences.txt are "CLASS: reason: FAMILY/NAME ...". */

@@ -4,7 +4,6 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { dateOf, readIndex } from "../../../runtime/cli/simulate/batch.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
-import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { executionDate } from "../../../runtime/model/cib/moment.ts";
 import { parseInstant } from "../../../runtime/model/values/iso8601.ts";
 import { cibFromLines } from "../../golden/scheduler/cib-text.ts";
@@ -14,7 +13,7 @@ import { Dice } from "./dice.ts";
 import { elect, strike } from "./faults.ts";
 import { smallClusters } from "./small.ts";
 import { randomTangle } from "./tangles.ts";
-import type { World } from "./world.ts";
+import { type World, worldOf } from "./world.ts";
 
 export type Log = (line: string) => void;
 
@@ -24,9 +23,6 @@ export interface Story {
   readonly isPlain?: boolean;
   play(log?: Log): Iterable<World>;
 }
-
-/** Later than any time in the reference cases. */
-const START_EPOCH_SECONDS = 1_795_000_000;
 
 export const FAMILIES = {
   reference: referenceStories,
@@ -76,8 +72,4 @@ function* referenceStories(): Generator<Story> {
       yield { name, play };
     }
   }
-}
-
-function worldOf(cib: Element, nowEpochSeconds = START_EPOCH_SECONDS): World {
-  return { cib, nowEpochSeconds, monitors: new Map(), connections: new Map() };
 }

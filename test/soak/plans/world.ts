@@ -32,6 +32,13 @@ export interface World {
   readonly connections: Map<string, string>;
 }
 
+/** Later than any time in the reference cases. */
+const START_EPOCH_SECONDS = 1_795_000_000;
+
+export function worldOf(cib: Element, nowEpochSeconds = START_EPOCH_SECONDS): World {
+  return { cib, nowEpochSeconds, monitors: new Map(), connections: new Map() };
+}
+
 /** An action of a plan. */
 export interface Call extends FakeResult {
   readonly attributes: Readonly<Record<string, string>>;
@@ -54,7 +61,9 @@ export function execute(world: World, graph: TransitionGraph): void {
 
     world.nowEpochSeconds += 1;
     world.cib = withNodeState(world.cib, call.node);
-    if (call.operation === world.failing) {
+    // The controller takes back a connection's failed migration, so the scheduler never sees one.
+    const isHandover = call.agent["type"] === "remote" && call.operation.startsWith("migrate_");
+    if (call.operation === world.failing && !isHandover) {
       world.failing = undefined;
       world.hasNews = true;
       fail(world, call, 1);

@@ -29,7 +29,7 @@ test("a command that closes a cycle is refused", async (t) => {
 
 test("a cycle that exists fails the wait, and can be removed", async (t) => {
   const run = await serve(t, new FaultyCluster(`<clone id="gs">${GROUP}</clone>${services("a", "b")}`, AROUND_A));
-  const { code, err } = await run("property set stop-all-resources true --wait");
+  const { code, err } = await run("property set batch-limit 10 --wait");
   assert.equal(code, 1);
   assert.match(err, /g1-a/);
   assert.equal((await run("resource delete b")).code, 0);

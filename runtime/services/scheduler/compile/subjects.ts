@@ -37,9 +37,8 @@ export function namesIn({ services, definitions }: Observation): Names {
       enclosing.set(primitive.id, whole.id);
       if (pool?.unique === true || row.index > 0) continue;
 
-      // The name that anonymous copies share stands for their clone, except with the numbered histories of Pacemaker 1.
-      const facts = flatMap(copiesOf(instance), (copy) => copy.facts);
-      if (facts.length > 0 && facts.every(({ historyId }) => historyId !== primitive.id)) continue;
+      // The name that anonymous copies share stands for their clone, unless one runs under a number, as in Pacemaker 1.
+      if (copiesOf(instance).some(({ active }) => active.some(({ historyId }) => historyId !== primitive.id))) continue;
       subjects.set(primitive.id, definition.kind === "bundle" ? { ...whole, alias: primitive.id } : whole);
     }
   }

@@ -61,7 +61,7 @@ function ordered(unordered: Decisions): Ordered {
     const fresh = cycle.steps.filter(({ instance, operation }) => !holdOn(holds, instance, operation));
     if (fresh.length === 0) return { ...decisions, plan, problems };
 
-    holds = withHolds(holds, fresh);
+    holds = withHolds(holds, decisions, fresh);
     decisions = decideFeasible(cluster, holds);
   }
 }

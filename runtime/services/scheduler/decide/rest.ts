@@ -72,6 +72,7 @@ function shortcut(direct: Decisions, later: Decisions): Decisions | undefined {
 const PASSING: ReadonlySet<Source["kind"]> = new Set([
   "unavailable",
   "multiple-active",
+  "shutdown-lock",
   "recovery",
   "no-promotion-score",
 ]);

@@ -21,7 +21,7 @@ export function decideFeasible(cluster: Cluster, known = NO_HOLDS): Decisions {
   for (let count = 1; count < MAX_ROUNDS; count += 1) {
     const obstacles = obstaclesIn(last);
     if (obstacles.length === 0) break;
-    last = round(cluster, withHolds(last.placement.holds, obstacles));
+    last = round(cluster, withHolds(last.placement.holds, last, obstacles));
   }
 
   // What a blocked step has left free is no reason to disturb a cluster that is at rest.
@@ -33,8 +33,21 @@ function round(cluster: Cluster, holds: Holds): Decisions {
   return { cluster, placement, steps: deriveSteps(cluster, placement) };
 }
 
-export function withHolds(holds: Holds, steps: readonly BlockedStep[]): Holds {
-  return groupBy([...holds.values(), steps].flat(), ({ instance }) => instance);
+export function withHolds(holds: Holds, decisions: Decisions, steps: readonly BlockedStep[]): Holds {
+  const added = steps.map((step) => ({ ...step, wanted: assignmentOf(decisions, step.instance) }));
+  return groupBy([...holds.values(), added].flat(), ({ instance }) => instance);
+}
+
+/** For reports: an instance whose step is held has the assignment that it cannot reach. */
+export function asWanted({ cluster, placement, steps }: Decisions): Decisions {
+  const assignments = placement.assignments.slice();
+  for (const [{ index }, holds] of placement.holds) {
+    const hold = holds.find((step) =>
+      steps.paths[index]?.steps.some(({ operation, blocked }) => blocked && operation === step.operation),
+    );
+    if (hold !== undefined) assignments[index] = hold.wanted;
+  }
+  return { cluster, placement: { ...placement, assignments }, steps };
 }
 
 export function allSteps({ steps }: Decisions): RoleStep[] {
@@ -60,7 +73,7 @@ function obstaclesIn(decisions: Decisions): BlockedStep[] {
   const { holds } = decisions.placement;
   const fresh = allSteps(decisions)
     .filter(isBlocked)
-    .filter((step) => holds.get(step.instance)?.includes(step) !== true);
+    .filter((step) => !("wanted" in step));
 
   const stays = (step: BlockedStep) => goesDown(step) && !holdOn(holds, step.instance, step.operation);
   const stuck = new Set(fresh.filter(stays).map(({ instance }) => instance));

@@ -5,14 +5,17 @@ import type { Cluster } from "../compile/cluster.ts";
 import { copiesOf } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { chainOf, type Premise, type RoleStep } from "../steps/step.ts";
-import type { Limit } from "./placement.ts";
+import type { Assignment, Limit } from "./placement.ts";
 import { currentNodeOf, isPromoted, leadOf } from "./rows.ts";
 import { ban, termOn } from "./terms.ts";
 
 export type BlockedStep = RoleStep & { readonly blocked: Premise };
 
+/** `wanted` is the assignment that needed the step. */
+export type Hold = BlockedStep & { readonly wanted: Assignment };
+
 /** In the order in which they were found. */
-export type Holds = ReadonlyMap<Instance, readonly BlockedStep[]>;
+export type Holds = ReadonlyMap<Instance, readonly Hold[]>;
 
 export const NO_HOLDS: Holds = new Map();
 

@@ -12,8 +12,6 @@ import { removeConstraint } from "../../../../runtime/model/edits/constraint.ts"
 import { addConstraint } from "../../../../runtime/model/edits/constraint-add.ts";
 import { newCycle } from "../../../../runtime/model/order-cycles.ts";
 import { validateCib } from "../../../../runtime/model/validate.ts";
-import { md5Hex } from "../../../../runtime/os/md5.ts";
-import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
 import { ROOT } from "../../../docs/pages.ts";
 import { runs } from "../../../runs.ts";
 
@@ -98,9 +96,6 @@ describe("the member of a clone", () => {
     assert.ok(edited.ok);
     const flagged = (cib: Element) => validateCib(cib).filter(({ code }) => code === "clone-member");
     assert.match(flagged(edited.cib)[0]?.text ?? "", /^kv is inside kv-clone\. Use kv-clone\./);
-    const { problems } = schedule(edited.cib, { nowEpochSeconds: 0, md5Hex, timeZoneOffsetMinutes: () => 0 });
-    const ignored = problems.find(({ code }) => code === "constraint-ignored");
-    assert.match(ignored?.text ?? "", /kv is inside kv-clone\. Use kv-clone\.$/);
     assert.deepEqual(flagged(withConstraint(edited.cib, "web with kv")), []);
   });
 });

@@ -70,7 +70,7 @@ test("a resource avoids the node on which a member of its rival group is blocked
     ran ip start n1 0; ran web stop n1 1
     primitive db; location db on n1 50; colocate db with g -INFINITY`);
 
-  assert.deepEqual(changes, ["start db n3"]);
+  assert.deepEqual(changes, ["start db n2"]);
 });
 
 test("under freeze, the primary stays although another copy has a better score", () => {

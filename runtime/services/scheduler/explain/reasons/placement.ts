@@ -44,7 +44,7 @@ export function whyNotHere(question: Question): Reason {
   const assignment = assignmentOf(decisions, instance);
   const { node: chosen, why } = assignment;
   if (why.kind === "frozen") return frozenReasons(decisions.cluster, instance)[0] ?? NO_NODE;
-  if (chosen === undefined) return whyNowhere(decisions, instance)[0] ?? NO_NODE;
+  if (chosen === undefined || why.kind === "rest") return whyNowhere(decisions, instance)[0] ?? NO_NODE;
 
   const best = scoreOn(assignment, chosen);
   const score = scoreOn(assignment, node);
@@ -75,7 +75,7 @@ export function whyHere(question: Question): Reason[] {
   const { decisions, instance, node } = question;
   const assignment = assignmentOf(decisions, instance);
   const { terms, why } = assignment;
-  if (why.kind === "frozen") return [sourceReason(question, why)];
+  if (why.kind === "frozen" || why.kind === "rest") return [sourceReason(question, why)];
 
   // A mandatory attachment shows in the other nodes' scores, not in the chosen node's.
   const others = decisions.cluster.nodes.filter((other) => other !== node);
@@ -102,8 +102,9 @@ export function whyHere(question: Question): Reason[] {
 /** Why an instance is or is not promoted on its node; undefined if it is not promotable. */
 export function whyPromoted(question: Question): Reason | undefined {
   const { decisions, instance } = question;
-  const { promotion, role } = assignmentOf(decisions, instance);
+  const { promotion, role, why: decision } = assignmentOf(decisions, instance);
   if (promotion === undefined) return undefined;
+  if (decision.kind === "rest") return sourceReason(question, decision);
 
   // The contest knows a bundle's content by the node of its container.
   const container = instance.row.instances.find(({ primitive }) => primitive.implicit === "container");
@@ -138,6 +139,8 @@ export function whyMoved(question: Question, target: Node): Reason {
   if (excluded !== undefined) return excluded;
 
   const assignment = assignmentOf(decisions, instance);
+  if (assignment.why.kind === "rest") return sourceReason(question, assignment.why);
+
   const gain = (term: Term) => scoreOn(term, target) - scoreOn(term, source);
   const [strongest] = assignment.terms.filter((term) => gain(term) > 0).sort((left, right) => gain(right) - gain(left));
   if (strongest !== undefined)

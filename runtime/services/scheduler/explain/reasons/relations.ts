@@ -71,7 +71,11 @@ export function ticketReason({ ticket, role, origin: { constraint } }: TicketDep
 function whereText(decisions: Decisions, instances: readonly Instance[], role?: Role): string {
   const hasRole = (other: Role) => !isPromotableRole(role) || other === role;
   const now = flatMap(instances, ({ active }) => active.filter((fact) => hasRole(fact.role)).map(({ node }) => node));
-  const assignments = instances.map((instance) => assignmentOf(decisions, instance));
+  const assignments = instances.map(
+    (instance) =>
+      (decisions.placement.holds.has(instance) && decisions.steps.paths[instance.index]) ||
+      assignmentOf(decisions, instance),
+  );
   const next = flatMap(assignments, (one) => (one.node !== undefined && hasRole(one.role) ? [one.node] : []));
   if (next.length === 0)
     return isPromotableRole(role) ? "runs nowhere" : now.length === 0 ? "is stopped" : "is to be stopped";

@@ -154,7 +154,9 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
   "best-score": ({ node }) => cause("best-score", `${node.name} has the best score`, { node }),
   tie: tieReason,
   blocked: (_, { step: { operation, instance, node } }) =>
-    cause("blocked", `the ${operation} of ${instance.id} on ${node.name} is blocked`, { resource: instance.id }),
+    cause("dependency-blocked", `the ${operation} of ${instance.id} on ${node.name} is blocked`, {
+      resource: instance.id,
+    }),
   rest: () => cause("rest", "the next plans would overturn the placement that the scores ask for now"),
   "no-node": () => NO_NODE,
 };

@@ -53,21 +53,6 @@ test("the history of a removed resource is deleted, unless it is left running", 
   assert.deepEqual(planned("delete", ...lines, "property stop-orphan-resources=false"), []);
 });
 
-test("an instance that was to be promoted but loses its prerequisite has its monitor cancelled", () => {
-  const cancelled = planned(
-    "cancel",
-    "nodes n1",
-    "primitive base meta target-role=Stopped",
-    "primitive db ocf:pacemaker:Stateful op monitor interval=11s role=Unpromoted",
-    "clone dbs of db promotable=true",
-    "order base then dbs",
-    "score master-db n1 5",
-    "ran db start n1 0",
-    "ran db monitor n1 0 11 with CRM_meta_timeout=20000",
-  );
-  assert.deepEqual(cancelled, ["db_monitor_11000 n1"]);
-});
-
 test("the history of a removed resource is kept everywhere until its failure on a node that is fenced is recovered", () => {
   const lines = ["nodes n1 n2", "property stonith-enabled=true", "primitive power stonith:fence_dummy"];
   const history = ["ran old monitor n1 7", "ran old start n2 0"];

@@ -1,7 +1,8 @@
-// The accidents of Pacemaker that are kept: each leaves a cluster undisturbed, and gives its warning.
+// The accidents of Pacemaker are kept with a warning if they are harmless and have placed a service. The others are not.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { schedulerProblems } from "../../../../../runtime/client/cib/scheduler-problems.ts";
 import { simulate } from "../../../../../runtime/formats/simulate/report.ts";
 import type { Element } from "../../../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../../../runtime/os/md5.ts";
@@ -46,29 +47,18 @@ const PEERLESS = `nodes n1 n2; ${PROMOTABLE.replace("promotable=true", "promotab
 const GROUP = "primitive ip; primitive web; group g of ip web";
 
 const ACCIDENTS: Record<string, () => Element> = {
-  "anti-colocation-ineffective": () =>
-    settled(
-      `nodes n1 n2; ${CLONES} clone-max=1; location fss on n2 100; ran fs start n1 0; resource-default resource-stickiness=1000`,
-      "colocate fss with lvms -INFINITY",
-    ),
   "bundle-ignores-dependent": () =>
     settled(
       `nodes n1 n2; ${BUNDLE}; primitive ip; primitive web; colocate ip with b INFINITY; colocate web with b INFINITY`,
       "location web on n2 50",
     ),
   "bundle-primitive-named": () => settled(`nodes n1 n2; ${BUNDLE}`, "location db on n1 -INFINITY"),
-  "colocation-never-demotes": () => settled(`nodes n1 n2; ${PROMOTABLE}`, WITH_ANY_COPY),
   "colocation-within-group": () =>
     cibOf(`nodes n1 n2; ${GROUP}; colocate ip with web -100; ran ip start n2 0; ran web start n1 0`),
-  "constraint-ignored": () => cibOf("nodes n1; primitive db target-role=Stopped; clone dbs of db; location db on n1 5"),
+  "constraint-ignored": () =>
+    cibOf("nodes n1; primitive db target-role=Stopped; clone dbs of db globally-unique=true; location db on n1 5"),
   "exclusive-discovery-ignored": () =>
     settled(`nodes n1 n2; ${GROUP}`, "location web on n2 0 resource-discovery=exclusive"),
-  "interleave-leaves-stopped": () => settled(`${MISPAIRED}; ran fs monitor n1 7; ran fs monitor n2 7`, ""),
-  "loss-policy-ineffective": () =>
-    settled(`nodes n1; ${PROMOTED_BUNDLE}`, "needs b ticket site rsc-role=Promoted loss-policy=demote"),
-  "promotion-without-peer": () => settled(PEERLESS, ""),
-  "shutdown-lock-blocks-recovery": () =>
-    cibOf("nodes n1; node n2 unclean; property shutdown-lock=true; primitive db; ran db start n2 0"),
   "stickiness-negative": () => cibOf("nodes n1 n2; primitive db resource-stickiness=-10; ran db start n1 0"),
 };
 
@@ -78,12 +68,52 @@ for (const [code, cibFor] of Object.entries(ACCIDENTS)) {
   });
 }
 
+const ENFORCED: Record<string, [running: string, constraint: string, changes: string[]]> = {
+  "a ticket for the promoted role of a bundle": [
+    `nodes n1; ${PROMOTED_BUNDLE}`,
+    "needs b ticket site rsc-role=Promoted loss-policy=demote",
+    ["demote b-0"],
+  ],
+  "a ticket for the primitive in a bundle": [
+    `nodes n1; ${BUNDLE}`,
+    "needs db ticket site",
+    ["stop b-0", "stop n1", "stop n1"],
+  ],
+  "a ban of the promoted role of a bundle": [
+    `nodes n1; ${PROMOTED_BUNDLE}`,
+    "location b on n1 -INFINITY role=Promoted",
+    ["demote b-0"],
+  ],
+  "a colocation of the promoted role with a clone": [
+    `nodes n1 n2; ${PROMOTABLE}`,
+    WITH_ANY_COPY,
+    ["demote n1", "promote n2"],
+  ],
+  "an anti-colocation of interleaved clones": [
+    `nodes n1 n2; ${CLONES} clone-max=1; location fss on n2 100; ran fs start n1 0; resource-default resource-stickiness=1000`,
+    "colocate fss with lvms -INFINITY",
+    ["stop n1"],
+  ],
+};
+
+for (const [name, [running, constraint, changes]] of Object.entries(ENFORCED)) {
+  test(`${name} is enforced, and cib verify says so`, () => {
+    const cib = settled(running, constraint);
+
+    assert.deepEqual(outcome(cib), { changes, codes: ["constraint-enforced"] });
+    assert.deepEqual(
+      schedulerProblems(cib, []).map(({ code }) => code),
+      ["constraint-enforced"],
+    );
+  });
+}
+
 test("a range that is too short for a bundle's replicas is reported", () => {
   const cib = cibOf("nodes n1; bundle b image=i replicas=3 network ip-range-start=255.255.255.254");
   assert.ok(outcome(cib).codes.includes("bundle-range-short"));
 });
 
-test("a colocation that never demotes still decides a new promotion", () => {
+test("a colocation with any copy of a clone decides a new promotion", () => {
   const { changes } = outcome(cibOf(`nodes n1 n2; ${PROMOTABLE}; ${WITH_ANY_COPY}`));
   assert.deepEqual(
     changes.filter((change) => change.startsWith("promote")),
@@ -103,11 +133,6 @@ test("a primary does not leave its node for a repelled group that has no other",
     `nodes n1 n2; resource-default resource-stickiness=1; primitive db; ${GROUP}; ${constraints}; ${running}`,
   );
   assert.deepEqual(outcome(cib).changes, []);
-});
-
-test("a dependent's preference does not start a cloned group whose scores are all negative", () => {
-  const constraints = "location gs on n1 -100; location db on n1 1000; colocate db with gs INFINITY";
-  assert.deepEqual(outcome(cibOf(`nodes n1; ${GROUP}; clone gs of g; primitive db; ${constraints}`)).changes, []);
 });
 
 test("a replica's content that runs again after a failure that excludes its node is not stopped", () => {
@@ -149,18 +174,19 @@ test("a clone without its ticket still gives its dependent precedence", () => {
   );
 });
 
-test("a new cluster has no state to keep, and pairs an interleaved clone where all its colocations hold", () => {
-  const { placements, problems } = schedule(settled(MISPAIRED, ""), { nowEpochSeconds: NOW, md5Hex });
+test("an interleaved clone is paired where all its colocations hold", () => {
+  const cib = settled(`${MISPAIRED}; ran fs monitor n1 7; ran fs monitor n2 7`, "");
+  const { placements } = schedule(cib, { nowEpochSeconds: NOW, md5Hex });
 
   assert.deepEqual(placements.find(({ resource }) => resource === "fs:0")?.activeOn, ["n1"]);
-  assert.deepEqual(problems, []);
 });
 
-test("the colocation that promotion-without-peer advises gives the clone a primary", () => {
-  assert.deepEqual(outcome(settled(PEERLESS, "colocate dbs with lvms INFINITY")), {
-    changes: ["promote n2"],
-    codes: [],
-  });
+test("if the best candidate lacks its interleaved peer, the next is promoted", () => {
+  assert.ok(outcome(cibOf(PEERLESS)).changes.includes("promote n2"));
+});
+
+test("a ticket that names the primitive of a clone holds before the first probe", () => {
+  assert.deepEqual(outcome(cibOf("nodes n1; primitive db; clone dbs of db; needs db ticket site")).changes, []);
 });
 
 test("a resource makes way for a rival group with one node left, whatever bundles there are", () => {

@@ -76,7 +76,7 @@ const CASES: readonly (readonly [description: string, cib: string[], placement: 
     [unique(6, 1, STICKY), on("n1", "n1", "n2")],
     "a:0=n1 a:2=n2 a:1=n3 a:3=- a:4=- a:5=-",
   ],
-  ["clone-max was lowered", [clone(2), on("n1", "n2", "n3"), prefers("n3", 50)], "a:0=n1 a:2=- a:1=n3"],
+  ["clone-max was lowered", [clone(2), on("n1", "n2", "n3"), prefers("n3", 50)], "a:0=n1 a:2=n3 a:1=-"],
   ["clone-max=0", [clone(0), on("n1")], "a:0=-"],
   ["disabled", [clone(2, "target-role=Stopped"), on("n1", "n2")], "a:0=- a:1=-"],
   [
@@ -102,7 +102,7 @@ const CASES: readonly (readonly [description: string, cib: string[], placement: 
   [
     "one has failed, and another node is better",
     [clone(2), on("n1"), failed("a:0", "n1"), prefers("n3", 50)],
-    "a:0=n3 a:1=n1",
+    "a:0=n1 a:1=n3",
   ],
   [
     "failed and healthy compete for a node",
@@ -146,7 +146,7 @@ const CASES: readonly (readonly [description: string, cib: string[], placement: 
   [
     "the one beside the primary has failed",
     [clone(2), on("n1", "n2"), DB_ON_N2, "colocate c with db INFINITY", failed("a:1", "n2")],
-    "a:0=n2 a:1=-",
+    "a:0=- a:1=n2",
   ],
   ["a mandatory primary is elsewhere", [clone(2), on("n1"), DB_ON_N2, "colocate c with db INFINITY"], "a:0=n2 a:1=-"],
   [

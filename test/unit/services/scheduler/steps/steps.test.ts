@@ -116,7 +116,7 @@ test("an order of stops does not make one resource need the other", () => {
   assert.deepEqual(steps, []);
 });
 
-test("loss-policy=fence for the Unpromoted role leaves running instances alone", () => {
+test("loss-policy=fence for the Unpromoted role fences the node of an instance", () => {
   const steps = stepsOf(
     "nodes n1",
     "primitive power stonith:fence_dummy",
@@ -127,7 +127,7 @@ test("loss-policy=fence for the Unpromoted role leaves running instances alone",
     "ran db start n1 0",
   );
 
-  assert.deepEqual(steps, []);
+  assert.equal(steps.find(({ instance }) => instance.id === "db:0")?.implied, "fence");
 });
 
 test("nothing new starts beside a primary that is frozen without its ticket", () => {
