@@ -40,7 +40,7 @@ Name: systole
 Version: ${version}
 Release: 1
 Summary: ${summary}
-License: Apache-2.0 AND LGPL-2.1-or-later
+License: Apache-2.0
 AutoReqProv: no
 ${RPM_REQUIRES.map((name) => `Requires: ${name}\n`).join("")}Recommends: ${RECOMMENDS.join(", ")}
 
@@ -78,9 +78,8 @@ export async function buildRpm(
     await $`cp -al ${program.tree} ${tree}`;
     mkdirSync(join(tree, dirname(ZSH_COMPLETION)));
     renameSync(join(tree, COMPLETIONS.zsh), join(tree, ZSH_COMPLETION));
-    // Only Debian has shared copies of these texts.
+    // Only Debian has a shared copy of this text.
     put(tree, "usr/share/licenses/systole/LICENSE", join(import.meta.dirname, "../../LICENSE"));
-    put(tree, "usr/share/licenses/systole/LGPL-2.1", join(import.meta.dirname, "licences/LGPL-2.1.txt"));
     await $`chmod -R u=rwX,go=rX ${tree}`;
 
     const spec = join(work, "systole.spec");

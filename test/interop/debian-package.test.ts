@@ -216,7 +216,6 @@ test("the RPM has the files of the Debian package, and is upgraded while a servi
   const pid = () => run("systemctl", "show", "--value", "--property=MainPID", "systole");
   assert.doesNotMatch(manage("--install", rpm), /0\.2\.0/);
   run("cmp", join(ROOT, "LICENSE"), "/usr/share/licenses/systole/LICENSE");
-  run("cmp", join(ROOT, "runtime/packaging/licences/LGPL-2.1.txt"), "/usr/share/licenses/systole/LGPL-2.1");
   assert.equal(manage("--verify", "systole"), "");
   assert.equal(run("stat", "--format=%a %U", "/etc/systole"), "700 root");
   run("cp", one.configPath, "/etc/systole/node.json");

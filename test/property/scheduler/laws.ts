@@ -1,11 +1,8 @@
 // Invariants of every plan. Each function returns messages that describe the violations; none if it holds.
 
-import type { Element } from "../../../runtime/kernel/cib/element.ts";
-import { md5Hex } from "../../../runtime/os/md5.ts";
 import type { Schedule } from "../../../runtime/services/scheduler/result.ts";
-import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import type { GraphAction, Synapse } from "../../../runtime/services/transition.ts";
-import { inOrder, runPlan } from "./effects.ts";
+import { inOrder } from "./effects.ts";
 
 function describe({ operation, operationKey, internalOperationKey, node }: GraphAction): string {
   return `${operation} ${internalOperationKey ?? operationKey}${node === undefined ? "" : ` on ${node}`}`;
@@ -79,69 +76,4 @@ export function doubleStartFaults({ graph, placements }: Schedule): string[] {
     }
   }
   return faults;
-}
-
-/** Plans must converge within this many rounds. */
-const MAX_ROUNDS = 8;
-
-/** The outcome of the rounds after a plan. */
-export interface Outcome {
-  readonly rounds: number;
-  /** Real actions that remain after the last round. */
-  readonly left: readonly GraphAction[];
-  /** The plan that contains them. */
-  readonly plan: Schedule;
-}
-
-/**
- * The real actions of a plan. Pseudo actions (load stopped, clone started) remain in idle plans, and so do
- * notifications of actions that never follow.
- */
-function realActions({ graph }: Schedule): GraphAction[] {
-  const actions = graph.synapses.map((synapse) => synapse.action);
-  return actions.filter(({ kind, operation }) => kind !== "pseudo" && operation !== "notify");
-}
-
-/** Runs plans until nothing is left to do. */
-export function settle(cib: Element, nowEpochSeconds: number): Outcome {
-  let current = cib;
-  let now = nowEpochSeconds;
-  let plan = schedule(current, { nowEpochSeconds: now, md5Hex });
-  let rounds = 0;
-  for (; rounds < MAX_ROUNDS && realActions(plan).length > 0; rounds += 1) {
-    current = runPlan(current, plan, now, new Map());
-    now += 1;
-    plan = schedule(current, { nowEpochSeconds: now, md5Hex });
-  }
-  return { rounds, left: realActions(plan), plan };
-}
-
-/** Known reasons why successful actions are planned repeatedly. */
-const REASONS: readonly (readonly [string, (outcome: Outcome, lines: readonly string[]) => boolean])[] = [
-  ["orders contradict each other", ({ plan }) => plan.problems.some(({ code }) => code === "order-circle")],
-  [
-    "a monitor of stopped instances, or a probe of one that is not managed, leaves nothing in the history of the instance",
-    ({ left }) => left.every(({ operation }) => operation === "monitor"),
-  ],
-  [
-    "members of a cloned group that need not be together make more instances on a node than clone-node-max",
-    (_outcome, lines) => lines.some((line) => line.startsWith("group") && line.includes("collocated=false")),
-  ],
-  [
-    "of two instances of an anonymous clone, which share their history on a node, one is stopped and one started there",
-    ({ left }) => {
-      const places = (wanted: string) =>
-        left.flatMap(({ operation, primitive, node }) => (operation === wanted ? [`${primitive?.id} ${node}`] : []));
-      return places("stop").some((place) => places("start").includes(place));
-    },
-  ],
-  [
-    "what runs in guests and containers is stopped for a restart of them that does not come",
-    (_outcome, lines) => lines.some((line) => line.startsWith("bundle") || line.includes("remote-node=")),
-  ],
-];
-
-/** The first matching reason, among those for which Pacemaker behaves the same. */
-export function reasonLeft(outcome: Outcome, lines: readonly string[]): string | undefined {
-  return REASONS.find(([, fits]) => fits(outcome, lines))?.[0];
 }

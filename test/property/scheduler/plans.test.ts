@@ -1,5 +1,5 @@
 // Tests plan invariants on random clusters with random histories: planning does not throw, nothing starts on two nodes,
-// the actions can be ordered, and after they have run nothing is left to do, except for known reasons.
+// the actions can be ordered, and after they have run nothing is left to do.
 //
 // SYSTOLE_PROPERTY_RUNS=20000 sets the number of clusters, SYSTOLE_PROPERTY_SEED=N the seed. A failing cluster is
 // printed in golden case notation.
@@ -11,14 +11,14 @@ import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { runs } from "../../runs.ts";
+import { harmIn } from "../../soak/plans/judge.ts";
+import { worldOf } from "../../soak/plans/world.ts";
 import { cibOf } from "./history.ts";
-import { doubleStartFaults, orderFaults, reasonLeft, settle } from "./laws.ts";
+import { doubleStartFaults, orderFaults } from "./laws.ts";
 import { type RandomCluster, randomCluster } from "./random-cluster.ts";
 
 const RUNS = Number(process.env["SYSTOLE_PROPERTY_RUNS"] ?? runs(150));
 const SEED = Number(process.env["SYSTOLE_PROPERTY_SEED"] ?? 20_261_123);
-/** One in this many clusters may fail to converge for a known reason. */
-const ONE_UNSETTLED_OF = 50;
 
 function check(each: (cluster: RandomCluster, cib: Element, nowEpochSeconds: number) => void, numRuns = RUNS): void {
   fc.assert(
@@ -45,16 +45,10 @@ test("plans start nothing twice and can run to completion", () => {
   assert.ok(cut * 10 < RUNS, `${cut} of ${RUNS} plans had to be cut`);
 });
 
-test("after a plan has run nothing is left to do, except for known reasons", () => {
-  const unsettled: string[] = [];
-  check((cluster, cib, nowEpochSeconds) => {
-    const outcome = settle(cib, nowEpochSeconds);
-    if (outcome.left.length === 0) return;
-    const reason = reasonLeft(outcome, cluster.lines);
-    assert.notEqual(reason, undefined, outcome.left.map((action) => action.operationKey).join(", "));
-    unsettled.push(reason ?? "");
+test("plans come to rest, and stop no healthy instance twice", () => {
+  check((_cluster, cib, nowEpochSeconds) => {
+    assert.equal(harmIn({ name: "random", play: () => [worldOf(cib, nowEpochSeconds)] }), undefined);
   });
-  assert.ok(unsettled.length * ONE_UNSETTLED_OF <= Math.max(RUNS, ONE_UNSETTLED_OF), unsettled.join("; "));
 });
 
 /** The same document with attributes in another order. */

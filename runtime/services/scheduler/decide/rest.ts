@@ -7,6 +7,7 @@
 import type { Cluster } from "../compile/cluster.ts";
 import { assignmentOf, type Decisions } from "../explain/decisions.ts";
 import { ranked } from "../place/lists.ts";
+import { place } from "../place/place.ts";
 import type { Assignment, Source } from "../place/placement.ts";
 import { isInterchangeable, swapToStay } from "../place/rows.ts";
 import { deriveSteps } from "../steps/steps.ts";
@@ -18,6 +19,7 @@ const MAX_PLANS = 12;
 
 export function atRest(direct: Decisions, decideNext: (cluster: Cluster) => Decisions): Decisions {
   if (!allSteps(direct).some(interrupts)) return direct;
+  if (!allSteps(direct).some(({ blocked }) => blocked) && isStable(direct)) return direct;
 
   const plans = [direct];
   const outcomes = [outcomeOf(direct)];
@@ -32,6 +34,14 @@ export function atRest(direct: Decisions, decideNext: (cluster: Cluster) => Deci
 
   const candidates = plans.slice(Math.max(0, recurrence)).flatMap((plan) => shortcut(direct, plan) ?? []);
   return ranked(candidates, (candidate) => [-allSteps(candidate).filter(interrupts).length])[0] ?? direct;
+}
+
+/** The usual case, which needs no steps to tell: the next placement is the same. */
+function isStable(direct: Decisions): boolean {
+  const { assignments } = place(projectionOf(direct));
+  return direct.steps.paths.every(
+    ({ node, role }, index) => assignments[index]?.node?.index === node?.index && assignments[index]?.role === role,
+  );
 }
 
 /** Equal for plans that leave the same running. */
