@@ -133,6 +133,7 @@ const PAIRED = [
   "overload",
   "power-cut",
   "recovery",
+  "scheduler",
   "takeover",
 ];
 

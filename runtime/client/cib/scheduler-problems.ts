@@ -4,6 +4,8 @@ import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { EventCode } from "../../kernel/event-codes.ts";
 import { locationOf, type Problem, Problems } from "../../model/validate/problem.ts";
 import { surveyConfiguration } from "../../model/validate/structure.ts";
+import { INFINITY } from "../../model/values/score.ts";
+import { type Cluster, type Problem as PlanProblem, schedule, scheduleCluster } from "../../services/scheduler/mod.ts";
 import { readCluster } from "../../services/scheduler/read.ts";
 import { scheduleOptionsAt } from "../schedule-options.ts";
 
@@ -22,8 +24,9 @@ export function schedulerProblems(cib: Element, validated: readonly Problem[]): 
   const configuration = childNamed(cib, "configuration");
   if (configuration === undefined || validated.some(({ severity }) => severity === "error")) return [];
 
-  const problems = readCluster(cib, scheduleOptionsAt(Date.now()))
-    .problems.filter(({ code }) => !OF_STATE.has(code) && !CHECKED_ELSEWHERE.has(code))
+  const cluster = readCluster(cib, scheduleOptionsAt(Date.now()));
+  const problems = [...cluster.problems, ...enforcements(cluster)]
+    .filter(({ code }) => !OF_STATE.has(code) && !CHECKED_ELSEWHERE.has(code))
     .filter(({ code, element }) => code !== "constraint-ignored" || !namesCloneMember(element, validated));
   if (problems.length === 0) return [];
 
@@ -32,6 +35,30 @@ export function schedulerProblems(cib: Element, validated: readonly Problem[]): 
   return problems.map(({ code, element = "", text }) => {
     const place = byId.get(element)?.place ?? root;
     return { severity: "warning", code, ...locationOf(place), text };
+  });
+}
+
+/** The reasons that a ticket or a mandatory location or colocation gives. */
+const COMPELLING: ReadonlySet<string> = new Set(["ticket", "location-ban", "colocation", "anti-colocation"]);
+
+/** What the status shows as running against a constraint, which an earlier release or Pacemaker may have allowed. */
+function enforcements(cluster: Cluster): PlanProblem[] {
+  const { cib, options } = cluster.definitions;
+  const goesDown = ({ operation }: { operation: string }) => operation === "stop" || operation === "demote";
+  if (cluster.instances.every(({ active }) => active.length === 0)) return [];
+  if (!scheduleCluster(cluster).graph.synapses.some(({ action }) => goesDown(action))) return [];
+
+  const instances = schedule(cib, { ...options, explain: true }).explanation?.instances ?? [];
+  return instances.flatMap(({ resource, actions }): PlanProblem[] => {
+    const action = actions.findLast((step) => goesDown(step) && step.state === "planned");
+    const reasons = action?.because.flatMap(
+      (reason) => (reason.code === "promotion-forbidden" && reason.because) || reason,
+    );
+    const reason = reasons?.find(({ code, score = INFINITY }) => COMPELLING.has(code) && Math.abs(score) >= INFINITY);
+    if (action === undefined || reason?.constraint === undefined) return [];
+
+    const text = `The next plan ${action.operation}s "${resource}" on ${action.node}, because ${reason.text}. Change the constraint if that is not wanted.`;
+    return [{ severity: "warning", code: "constraint-enforced", element: reason.constraint, text }];
   });
 }
 
