@@ -79,7 +79,9 @@ export function hasToLeave(course: Course, change: Change): boolean {
   const isFull = definitions.properties.placement !== "default" && cpu > (node.capacity.get("cpu") ?? 0);
 
   const isDisabled = unit.primitive.settings.roleLimit === "Stopped";
-  const isSurplus = unit.before.size > (unit.service.pool?.size ?? 1);
+  const isSurplus = unit.service.rows.some(
+    (row) => row.surplus && row.instances.some(({ active }) => active.length > 0),
+  );
   return isFull || isDisabled || isSurplus || node.standby !== undefined || breaksConstraint(course, change, "after");
 }
 

@@ -6,13 +6,15 @@
 
 import type { Cluster } from "../compile/cluster.ts";
 import { assignmentOf, type Decisions } from "../explain/decisions.ts";
+import type { Instance } from "../observe/state.ts";
+import type { Hold } from "../place/holds.ts";
 import { ranked } from "../place/lists.ts";
 import { place } from "../place/place.ts";
 import type { Assignment, Source } from "../place/placement.ts";
 import { isInterchangeable, swapToStay } from "../place/rows.ts";
 import { deriveSteps } from "../steps/steps.ts";
 import { projectionOf } from "./projection.ts";
-import { allSteps, interrupts } from "./rounds.ts";
+import { allSteps, goesDown, interrupts } from "./rounds.ts";
 
 /** If no placement recurs within this many plans, each of them is a candidate. */
 const MAX_PLANS = 12;
@@ -67,13 +69,15 @@ function shortcut(direct: Decisions, later: Decisions): Decisions | undefined {
   for (const service of cluster.services) swapToStay(service, ends);
 
   const assignments = [...ends].map(([instance, end]): Assignment => {
-    const { node, role } = direct.steps.paths[instance.index] ?? {};
     const assignment = assignmentOf(direct, instance);
+    const { node, role } = assignment;
     return end.node === node && end.role === role ? assignment : { ...assignment, ...end, why: { kind: "rest" } };
   });
   if (assignments.some(isPremature)) return undefined;
 
-  const placement = { ...direct.placement, assignments };
+  const remains = ([{ index }, steps]: [Instance, readonly Hold[]]) =>
+    assignments[index]?.why.kind !== "rest" || steps.some(goesDown);
+  const placement = { ...direct.placement, assignments, holds: new Map([...direct.placement.holds].filter(remains)) };
   const decisions = { cluster, placement, steps: deriveSteps(cluster, placement) };
   return outcomeOf(decisions) === outcomeOf(later) ? decisions : undefined;
 }
