@@ -1,7 +1,8 @@
 // Probes: a resource is looked for once on each node where its state is unknown and where it could run.
 
 import { parseBoolean } from "../../../model/values/text.ts";
-import type { Instance, Node, Row } from "../observe/state.ts";
+import { containerOf } from "../observe/queries.ts";
+import type { Instance, Node } from "../observe/state.ts";
 import { unprobed } from "../steps/unprobed.ts";
 import type { Chore } from "./chore.ts";
 import type { Outlook } from "./outlook.ts";
@@ -45,8 +46,4 @@ function copyFor({ placement }: Outlook, copies: readonly Instance[], node: Node
 function hasAddress({ steps }: Outlook, { primitive, row }: Instance): boolean {
   const container = primitive.implicit === "connection" ? containerOf(row) : undefined;
   return container === undefined || container.active.length > 0 || steps.paths[container.index]?.node !== undefined;
-}
-
-export function containerOf({ instances }: Row): Instance | undefined {
-  return instances.find(({ primitive }) => primitive.implicit === "container");
 }

@@ -4,12 +4,11 @@ import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { NOT_RECURRING } from "../../../model/operations.ts";
 import type { Verb } from "../compile/cluster.ts";
 import type { Operation, Role } from "../define/definitions.ts";
-import { factOn } from "../observe/queries.ts";
+import { containerOf, factOn } from "../observe/queries.ts";
 import type { Fact, Instance, Monitor, Node } from "../observe/state.ts";
 import type { Path } from "../steps/step.ts";
 import type { CancelReason, Chore } from "./chore.ts";
 import { isKeptUp, type Outlook, stepOf, stepsOf } from "./outlook.ts";
-import { containerOf } from "./probes.ts";
 
 const EXPECTED_RESULTS: Readonly<Record<Role, number>> = {
   Stopped: OCF.notRunning,

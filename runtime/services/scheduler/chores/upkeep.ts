@@ -14,18 +14,14 @@ export function upkeep(outlook: Outlook): Chore[] {
       const { node } = fact;
       if (fact.lockEnded === true) chores.push({ kind: "release-lock", instance, node });
       if (!reachable.has(node) || !lasting.has(node)) continue;
-      if (isForgiven(instance, fact)) chores.push({ kind: "clear-failures", instance, node });
+      const isForgiven = fact.forgiven === "parameters-changed" ? isKeptUp(node) : fact.forgiven !== undefined;
+      if (isForgiven) chores.push({ kind: "clear-failures", instance, node });
       if (isObsolete(outlook, instance, fact)) chores.push({ kind: "delete-history", instance, node });
     }
   }
 
   const nodes = cluster.nodes.filter((node) => node.kind !== "member" && node.maintenance !== node.recordedMaintenance);
   return nodes.length === 0 ? chores : [...chores, { kind: "record-maintenance", nodes }];
-}
-
-function isForgiven({ frozen }: Instance, { forgiven, node }: Fact): boolean {
-  if (forgiven === "removed") return frozen === undefined;
-  return forgiven === "parameters-changed" ? isKeptUp(node) : forgiven !== undefined;
 }
 
 /**

@@ -2,13 +2,12 @@
 // The others work the same here, since honouring them would move services that have been running with them.
 
 import type { EventCode } from "../../../kernel/event-codes.ts";
-import { flatMap } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import type { Group, Role } from "../define/definitions.ts";
 import { warningIn } from "../define/problems.ts";
 import type { Instance, Node, Row, Service } from "../observe/state.ts";
 import type { Problem } from "../result.ts";
-import type { Cluster, Colocation, Location, Origin, TicketDependency } from "./cluster.ts";
+import type { Cluster, Colocation, Location, Origin, Subject, TicketDependency } from "./cluster.ts";
 
 type Relations = Pick<Cluster, "services" | "locations" | "colocations" | "ticketDependencies">;
 
@@ -32,68 +31,50 @@ export function splitRows(colocations: readonly Colocation[]): Set<Row> {
   return new Set([...services].flatMap(({ rows }) => rows.filter(isSplit)));
 }
 
-function isExclusiveForPart({ discovery, subject }: Location): boolean {
-  return discovery === "exclusive" && !subject.whole;
-}
-
-/** One warning for each constraint. A text completes 'Constraint "ID" '. */
+/** One warning for each constraint that has a text, which completes 'Constraint "ID" '. */
 function warnings<Relation extends { readonly origin: Origin }>(
   code: EventCode,
   relations: readonly Relation[],
-  textOf: (relation: Relation) => string,
+  textOf: (relation: Relation) => string | undefined,
+  ending = "",
 ): Problem[] {
-  if (relations.length === 0) return [];
-
-  const byId = new Map(relations.map((relation) => [relation.origin.constraint, relation]));
-  return [...byId].map(([id, relation]) => warningIn(id, code, `Constraint "${id}" ${textOf(relation)}`));
+  const texts = new Map<string, string>();
+  for (const relation of relations) {
+    const text = textOf(relation);
+    if (text !== undefined) texts.set(relation.origin.constraint, text);
+  }
+  return [...texts].map(([id, text]) => warningIn(id, code, `Constraint "${id}" ${text}${ending}`));
 }
 
-export function accidentsIn(relations: Relations): Problem[] {
-  const finders = [namedContents, idleLocations, idleColocations, enforced, negativeStickiness];
-  return flatMap(finders, (find) => find(relations));
-}
+const ENFORCED =
+  ". Pacemaker and Systole 0.2 do not always do that. Before a migration or an upgrade, remove it if that is not wanted.";
 
-function namedContents({ locations, colocations }: Relations): Problem[] {
-  const isAliased = ({ subject }: Pick<Location, "subject">) => subject.alias !== undefined;
-  const dependents = colocations.map(({ dependent, origin }) => ({ subject: dependent, origin }));
-  return warnings(
-    "bundle-primitive-named",
-    [...locations.filter(isAliased), ...dependents.filter(isAliased)],
-    ({ subject: { id, alias } }) =>
-      `names "${alias}", which is inside a bundle, so it has no effect on the containers. Name "${id}" instead.`,
-  );
-}
-
-function idleLocations({ locations }: Relations): Problem[] {
-  return warnings(
-    "exclusive-discovery-ignored",
-    locations.filter(isExclusiveForPart),
-    ({ subject: { id, service } }) =>
-      `has resource-discovery=exclusive for "${id}", which is a part of "${service.id}", so it is not kept off the other nodes. Name "${service.id}" instead.`,
-  );
-}
-
-function idleColocations({ colocations }: Relations): Problem[] {
-  return warnings(
-    "colocation-within-group",
-    colocations.filter(isWithinGroup),
-    ({ primary }) =>
-      `colocates members of "${primary.service.id}" with each other, which cannot decide where they run. While it exists, members that run apart stay apart. Remove it, or take the member out of the group.`,
-  );
-}
-
-function enforced({ ticketDependencies, colocations, locations }: Relations): Problem[] {
-  const effects = [
-    ...ticketDependencies.map((dependency) => ({ origin: dependency.origin, text: ticketEffect(dependency) })),
-    ...colocations.map((colocation) => ({ origin: colocation.origin, text: colocationEffect(colocation) })),
-    ...locations.map((location) => ({ origin: location.origin, text: locationEffect(location) })),
+export function accidentsIn({ services, locations, colocations, ticketDependencies }: Relations): Problem[] {
+  return [
+    ...warnings("bundle-primitive-named", locations, ({ subject }) => namedContent(subject)),
+    ...warnings("bundle-primitive-named", colocations, ({ dependent }) => namedContent(dependent)),
+    ...warnings("exclusive-discovery-ignored", locations, idleDiscovery),
+    ...warnings("colocation-within-group", colocations, idleColocation),
+    ...warnings("constraint-enforced", ticketDependencies, ticketEffect, ENFORCED),
+    ...warnings("constraint-enforced", colocations, colocationEffect, ENFORCED),
+    ...warnings("constraint-enforced", locations, locationEffect, ENFORCED),
+    ...negativeStickiness(services),
   ];
-  return warnings(
-    "constraint-enforced",
-    effects.filter(({ text }) => text !== undefined),
-    ({ text }) =>
-      `${text}. Pacemaker and Systole 0.2 do not always do that. Before a migration or an upgrade, remove it if that is not wanted.`,
-  );
+}
+
+function namedContent({ id, alias }: Subject) {
+  if (alias === undefined) return undefined;
+  return `names "${alias}", which is inside a bundle, so it has no effect on the containers. Name "${id}" instead.`;
+}
+
+function idleDiscovery({ discovery, subject: { id, service, whole } }: Location) {
+  if (discovery !== "exclusive" || whole) return undefined;
+  return `has resource-discovery=exclusive for "${id}", which is a part of "${service.id}", so it is not kept off the other nodes. Name "${service.id}" instead.`;
+}
+
+function idleColocation(colocation: Colocation) {
+  if (!isWithinGroup(colocation)) return undefined;
+  return `colocates members of "${colocation.primary.service.id}" with each other, which cannot decide where they run. While it exists, members that run apart stay apart. Remove it, or take the member out of the group.`;
 }
 
 function ticketEffect({ subject: { id, alias, definition }, role, lossPolicy, ticket }: TicketDependency) {
@@ -134,7 +115,7 @@ function machineOf(row: readonly Instance[], role?: Role): Node | undefined {
   return role === undefined || facts.some((fact) => fact.role === role) ? facts[0]?.node : undefined;
 }
 
-function negativeStickiness({ services }: Relations): Problem[] {
+function negativeStickiness(services: readonly Service[]): Problem[] {
   return services
     .filter(({ rows }) => rows[0]?.instances.some(({ primitive }) => primitive.settings.stickiness < 0))
     .map(({ id }) => {

@@ -18,39 +18,28 @@ import {
   sideOf,
 } from "./reading.ts";
 
-/** Dependents of one set with primaries of another, or of the same. */
-interface Bond {
-  readonly dependents: Members;
-  readonly primaries: Members;
-  /** The first of each follows the next. */
-  readonly pairs: readonly Pair<Subject>[];
-  readonly score: number;
-}
-
 export function colocationsOf(scope: Scope, constraint: Element): Colocation[] {
-  const { id = "", score: written = "0", influence, "node-attribute": attribute = "#uname" } = constraint.attributes;
+  const { id = "", score: written = "0", "node-attribute": attribute = "#uname" } = constraint.attributes;
+  const colocations: Colocation[] = [];
+  const add = (dependents: Members, primaries: Members, score: number): void => {
+    const dependentRole = roleIn(dependents.attributes["role"]);
+    const primaryRole = roleIn(primaries.attributes["role"]);
+    const origin = { constraint: id, element: dependents.id };
+
+    const pairs = dependents === primaries ? pairsWithin(dependents, score) : pairsBetween(dependents, primaries);
+    for (const { first: dependent, next: primary } of pairs) {
+      if (score === 0 || dependent === primary) continue;
+      const influence = parseBoolean(constraint.attributes["influence"]) ?? dependent.definition.settings.critical;
+      colocations.push({ dependent, primary, dependentRole, primaryRole, score, attribute, influence, origin });
+    }
+  };
+
   const score = scoreIn(scope, written);
   const sets = setsOf(scope, constraint);
-  const bonds = sets.map((set) => bondWithin(set, scoreIn(scope, set.attributes["score"] ?? written)));
-  const sides = sets.length > 0 ? neighbours(sets) : [sidesOf(scope, constraint)];
-  for (const { first, next } of sides) bonds.push(bondBetween(first, next, score));
-
-  return flatMap(bonds, (bond) => {
-    const dependentRole = roleIn(bond.dependents.attributes["role"]);
-    const primaryRole = roleIn(bond.primaries.attributes["role"]);
-    const pairs = bond.score === 0 ? [] : bond.pairs.filter(({ first, next }) => first !== next);
-
-    return pairs.map(({ first: dependent, next: primary }) => ({
-      dependent,
-      primary,
-      dependentRole,
-      primaryRole,
-      score: bond.score,
-      attribute,
-      influence: parseBoolean(influence) ?? dependent.definition.settings.critical,
-      origin: { constraint: id, element: bond.dependents.id },
-    }));
-  });
+  for (const set of sets) add(set, set, scoreIn(scope, set.attributes["score"] ?? written));
+  for (const { first, next } of sets.length > 0 ? neighbours(sets) : [sidesOf(scope, constraint)])
+    add(first, next, score);
+  return colocations;
 }
 
 function sidesOf(scope: Scope, constraint: Element): Pair<Members> {
@@ -68,23 +57,15 @@ function sidesOf(scope: Scope, constraint: Element): Pair<Members> {
  * In a sequence each member follows the one before it, as in a group. Members that repel each other do so in every
  * pair.
  */
-function bondWithin(set: Members, score: number): Bond {
-  const { subjects, sequential, attributes } = set;
+function pairsWithin({ subjects, sequential, attributes }: Members, score: number): Pair<Subject>[] {
   const inOrder = !sequential ? [] : score > 0 ? neighbours(subjects) : allPairs(subjects);
   const isReversed = score > 0 && (attributes["ordering"] ?? "group") !== "group";
-  const pairs = isReversed ? inOrder : inOrder.map(({ first, next }) => ({ first: next, next: first }));
-  return { dependents: set, primaries: set, pairs, score };
+  return isReversed ? inOrder : inOrder.map(({ first, next }) => ({ first: next, next: first }));
 }
 
-/** Each set follows the next one. */
-function bondBetween(dependents: Members, primaries: Members, score: number): Bond {
-  const ends = endOf(primaries, "last");
-  const pairs = flatMap(endOf(dependents, "first"), (first) => ends.map((next) => ({ first, next })));
-  return { dependents, primaries, pairs, score };
-}
-
-/** The members at which a neighbouring set attaches: one end of a sequence, or all of a set without one. */
-function endOf({ subjects, sequential }: Members, end: "first" | "last"): readonly Subject[] {
-  if (!sequential) return subjects;
-  return end === "first" ? subjects.slice(0, 1) : subjects.slice(-1);
+/** Each set follows the next one. A sequence attaches at one end, and another set at all its members. */
+function pairsBetween(dependents: Members, primaries: Members): Pair<Subject>[] {
+  const heads = dependents.sequential ? dependents.subjects.slice(0, 1) : dependents.subjects;
+  const tails = primaries.sequential ? primaries.subjects.slice(-1) : primaries.subjects;
+  return flatMap(heads, (first) => tails.map((next) => ({ first, next })));
 }

@@ -36,14 +36,8 @@ export function locationsOf(scope: Scope, constraint: Element): Location[] {
     const node = scope.observation.nodes.find(({ name }) => sameText(name, nodeName));
     if (node === undefined) return [];
     const scores = new Map([[node, value]]);
-    return targets.map(({ subject, role }) => ({
-      subject,
-      role: placedRole(role),
-      scores,
-      changesAtEpochSeconds: undefined,
-      discovery,
-      origin: { constraint: id },
-    }));
+    const origin = { constraint: id };
+    return targets.map(({ subject, role }) => ({ subject, role: placedRole(role), scores, discovery, origin }));
   }
 
   const reference = childNamed(constraint, "rule");

@@ -1,11 +1,13 @@
 // Resolves the names in constraints: resources, their members and instances, tags and templates.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
-import { flat, flatMap } from "../../../kernel/objects.ts";
+import { flat } from "../../../kernel/objects.ts";
 import { idOf } from "../../../model/cib/elements.ts";
 import { primitivesIn } from "../../../model/cib/resources.ts";
-import { copiesOf } from "../observe/queries.ts";
+import type { Definition } from "../define/definitions.ts";
+import { copiesOf, instancesIn } from "../observe/queries.ts";
 import type { Instance, Observation, Service } from "../observe/state.ts";
+import { groupOf } from "./accidents.ts";
 import type { Subject } from "./cluster.ts";
 
 export interface Names {
@@ -51,28 +53,16 @@ function wholeOf(service: Service): Subject {
 }
 
 function partsOf(service: Service): Subject[] {
-  const { definition, rows } = service;
-  if (definition.kind === "primitive") return [];
+  if (service.definition.kind === "primitive") return [];
 
-  const single = (instance: Instance): Subject => ({
-    id: instance.id,
-    service,
-    definition: instance.primitive,
-    whole: false,
-    rows: [[instance]],
-  });
-  const parts = flatMap(rows, ({ instances }) => instances.map(single));
-  if (definition.kind !== "clone" || definition.content.kind !== "group") return parts;
+  const part = (id: string, definition: Definition, row: readonly Instance[]): Subject => {
+    return { id, service, definition, whole: false, rows: [row] };
+  };
+  const singles = instancesIn(service).map((instance) => part(instance.id, instance.primitive, [instance]));
+  const group = service.pool && groupOf(service);
+  if (group === undefined) return singles;
 
-  const group = definition.content;
-  const copies = rows.map(({ index, instances }) => ({
-    id: `${group.id}:${index}`,
-    service,
-    definition: group,
-    whole: false,
-    rows: [instances],
-  }));
-  return [...parts, ...copies];
+  return [...singles, ...service.rows.map(({ index, instances }) => part(`${group.id}:${index}`, group, instances))];
 }
 
 function listsIn(configuration: Element): Map<string, string[]> {

@@ -25,30 +25,21 @@ export function ticketDependenciesOf(scope: Scope, constraint: Element): TicketD
   });
 }
 
-interface Loss {
-  readonly dependency: TicketDependency;
-  readonly instance: Instance;
-  readonly node: Node;
+export function isWithheld({ ticket }: TicketDependency): boolean {
+  return !ticket.granted || ticket.standby;
 }
 
 /** The active instances that have lost their ticket, in the role that needs it. A ticket in standby only stops them. */
-function losses(dependencies: readonly TicketDependency[], policy: TicketDependency["lossPolicy"]): Loss[] {
-  const found: Loss[] = [];
-  for (const dependency of dependencies) {
-    const { subject, role, ticket, lossPolicy } = dependency;
-    if (lossPolicy !== policy || ticket.granted) continue;
-    for (const instance of subject.rows.flat()) {
-      for (const fact of instance.active) {
-        if (role === undefined || role === fact.role) found.push({ dependency, instance, node: fact.node });
-      }
-    }
-  }
-  return found;
+function lossesOf({ subject, role, ticket }: TicketDependency): { instance: Instance; node: Node }[] {
+  return (ticket.granted ? [] : subject.rows.flat()).flatMap((instance) =>
+    instance.active.filter((fact) => role === undefined || role === fact.role).map(({ node }) => ({ instance, node })),
+  );
 }
 
 /** The ids of the instances that loss-policy=freeze leaves alone. */
 export function frozenByTickets(dependencies: readonly TicketDependency[]): Set<string> {
-  return new Set(losses(dependencies, "freeze").map(({ instance }) => instance.id));
+  const freezing = dependencies.filter(({ lossPolicy }) => lossPolicy === "freeze");
+  return new Set(freezing.flatMap(lossesOf).map(({ instance }) => instance.id));
 }
 
 /** Adds the nodes that loss-policy=fence condemns. */
@@ -57,10 +48,13 @@ export function withTicketLosses(
   dependencies: readonly TicketDependency[],
 ): ReadonlyMap<Node, Distrust> {
   const all = new Map(distrusted);
-  for (const { dependency, instance, node } of losses(dependencies, "fence")) {
-    const { ticket, origin } = dependency;
-    if (!all.has(node))
-      all.set(node, { kind: "ticket-lost", instance, ticket: ticket.id, constraint: origin.constraint });
+  for (const dependency of dependencies.filter(({ lossPolicy }) => lossPolicy === "fence")) {
+    const loss = {
+      kind: "ticket-lost",
+      ticket: dependency.ticket.id,
+      constraint: dependency.origin.constraint,
+    } as const;
+    for (const { instance, node } of lossesOf(dependency)) if (!all.has(node)) all.set(node, { instance, ...loss });
   }
   return all;
 }

@@ -3,11 +3,12 @@
 import { append, given } from "../../../kernel/objects.ts";
 import type { Instance } from "../observe/state.ts";
 import type { Task } from "../order/plan.ts";
+import { scoreOn } from "../place/terms.ts";
 import type { ClusterExplanation, InstanceExplanation, NodeExplanation } from "../result.ts";
 import { explainAction, type Outcome } from "./action-explanation.ts";
 import { assignmentOf, stepsOf } from "./decisions.ts";
 import { scoreSteps, whyHere, whyNotHere, whyNowhere } from "./reasons/placement.ts";
-import { type Question, scoreOn } from "./reasons/sources.ts";
+import type { Question } from "./reasons/sources.ts";
 
 /** Probes, monitors and notifications are too many to be listed. */
 const LISTED_CHORES: readonly Task["kind"][] = ["cancel", "clear-failures", "delete-history", "release-lock"];

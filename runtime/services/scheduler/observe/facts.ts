@@ -87,8 +87,7 @@ function forgivenessOf(orphan: boolean, node: Node, { due, failCount }: Expiry, 
   if (due) return "expired";
   if (orphan) return failCount > 0 && !node.leaving ? "removed" : undefined;
 
-  const isOutdated =
-    drift.outdatesFailure || (failCount > 0 && drift.outdatesCount && !node.leaving && node.standby === undefined);
+  const isOutdated = drift.outdatesFailure || (failCount > 0 && drift.outdatesCount);
   return isOutdated && node.presence === "online" ? "parameters-changed" : undefined;
 }
 

@@ -1,7 +1,7 @@
 // Reads the histories of a set of nodes into the facts of instances, and notes what they imply for those nodes.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import { flatMap, memoize, NONE } from "../../../kernel/objects.ts";
+import { memoize, NONE } from "../../../kernel/objects.ts";
 import { type Entry, entriesOf, historiesOf } from "../../../model/history/entries.ts";
 import { KEPT_STATE, nodeRecord } from "../../../model/records/node-records.ts";
 import { isLocked } from "../../../model/records/shutdown-lock.ts";
@@ -11,7 +11,7 @@ import { failCountsOn, NO_FAILURES } from "./fail-counts.ts";
 import { addOrphan, type Home, homeOf, orphanOf } from "./inventory.ts";
 import { hasMigrated, observeMigration, type Peer } from "./migrations.ts";
 import { observeOwnership } from "./ownership.ts";
-import { factOn, isAnonymous, requiresFencing } from "./queries.ts";
+import { factOn, instancesIn, isAnonymous, requiresFencing } from "./queries.ts";
 import { isBroken, isConnected, type LinkDraft } from "./remotes.ts";
 import { hasSession, ownerAmong } from "./sessions.ts";
 import {
@@ -73,7 +73,7 @@ export function readBareFailCounts(reader: Reader): void {
 }
 
 function hasFactOn({ inventory }: Reader, home: Home, id: string, node: NodeDraft): boolean {
-  const copies = isAnonymous(home) ? flatMap(home.service.rows, (row) => row.instances) : [inventory.instances.get(id)];
+  const copies = isAnonymous(home) ? instancesIn(home.service) : [inventory.instances.get(id)];
   return copies.some((copy) => copy?.primitive === home.primitive && copy.facts.some((fact) => fact.node === node));
 }
 

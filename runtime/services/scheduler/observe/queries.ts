@@ -1,18 +1,59 @@
 // Questions about the observed state that several stages ask.
 
-import { flatMap } from "../../../kernel/objects.ts";
+import { flatMap, NONE } from "../../../kernel/objects.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import type { Role } from "../define/definitions.ts";
-import type { Distrust, Fact, Instance, Node, Observation } from "./state.ts";
+import type { Distrust, Fact, Instance, Node, Observation, Row, Service } from "./state.ts";
 
 export function factOn<Kind extends Fact>(instance: { readonly facts: readonly Kind[] }, node: Node): Kind | undefined {
   for (const fact of instance.facts) if (fact.node === node) return fact;
   return undefined;
 }
 
+export function instancesIn({ rows }: Service): Instance[] {
+  return flatMap(rows, (row) => row.instances);
+}
+
+export function containerOf({ instances }: Row): Instance | undefined {
+  return instances.find(({ primitive }) => primitive.implicit === "container");
+}
+
+/** For each replica that has an address: its container, and that address. */
+export function addressesOf({ instances }: Observation): [container: Instance, address: Instance][] {
+  return flatMap(instances, (address) => {
+    const container = address.primitive.implicit === "address" ? containerOf(address.row) : undefined;
+    return container === undefined ? NONE : [[container, address]];
+  });
+}
+
+/** For each instance with `hostedBy`, the instance of that primitive. */
+export function hostsOf({ instances }: Observation): Map<Instance, Instance> {
+  const hosted = instances.filter(({ primitive }) => primitive.hostedBy !== undefined);
+  const byId = new Map(hosted.length === 0 ? [] : instances.map((instance) => [instance.id, instance]));
+  const hosts = new Map<Instance, Instance>();
+  for (const instance of hosted) {
+    const host = byId.get(instance.primitive.hostedBy ?? "");
+    if (host !== undefined && host !== instance) hosts.set(instance, host);
+  }
+  return hosts;
+}
+
+export function hasFailed({ facts }: Instance): boolean {
+  return facts.some(({ failed }) => failed !== undefined);
+}
+
+export function needsMember({ primitive }: Instance): boolean {
+  return primitive.isFenceDevice || primitive.connectsTo !== undefined;
+}
+
 /** Its highest role on any node. */
 export function roleOf({ active }: Instance): Role {
   return active.some((fact) => fact.role === "Promoted") ? "Promoted" : (active[0]?.role ?? "Stopped");
+}
+
+/** Its role after a start or a demotion. */
+export function runningRoleOf({ service, primitive }: Instance): Role {
+  return service.pool?.promotable === true && primitive.implicit === undefined ? "Unpromoted" : "Started";
 }
 
 export function isAnonymous({ service, primitive }: Pick<Instance, "service" | "primitive">): boolean {
@@ -27,7 +68,7 @@ export function requiresFencing({ primitive: { settings } }: Pick<Instance, "pri
 export function copiesOf(instance: Instance): readonly Instance[] {
   const { service, primitive } = instance;
   if (!isAnonymous(instance)) return [instance];
-  return flatMap(service.rows, (row) => row.instances).filter((copy) => copy.primitive === primitive);
+  return instancesIn(service).filter((copy) => copy.primitive === primitive);
 }
 
 /** Its own fact on a node, or that of a copy. Without one, it has not been probed there. */
@@ -37,9 +78,13 @@ export function sharedFactOn(instance: Instance, node: Node): Fact | undefined {
   return fact;
 }
 
+export function lacksQuorum({ quorate, definitions }: Observation): boolean {
+  return !quorate && definitions.properties.noQuorumPolicy !== "ignore";
+}
+
 /** Without quorum, a partition may fence only its own members. */
-export function isFenceable({ definitions, canFence, quorate }: Observation, { presence }: Node): boolean {
-  return canFence && (quorate || definitions.properties.noQuorumPolicy === "ignore" || presence !== "offline");
+export function isFenceable(observation: Observation, { presence }: Node): boolean {
+  return observation.canFence && (!lacksQuorum(observation) || presence !== "offline");
 }
 
 /** A member that is to be fenced, but works until then. So do its guests, in which resources can still be stopped. */

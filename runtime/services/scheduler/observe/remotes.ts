@@ -7,7 +7,7 @@ import { LEFT_RUNNING } from "../../../model/status/nodes.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { type Inventory, orphanOf } from "./inventory.ts";
-import { stillResponds } from "./queries.ts";
+import { hasFailed, stillResponds } from "./queries.ts";
 import { isExpected } from "./sessions.ts";
 import type { Instance } from "./state.ts";
 import { distrust, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./survey.ts";
@@ -98,10 +98,6 @@ export function freezeHosts(
 /** It has failed, or is barred from every node. */
 export function isBroken(connection: InstanceDraft): boolean {
   return hasFailed(connection) || connection.facts.some(({ excludes }) => excludes?.scope === "cluster");
-}
-
-function hasFailed({ facts }: InstanceDraft): boolean {
-  return facts.some((fact) => fact.failed !== undefined);
 }
 
 /** A connection that breaks leaves the node's resources out of reach. One that could not be made has started none. */

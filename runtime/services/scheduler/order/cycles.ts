@@ -8,14 +8,11 @@ import { componentsOf } from "./components.ts";
 import type { Edge, Inputs, Plan, Task } from "./plan.ts";
 import { PREFERENCES } from "./rules.ts";
 
-type Wait = Plan["omitted"][number];
-
 const GIVES_WAY: ReadonlySet<Edge["rule"]> = new Set(PREFERENCES);
 
 export function withoutCycles(drafted: readonly Task[], draftedInputs: Inputs): Plan {
   const tasks: Task[] = [];
   const inputs = new Map<Task, readonly Edge[]>();
-  const omitted: Wait[] = [];
   const cyclic = new Set<Task>();
 
   const admit = (task: Task, edges: readonly Edge[]) => {
@@ -44,17 +41,17 @@ export function withoutCycles(drafted: readonly Task[], draftedInputs: Inputs): 
     for (const task of component) cyclic.add(task);
   };
   const untangle = (component: readonly Task[]) =>
-    arrange(component, choosePreferences(component, draftedInputs, omitted), leaveOut);
+    arrange(component, choosePreferences(component, draftedInputs), leaveOut);
 
   arrange(drafted, draftedInputs, untangle);
-  return { tasks, inputs, omitted, cyclic: [...cyclic].filter((task) => task.kind !== "barrier") };
+  return { tasks, inputs, cyclic: [...cyclic].filter((task) => task.kind !== "barrier") };
 }
 
-/** The component's requirements, with each preference, by rank, that closes no cycle. The others go to `omitted`. */
-function choosePreferences(component: readonly Task[], inputs: Inputs, omitted: Wait[]): Inputs {
+/** The component's requirements, with each preference, by rank, that closes no cycle. */
+function choosePreferences(component: readonly Task[], inputs: Inputs): Inputs {
   const members = new Set(component);
   const kept = new Map<Task, Edge[]>();
-  const candidates = new Map<Edge["rule"], Wait[]>();
+  const candidates = new Map<Edge["rule"], { edge: Edge; task: Task }[]>();
 
   for (const task of component) {
     for (const edge of inputs.get(task) ?? NONE) {
@@ -67,10 +64,7 @@ function choosePreferences(component: readonly Task[], inputs: Inputs, omitted: 
     // Edges from a task do not change what it waits for, so one search serves them all.
     for (const [first, waits] of groupBy(candidates.get(rule) ?? NONE, ({ edge }) => edge.first)) {
       const ancestors = ancestorsOf(first, kept);
-      for (const wait of waits) {
-        if (ancestors.has(wait.task)) omitted.push(wait);
-        else append(kept, wait.task, wait.edge);
-      }
+      for (const { task, edge } of waits) if (!ancestors.has(task)) append(kept, task, edge);
     }
   }
   return kept;

@@ -3,8 +3,9 @@
 // A fence that runs a device waits only for other such fences, in node order. So no cycle can include or delay it.
 
 import { NONE } from "../../../kernel/objects.ts";
-import { factOn, requiresFencing, sharedFactOn } from "../observe/queries.ts";
+import { factOn, needsMember, requiresFencing, sharedFactOn } from "../observe/queries.ts";
 import type { NodeStep, RoleStep } from "../steps/step.ts";
+import { needsUnfencing } from "../steps/unfencing.ts";
 import type { Context } from "./context.ts";
 import { IDLE } from "./phases.ts";
 
@@ -51,9 +52,8 @@ function orderFences({ agenda, draft }: Context, fences: readonly NodeStep[]): v
 
 /** A resource that does not require fencing counts as stopped when its node is lost, but not while that is online. */
 function stopsOnlyByFence({ instance, node }: RoleStep): boolean {
-  const { isFenceDevice, connectsTo } = instance.primitive;
   if (requiresFencing(instance) || node.kind === "guest") return true;
-  return node.presence === "online" && !isFenceDevice && connectsTo === undefined;
+  return node.presence === "online" && !needsMember(instance);
 }
 
 function orderImpliedSteps({ agenda, draft, phases, scopes }: Context): void {
@@ -117,12 +117,12 @@ export function orderUnfencing({ agenda, draft }: Context): void {
   draft.linkOnSameNode(agenda.nodeStepsOf("fence"), [...unfenceOf.values()], "stop-before-unfencing");
 
   for (const task of [...agenda.roleSteps, ...agenda.chores]) {
-    const { isFenceDevice, settings } = task.instance.primitive;
     const unfence = unfenceOf.get(task.node);
-    if (unfence === undefined || !(isFenceDevice || settings.requires === "unfencing")) continue;
+    if (unfence === undefined || !needsUnfencing(task.instance)) continue;
 
     const operation = task.kind === "role" ? task.operation : task.kind;
     if (operation === "probe" || operation === "start") draft.link([unfence], [task], "unfencing");
-    if (operation === "stop" && !isFenceDevice) draft.link([task], [unfence], "stop-before-unfencing");
+    if (operation === "stop" && !task.instance.primitive.isFenceDevice)
+      draft.link([task], [unfence], "stop-before-unfencing");
   }
 }

@@ -2,7 +2,7 @@
 
 import { NONE } from "../../../kernel/objects.ts";
 import { machineGuests } from "../compile/guests.ts";
-import { sharedFactOn } from "../observe/queries.ts";
+import { needsMember, sharedFactOn } from "../observe/queries.ts";
 import { unprobedOn } from "../steps/unprobed.ts";
 import type { Context } from "./context.ts";
 
@@ -11,10 +11,9 @@ export function orderUnprobedGuests({ agenda, draft }: Context): void {
   if (guests.length === 0) return;
 
   const machines = new Set(guests.map(({ machine }) => machine));
-  const starts = agenda.roleSteps.filter(({ operation, instance }) => {
-    const { isFenceDevice, connectsTo } = instance.primitive;
-    return operation === "start" && !isFenceDevice && connectsTo === undefined && !machines.has(instance);
-  });
+  const starts = agenda.roleSteps.filter(
+    ({ operation, instance }) => operation === "start" && !needsMember(instance) && !machines.has(instance),
+  );
 
   // A guest that seems stopped may be found running.
   const probes = guests.flatMap(({ machine }) =>

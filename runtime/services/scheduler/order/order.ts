@@ -25,7 +25,7 @@ import { Scopes } from "./scopes.ts";
 export function order(cluster: Cluster, steps: Steps, chores: readonly Chore[]): Plan {
   const agenda = new Agenda(cluster, steps, chores);
   const draft = new Draft(flat<Task>([agenda.nodeSteps, agenda.roleSteps, chores]));
-  if (draft.tasks.length <= 1) return { tasks: draft.tasks, inputs: draft.inputs, omitted: [], cyclic: [] };
+  if (draft.tasks.length <= 1) return { tasks: draft.tasks, inputs: draft.inputs, cyclic: [] };
 
   const scopes = new Scopes(cluster);
   const context: Context = { agenda, draft, scopes, phases: new Phases(draft, agenda, scopes) };

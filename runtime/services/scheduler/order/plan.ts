@@ -29,8 +29,6 @@ export interface Plan {
   /** The tasks that run or are implied, each after its inputs. Blocked steps are not here. */
   readonly tasks: readonly Task[];
   readonly inputs: Inputs;
-  /** Preferred edges that were left out because they would close a cycle. */
-  readonly omitted: readonly { readonly edge: Edge; readonly task: Task }[];
   /** Tasks that were left out because mandatory edges form a cycle, with all that waits for them. */
   readonly cyclic: readonly Task[];
 }

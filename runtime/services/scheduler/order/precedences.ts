@@ -1,8 +1,9 @@
 // Precedences between resources: what groups, clones, bundles, hosts and constraints say must happen first.
 
 import { INFINITY } from "../../../model/values/score.ts";
-import type { Cluster, Ordering, Verb } from "../compile/cluster.ts";
+import type { Ordering, Verb } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
+import { addressesOf, hostsOf } from "../observe/queries.ts";
 import type { Instance } from "../observe/state.ts";
 import type { Context } from "./context.ts";
 import { activates, IDLE, VERBS } from "./phases.ts";
@@ -30,7 +31,13 @@ const ROLE_CHANGES: Record<Role, { readonly arrivals: readonly Verb[]; readonly 
 };
 
 export function precedencesOf(context: Context): readonly Precedence[] {
-  return [...sequences(context), ...foundations(context), ...constraints(context), ...antiColocations(context)];
+  return [
+    ...sequences(context),
+    ...foundations(context, addressesOf(context.agenda.cluster), "replica"),
+    ...foundations(context, hostsOf(context.agenda.cluster), "host"),
+    ...constraints(context),
+    ...antiColocations(context),
+  ];
 }
 
 /** The members of a group, and the copies of an ordered clone. */
@@ -60,29 +67,12 @@ function* sequences({ phases, scopes }: Context): Iterable<Precedence> {
 }
 
 /** What an instance runs on starts before it, and stops after it. */
-function* foundations({ agenda, scopes }: Context): Iterable<Precedence> {
-  for (const [below, above, rule] of supports(agenda.cluster)) {
+function* foundations({ scopes }: Context, pairs: Iterable<[Instance, Instance]>, rule: Rule): Iterable<Precedence> {
+  for (const [above, below] of pairs) {
     const foundation = scopes.ofInstance(below);
     const dependent = scopes.ofInstance(above);
     yield { first: foundation, firstVerb: "start", later: dependent, laterVerb: "start", rule };
     yield { first: dependent, firstVerb: "stop", later: foundation, laterVerb: "stop", rule };
-  }
-}
-
-function* supports({ instances }: Cluster): Iterable<readonly [below: Instance, above: Instance, rule: Rule]> {
-  let byId: ReadonlyMap<string, Instance> | undefined;
-
-  for (const instance of instances) {
-    const { implicit, hostedBy } = instance.primitive;
-    if (implicit === "container") {
-      const address = instance.row.instances.find(({ primitive }) => primitive.implicit === "address");
-      if (address !== undefined) yield [address, instance, "replica"];
-    }
-    if (hostedBy !== undefined) {
-      byId ??= new Map(instances.map((candidate) => [candidate.id, candidate]));
-      const host = byId.get(hostedBy);
-      if (host !== undefined) yield [host, instance, "host"];
-    }
   }
 }
 

@@ -3,13 +3,14 @@
 import { flat, flatMap, NONE } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import { compareText } from "../../../model/values/text.ts";
+import { instancesIn } from "../observe/queries.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 import { advise, type Board, bondsAt, closureOf, sheetFor } from "./board.ts";
 import type { Bond } from "./bonds.ts";
 import { compareCapacity } from "./capacity.ts";
 import { ranked } from "./lists.ts";
 import { preferenceTerm, primaryPreferences } from "./look-ahead.ts";
-import { currentNodeOf, leadsOf, type Party } from "./rows.ts";
+import { currentNodeOf, leadsOf, type Party, partiesOf } from "./rows.ts";
 import { isMandatory, type Sheet, sheetOf, totalOn } from "./terms.ts";
 
 /** A dependent follows each bond at once, so that its later primaries see the nodes that it has left. */
@@ -25,10 +26,8 @@ type Item = Task | { readonly kind: "visit"; readonly party: Party };
 const MAX_PRIMARIES = 32;
 
 export function agendaOf(board: Board, services: readonly Service[]): Task[] {
-  const parties = flatMap(services, partiesOf);
-  const connections = parties.filter(
-    (party): party is Instance => "row" in party && party.primitive.connectsTo !== undefined,
-  );
+  const parties = flatMap(services, decidersOf);
+  const connections = parties.filter((party) => "row" in party && party.primitive.connectsTo !== undefined);
   const roots = [...connections, ...parties];
 
   const tasks: Task[] = [];
@@ -44,8 +43,8 @@ export function agendaOf(board: Board, services: readonly Service[]): Task[] {
   return tasks;
 }
 
-function partiesOf(service: Service): readonly Party[] {
-  return service.pool === undefined ? flatMap(service.rows, (row) => row.instances) : [service];
+function decidersOf(service: Service): readonly Party[] {
+  return service.pool === undefined ? instancesIn(service) : [service];
 }
 
 function itemsFor({ bonds }: Board, party: Party): Item[] {
@@ -62,10 +61,7 @@ function itemsFor({ bonds }: Board, party: Party): Item[] {
 
 /** The bonds of a pool and of its instances, except those among them. */
 function outerBondsOf({ byDependent }: Board["bonds"], pool: Service): Bond[] {
-  const bonds = flatMap(
-    [pool, ...flatMap(pool.rows, (row) => row.instances)],
-    (party) => byDependent.get(party) ?? NONE,
-  );
+  const bonds = flatMap(partiesOf(pool), (party) => byDependent.get(party) ?? NONE);
   return bonds.filter(({ primary }) => !("row" in primary) || primary.service !== pool);
 }
 
@@ -77,13 +73,12 @@ function itemsForBond(bond: Bond): Item[] {
 /** Where capacity counts, running services claim theirs first, and then those with the strongest preferences. */
 export function servicesByPrecedence(board: Board): Service[] {
   const { services, definitions } = board.cluster;
-  const byPriority = ranked(services, ({ definition }) => [definition.settings.priority]);
-  if (definitions.properties.placement === "default") return byPriority;
+  const priorityOf = ({ definition }: Service) => definition.settings.priority;
+  if (definitions.properties.placement === "default") return ranked(services, (service) => [priorityOf(service)]);
 
   const nodes = nodesByPrecedence(board);
   const preferences = withoutCloneTickets(board);
-  const claims = byPriority.map((service) => claimOf(preferences, service, nodes));
-  return claims.sort(compareClaims).map(({ service }) => service);
+  return ranked(services, (service) => [priorityOf(service), ...claimOf(preferences, service, nodes)]);
 }
 
 /** A withheld ticket stops a clone's instances, but the clone's preferences still rank it and its dependents. */
@@ -109,33 +104,21 @@ function nodesByPrecedence(board: Board): Node[] {
   );
 }
 
-interface Claim {
-  readonly service: Service;
-  /** The score on its current node. */
-  readonly current: number;
-  readonly scores: readonly number[];
-}
+/** A service's score on its current node, and then on each of `nodes`, with those of its members and its primaries. */
+function claimOf(board: Board, service: Service, nodes: readonly Node[]): number[] {
+  const [party = service] = decidersOf(service);
+  const sheet = sheetOf(board.cluster.nodes, sheetFor(board, party).terms);
 
-/** A service's scores, with those of its members and its primaries. */
-function claimOf(board: Board, service: Service, nodes: readonly Node[]): Claim {
-  const [party] = partiesOf(service);
-  if (party === undefined) return { service, current: -INFINITY, scores: [] };
-
-  // That a fence device needs a member is no preference, and must not put it last.
-  const preferences = sheetFor(board, party).terms;
-  const sheet = sheetOf(board.cluster.nodes, preferences);
   // Members without influence count too: the claim orders the services, and chooses no node.
-  const memberBonds = partiesOf(service).flatMap((member) =>
+  const memberBonds = decidersOf(service).flatMap((member) =>
     bondsAt(board.bonds.byPrimary, member).filter(({ why }) => why.kind === "group"),
   );
   for (const bond of memberBonds) advise(board, sheet, preferenceTerm(board, bond, 1));
   addPrimaries(board, sheet, party);
 
   const running = leadsOf(service.rows).find(({ active }) => active.length > 0);
-  const node = running && currentNodeOf(running);
-
-  const scores = nodes.map((node) => totalOn(sheet, node));
-  return { service, current: node === undefined ? -INFINITY : totalOn(sheet, node), scores };
+  const current = running && currentNodeOf(running);
+  return [current, ...nodes].map((node) => (node === undefined ? -INFINITY : totalOn(sheet, node)));
 }
 
 /** Adds the preferences of the party's primaries, and of theirs in turn. */
@@ -148,13 +131,4 @@ function addPrimaries(board: Board, sheet: Sheet, party: Party): void {
       advise(board, sheet, primaryPreferences(board, bond, weight));
     }
   }
-}
-
-function compareClaims(left: Claim, right: Claim): number {
-  const index = left.scores.findIndex((score, index) => score !== right.scores[index]);
-  return (
-    right.service.definition.settings.priority - left.service.definition.settings.priority ||
-    right.current - left.current ||
-    (right.scores[index] ?? 0) - (left.scores[index] ?? 0)
-  );
 }

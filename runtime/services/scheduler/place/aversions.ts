@@ -15,14 +15,15 @@ import { CRASH_LOOP_FAILURES, crashesAttribute, readCrashes } from "../../../mod
 import { INFINITY } from "../../../model/values/score.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import type { Primitive } from "../define/definitions.ts";
+import { instancesIn } from "../observe/queries.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
 import type { Assignment, Limit, Source } from "./placement.ts";
-import { leadOf } from "./rows.ts";
+import { leadsOf } from "./rows.ts";
 import { termOn } from "./terms.ts";
 
 interface Aversion {
-  /** All instances of one primitive. */
-  readonly instances: readonly Instance[];
+  /** It stands for all instances of its primitive. */
+  readonly instance: Instance;
   readonly node: Node;
   /** It drives a healthy instance away, too. Otherwise it only keeps one from coming, or from being recovered there. */
   readonly isUrgent: boolean;
@@ -46,14 +47,14 @@ function isPromotable({ service }: Instance): boolean {
   return service.pool?.promotable === true;
 }
 
-function presentOn(instances: readonly Instance[], node: Node): Fact | undefined {
-  return instances
-    .flatMap((instance) => instance.active.filter(({ role }) => role === "Promoted" || !isPromotable(instance)))
+function presentOn(instance: Instance, node: Node): Fact | undefined {
+  return siblingsOf(instance)
+    .flatMap(({ active }) => active.filter(({ role }) => role === "Promoted" || !isPromotable(instance)))
     .find((fact) => fact.node === node);
 }
 
-function copiesOf({ service, primitive }: Instance): Instance[] {
-  return service.rows.flatMap(({ instances }) => instances.filter((other) => other.primitive === primitive));
+function siblingsOf({ service, primitive }: Instance): Instance[] {
+  return instancesIn(service).filter((other) => other.primitive === primitive);
 }
 
 /** An instance of a plain clone usually has no other node, but what is colocated with the clone has. */
@@ -71,15 +72,9 @@ function crashLoopsOf(cluster: Cluster, instance: Instance): Aversion[] {
     if (count < CRASH_LOOP_FAILURES) return [];
 
     const why = { kind: "crash-loop", instance, fact, count } as const;
-    const instances = copiesOf(instance);
-    const isUrgent = !isHealthy(presentOn(instances, node));
-    const followers = followersOf(cluster, instance).map((follower) => ({
-      instances: [follower],
-      node,
-      isUrgent,
-      why,
-    }));
-    return [{ instances, node, isUrgent: false, why }, ...followers];
+    const isUrgent = !isHealthy(presentOn(instance, node));
+    const followers = followersOf(cluster, instance).map((follower) => ({ instance: follower, node, isUrgent, why }));
+    return [{ instance, node, isUrgent: false, why }, ...followers];
   });
 }
 
@@ -88,12 +83,7 @@ function carrierLossesOf({ nodes }: Cluster, instance: Instance): Aversion[] {
   return nodes.flatMap((node) => {
     const state = readCarrier(node.attributes.get(name));
     if (state === undefined) return [];
-    return {
-      instances: copiesOf(instance),
-      node,
-      isUrgent: state === "down",
-      why: { kind: "carrier", instance, state },
-    };
+    return { instance, node, isUrgent: state === "down", why: { kind: "carrier", instance, state } };
   });
 }
 
@@ -109,16 +99,11 @@ function aversionsOf(cluster: Cluster): Aversion[] {
 }
 
 /** In a promotable clone they are bans of the promoted role. */
-function termsOf({ nodes }: Cluster, aversion: Aversion, step: number): Limit[] {
-  const { instances, node, why } = aversion;
-  if (STEPS[step]?.(aversion, presentOn(instances, node)) !== true) return [];
-
+function limitsOf({ nodes }: Cluster, { instance, node, why }: Aversion): Limit[] {
   const term = termOn(nodes, why, node, -INFINITY);
-  return instances.map((instance) =>
-    isPromotable(instance)
-      ? { instance: leadOf(instance.row) ?? instance, isForPromotion: true, term }
-      : { instance, isForPromotion: false, term },
-  );
+  const isForPromotion = isPromotable(instance);
+  const banned = isForPromotion ? leadsOf(siblingsOf(instance).map(({ row }) => row)) : siblingsOf(instance);
+  return banned.map((instance) => ({ instance, isForPromotion, term }));
 }
 
 type Assignments = ReadonlyMap<Instance, Assignment>;
@@ -134,17 +119,11 @@ function demotedBy({ instances }: Cluster, plain: Assignments, trial: Assignment
 }
 
 /** Whether an address that is colocated with the instance is banned from its node, because its link is down. */
-function isCutOff(cluster: Cluster, { service, active }: Instance, banning: readonly Trial[]): boolean {
+function isCutOff(cluster: Cluster, { service, active }: Instance, banning: readonly Aversion[]): boolean {
   const connected = withColocated(cluster, new Set([service]));
   return banning
-    .flatMap(({ aversions, step }) => aversions.filter((aversion) => termsOf(cluster, aversion, step).length > 0))
-    .some(
-      ({ why, node }) =>
-        why.kind === "carrier" &&
-        why.state === "down" &&
-        connected.has(why.instance.service) &&
-        active.some((fact) => fact.node === node),
-    );
+    .filter(({ why, isUrgent }) => why.kind === "carrier" && isUrgent)
+    .some(({ instance, node }) => connected.has(instance.service) && active.some((fact) => fact.node === node));
 }
 
 /** The services of which fewer instances run or are promoted in `trial`. */
@@ -180,38 +159,32 @@ function withColocated({ colocations }: Cluster, services: ReadonlySet<Service>)
   return connected;
 }
 
-/** The aversions of one primitive give way together. */
-interface Trial {
-  readonly service: Service | undefined;
-  readonly aversions: readonly Aversion[];
-  step: number;
-}
-
 /** Each round moves at least one primitive to its next step, so the loop ends. */
 export function placeWithAversions<Result extends { readonly board: { readonly assignments: Assignments } }>(
   cluster: Cluster,
   placeWith: (terms: readonly Limit[]) => Result,
 ): Result & { readonly cutOff: readonly Instance[] } {
   const plain = placeWith([]);
-  const byPrimitive = groupBy(aversionsOf(cluster), ({ instances }): Primitive | undefined => instances[0]?.primitive);
-  const trials = [...byPrimitive.values()].map(
-    (aversions): Trial => ({ service: aversions[0]?.instances[0]?.service, aversions, step: 0 }),
-  );
+  const aversions = aversionsOf(cluster);
+  // The aversions of one primitive give way together.
+  const steps = new Map<Primitive, number>();
+  const isBanning = (aversion: Aversion) =>
+    STEPS[steps.get(aversion.instance.primitive) ?? 0]?.(aversion, presentOn(aversion.instance, aversion.node));
 
   for (;;) {
-    const termsIn = ({ aversions, step }: Trial) => aversions.flatMap((aversion) => termsOf(cluster, aversion, step));
-    const banning = trials.filter((trial) => termsIn(trial).length > 0);
+    const banning = aversions.filter(isBanning);
     if (banning.length === 0) return { ...plain, cutOff: [] };
 
-    const result = placeWith(banning.flatMap(termsIn));
+    const result = placeWith(banning.flatMap((aversion) => limitsOf(cluster, aversion)));
     const losers = losersOf(cluster, plain.board.assignments, result.board.assignments);
     const demoted = demotedBy(cluster, plain.board.assignments, result.board.assignments);
     for (const primary of demoted) if (!isCutOff(cluster, primary, banning)) losers.add(primary.service);
     if (losers.size === 0) return { ...result, cutOff: demoted };
 
     // The nearest suspects first. Through capacities, any move can displace any resource.
-    const among = (services: ReadonlySet<Service>) => banning.filter(({ service }) => service && services.has(service));
+    const among = (services: ReadonlySet<Service>) => banning.filter(({ instance }) => services.has(instance.service));
     const suspects = [among(losers), among(withColocated(cluster, losers))].find(({ length }) => length > 0);
-    for (const trial of suspects ?? banning) trial.step += 1;
+    const yielding = new Set((suspects ?? banning).map(({ instance }) => instance.primitive));
+    for (const primitive of yielding) steps.set(primitive, (steps.get(primitive) ?? 0) + 1);
   }
 }

@@ -7,7 +7,7 @@ import type { Cluster } from "../compile/cluster.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { type Bond, type Bonds, bondsOf } from "./bonds.ts";
 import { type Holds, isPinned, limitsOf } from "./holds.ts";
-import { unavailability } from "./nodes.ts";
+import { take, unavailability } from "./nodes.ts";
 import type { Assignment, Limit, Term, Unavailability } from "./placement.ts";
 import { currentNodeOf, leadOf, type Party } from "./rows.ts";
 import { type Standing, standingOf } from "./standing.ts";
@@ -91,9 +91,7 @@ export function record(board: Board, instance: Instance, assignment: Assignment)
   const free = node === undefined ? undefined : board.free[node.index];
   if (node !== undefined && free !== undefined) {
     board.loads[node.index] = (board.loads[node.index] ?? 0) + 1;
-    for (const [name, amount] of instance.primitive.utilization) {
-      if (free.has(name)) free.set(name, (free.get(name) ?? 0) - amount);
-    }
+    take(free, instance);
   }
 
   const { connectsTo } = instance.primitive;

@@ -1,14 +1,16 @@
 // Bonds: the colocations of constraints, groups, guests and bundles, in one form and indexed by both ends.
 
-import { append, flat, flatMap } from "../../../kernel/objects.ts";
+import { flatMap, groupBy } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import { compareText } from "../../../model/values/text.ts";
 import { groupOf, isWithinGroup, splitRows } from "../compile/accidents.ts";
 import type { Cluster, Colocation, Subject } from "../compile/cluster.ts";
+import { neighbours } from "../compile/reading.ts";
 import type { Definition, Role } from "../define/definitions.ts";
+import { addressesOf, hostsOf } from "../observe/queries.ts";
 import type { Instance, Row, Service } from "../observe/state.ts";
 import type { Attachment } from "./placement.ts";
-import { leadOf, type Party } from "./rows.ts";
+import { choosersIn, type Party } from "./rows.ts";
 import { isMandatory } from "./terms.ts";
 
 export interface Bond {
@@ -39,28 +41,24 @@ const CONNECTION_AFFINITY = 10_000;
 export function bondsOf(cluster: Cluster): Bonds {
   const splits = splitRows(cluster.colocations);
   const bonds = [
-    ...flatMap(cluster.services, (service) => flatMap(service.rows, (row) => rowBonds(service, row, splits.has(row)))),
+    ...flatMap(cluster.services, (service) => groupBonds(service, splits)),
+    ...addressesOf(cluster).map(([container, address]) => implicitBond("host", address, container)),
     ...hostBonds(cluster),
     ...flatMap(cluster.colocations, (colocation) => constraintBonds(colocation, splits)),
   ];
 
-  const byDependent = new Map<Party, Bond[]>();
-  const byPrimary = new Map<Party, Bond[]>();
-  for (const bond of bonds) {
-    append(byDependent, bond.dependent, bond);
-    append(byPrimary, bond.primary, bond);
-  }
-
-  for (const list of byDependent.values()) sortByPrecedence(list, "primary");
-  for (const list of byPrimary.values()) sortByPrecedence(list, "dependent");
-  return { byDependent, byPrimary };
+  return { byDependent: indexBy(bonds, "dependent", "primary"), byPrimary: indexBy(bonds, "primary", "dependent") };
 }
 
 type End = "primary" | "dependent";
 
-/** Only the resource at the given end counts, never the score. */
-function sortByPrecedence(bonds: Bond[], end: End): void {
-  if (bonds.length > 1) bonds.sort((left, right) => compareResources(resourceAt(left, end), resourceAt(right, end)));
+/** Only the resource at the other end decides the precedence, never the score. */
+function indexBy(bonds: readonly Bond[], end: End, otherEnd: End): Map<Party, Bond[]> {
+  const index = groupBy(bonds, (bond) => bond[end]);
+  const compare = (left: Bond, right: Bond) =>
+    compareResources(resourceAt(left, otherEnd), resourceAt(right, otherEnd));
+  for (const list of index.values()) if (list.length > 1) list.sort(compare);
+  return index;
 }
 
 function resourceAt(bond: Bond, end: End): Definition {
@@ -91,40 +89,25 @@ function implicitBond(kind: "group" | "host", dependent: Instance, primary: Inst
   return { dependent, primary, primaryRows: [[primary]], score, attribute: "#uname", influence, adopted: false, why };
 }
 
-function rowBonds(service: Service, row: Row, isSplit: boolean): Bond[] {
-  const { instances } = row;
-  if (groupOf(service)?.colocated === true) {
-    const bonds: Bond[] = [];
-    let previous: Instance | undefined;
-    for (const member of instances) {
-      if (previous !== undefined && !(isSplit && member.active.length > 0))
-        bonds.push(implicitBond("group", member, previous));
-      previous = member;
-    }
-    return bonds;
-  }
+function groupBonds(service: Service, splits: ReadonlySet<Row>): Bond[] {
+  if (groupOf(service)?.colocated !== true) return [];
 
-  const container = leadOf(row);
-  const address = instances.find(({ primitive }) => primitive.implicit === "address");
-  return container === undefined || address === undefined ? [] : [implicitBond("host", address, container)];
+  return flatMap(service.rows, (row) => neighbours(row.instances))
+    .filter(({ next }) => !splits.has(next.row) || next.active.length === 0)
+    .map(({ first, next }) => implicitBond("group", next, first));
 }
 
 /** Binds each resource to the machine or container that hosts it. */
-function hostBonds({ instances, links, definitions }: Cluster): Bond[] {
-  const hosted = instances.filter(({ primitive }) => primitive.hostedBy !== undefined);
-  if (hosted.length === 0) return [];
-
-  const byId = new Map(instances.map((instance) => [instance.id, instance]));
-  const machines = new Set([...links.values()].map(({ host }) => host));
-  return hosted.flatMap((instance) => {
-    const host = byId.get(instance.primitive.hostedBy ?? "");
+function hostBonds(cluster: Cluster): Bond[] {
+  const machines = new Set([...cluster.links.values()].map(({ host }) => host));
+  return [...hostsOf(cluster)].flatMap(([instance, host]) => {
     const inBundle = instance.service.definition.kind === "bundle";
-    if (host === undefined || (inBundle && instance.primitive.implicit !== "connection")) return [];
+    if (inBundle && instance.primitive.implicit !== "connection") return [];
     // What a guest's machine hosts runs on the guest node, not beside the machine.
     if (machines.has(host) && instance.primitive.connectsTo === undefined) return [];
 
     // The node that the machine is about to leave may take no new resource.
-    const isInterim = definitions.options.connectFirst?.has(instance.primitive.connectsTo ?? "") === true;
+    const isInterim = cluster.definitions.options.connectFirst?.has(instance.primitive.connectsTo ?? "") === true;
     return [implicitBond("host", instance, host, inBundle || isInterim ? CONNECTION_AFFINITY : INFINITY)];
   });
 }
@@ -137,21 +120,11 @@ function constraintBonds(colocation: Colocation, splits: ReadonlySet<Row>): Bond
   const isLeftApart = ({ row, active }: Instance) => splits.has(row) && active.length > 0;
   const isRedundant =
     isWithinGroup(colocation) && (score > -INFINITY || colocation.dependent.rows.flat().some(isLeftApart));
-  if (primary === undefined || score === 0 || isRedundant) return [];
+  if (primary === undefined || isRedundant) return [];
 
   const why: Attachment = { kind: "colocation", colocation };
-  const bondOf = (dependent: Party, adopted: boolean): Bond => ({
-    dependent,
-    adopted,
-    primary,
-    primaryRows: rows,
-    dependentRole,
-    primaryRole,
-    score,
-    attribute,
-    influence,
-    why,
-  });
+  const shared = { primary, primaryRows: rows, dependentRole, primaryRole, score, attribute, influence, why };
+  const bondOf = (dependent: Party, adopted: boolean): Bond => ({ dependent, adopted, ...shared });
 
   const dependents = dependentsIn(colocation.dependent);
   const adopters = isWithinGroup(colocation)
@@ -160,9 +133,8 @@ function constraintBonds(colocation: Colocation, splits: ReadonlySet<Row>): Bond
   return [...dependents.map((party) => bondOf(party, false)), ...adopters.map((party) => bondOf(party, true))];
 }
 
-function dependentsIn({ service, whole, rows }: Subject): readonly Party[] {
-  if (whole && service.pool !== undefined) return [service];
-  return groupOf(service)?.colocated === false ? flat(rows) : flatMap(rows, (row) => row.slice(0, 1));
+function dependentsIn(subject: Subject): readonly Party[] {
+  return subject.whole && subject.service.pool !== undefined ? [subject.service] : choosersIn(subject);
 }
 
 /** A group's first member chooses the node for all. A frozen member ignores the bond, so the next must have it too. */

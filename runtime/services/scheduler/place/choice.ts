@@ -1,13 +1,12 @@
 // The choice of one instance's node: its complete scores, and the rules that break ties.
 
 import { compareText } from "../../../model/values/text.ts";
-import { isFrozenPartition } from "../observe/queries.ts";
+import { isFrozenPartition, runningRoleOf } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { type Board, closureOf, closureTerms } from "./board.ts";
 import { compareCapacity, hasRoom, requireCapacity } from "./capacity.ts";
 import { holdOn } from "./holds.ts";
 import type { Assignment, Source, TieRule } from "./placement.ts";
-
 import { isContent } from "./rows.ts";
 import { add, ban, isMandatory, type Sheet, sheetOf, totalOn } from "./terms.ts";
 
@@ -19,13 +18,9 @@ export function choose(board: Board, instance: Instance, sheet: Sheet, preferred
   const stop = reasonToStop(board, instance);
   if (stop !== undefined) add(sheet, ban(nodes, stop));
 
-  if (instance.frozen !== undefined) {
-    const [fact] = instance.active;
-    return { node: fact?.node, role: fact?.role ?? "Stopped", terms, scores, why: { kind: "frozen", instance } };
-  }
+  if (instance.frozen !== undefined) return unchanged(instance, { terms, scores });
 
-  const role =
-    instance.service.pool?.promotable && instance.primitive.implicit === undefined ? "Unpromoted" : "Started";
+  const role = runningRoleOf(instance);
   const step = holdOn(board.holds, instance, "stop");
   if (step !== undefined) return { node: step.node, role, terms, scores, why: { kind: "blocked", step } };
 
@@ -57,23 +52,20 @@ export function choose(board: Board, instance: Instance, sheet: Sheet, preferred
   return { node, role, terms, scores, why };
 }
 
-/**
- * The best available node with room for the instance itself, whatever has to run with it. Then those in a cycle with
- * it.
- */
-export function favourites(board: Board, instance: Instance, sheet: Sheet): Node[] {
+export function unchanged(instance: Instance, { terms, scores }: Pick<Assignment, "terms" | "scores">): Assignment {
+  const [fact] = instance.active;
+  return { node: fact?.node, role: fact?.role ?? "Stopped", terms, scores, why: { kind: "frozen", instance } };
+}
+
+/** The best of the candidates that is available and has room for the instance itself, whatever has to run with it. */
+export function favourite(board: Board, instance: Instance, sheet: Sheet, candidates: Node[]): Node | undefined {
   const { nodes, definitions } = board.cluster;
   const fits = (node: Node) =>
     definitions.properties.placement === "default" || hasRoom(board, instance, node, instance.primitive.utilization);
 
-  const best = bestNodes(
-    nodes.filter((node) => closureOf(board, node) === undefined && fits(node)),
-    sheet,
-  );
-  if (best.length < 2) return best;
-
-  const rules = tieRules(board, instance, 0);
-  return [...cycleWith(breakTie(board, best, rules).node, best, rules)];
+  const open = nodes.filter((node) => candidates.includes(node) && closureOf(board, node) === undefined && fits(node));
+  const best = bestNodes(open, sheet);
+  return best.length < 2 ? best[0] : breakTie(board, best, tieRules(board, instance, 0)).node;
 }
 
 function reasonToStop({ cluster }: Board, instance: Instance): Source | undefined {
@@ -145,8 +137,8 @@ function breakTie({ cluster }: Board, tied: readonly Node[], rules: TieRules): P
 }
 
 /** The winner, and the nodes that beat it, directly or not. None of them is the best, so an instance stays as it is. */
-function cycleWith(winner: Node | undefined, tied: readonly Node[], rules: TieRules): ReadonlySet<Node> {
-  const cycle = new Set(tied.filter((node) => node === winner));
+function cycleWith(winner: Node, tied: readonly Node[], rules: TieRules): ReadonlySet<Node> {
+  const cycle = new Set([winner]);
   for (const node of cycle)
     for (const other of tied) if (!cycle.has(other) && compareBy(rules, other, node) > 0) cycle.add(other);
   return cycle;

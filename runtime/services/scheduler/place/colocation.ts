@@ -37,13 +37,11 @@ export function primaryNodes(board: Board, bond: Bond): Node[] | undefined {
     const node = nodeOf(board, lead);
     if (node === undefined || isLost(lead, bond) || awaitsQuorum(board, lead, bond)) continue;
     if (!hasRole(board, inBundle ? (coreOf(first.row)[0] ?? lead) : lead, bond)) continue;
-    if (inBundle || bond.score < INFINITY || isWholeOn(board, instances, node, bond)) nodes.push(node);
+
+    const needsAll = !inBundle && bond.score >= INFINITY && instances.length > 1;
+    if (!needsAll || !instances.some((member) => isElsewhere(board, member, node, bond))) nodes.push(node);
   }
   return nodes;
-}
-
-function isWholeOn(board: Board, members: readonly Instance[], node: Node, bond: Bond): boolean {
-  return members.length === 1 || !members.some((member) => isElsewhere(board, member, node, bond));
 }
 
 function isElsewhere(board: Board, member: Instance, node: Node, bond: Bond): boolean {

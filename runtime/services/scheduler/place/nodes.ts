@@ -1,9 +1,9 @@
-// The nodes as candidates: their availability and health, and the hosts of guests.
+// The nodes as candidates: their availability, health and capacity, and the hosts of guests.
 
 import { childNamed } from "../../../kernel/cib/element.ts";
 import { addScores, parseScore } from "../../../model/values/score.ts";
 import type { Cluster } from "../compile/cluster.ts";
-import type { Node } from "../observe/state.ts";
+import type { Instance, Node } from "../observe/state.ts";
 import type { Unavailability } from "./placement.ts";
 
 /** Why the node runs nothing. A remote or guest node is `reachable` if its connection has a node. */
@@ -46,4 +46,10 @@ export function healthOf(cluster: Cluster, node: Node): number {
 /** The value by which a colocation compares nodes. */
 export function siteOf(node: Node, attribute: string): string | undefined {
   return attribute === "#uname" ? node.name : node.attributes.get(attribute)?.toLowerCase();
+}
+
+/** Subtracts the instance's utilization from a node's free capacity. */
+export function take(free: Map<string, number>, { primitive }: Instance): void {
+  for (const [name, amount] of primitive.utilization)
+    if (free.has(name)) free.set(name, (free.get(name) ?? 0) - amount);
 }

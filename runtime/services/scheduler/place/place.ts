@@ -6,7 +6,7 @@ import { agendaOf, servicesByPrecedence } from "./agenda.ts";
 import { placeWithAversions } from "./aversions.ts";
 import { type Board, nodeOf, openBoard, record, sheetFor } from "./board.ts";
 import type { Bond } from "./bonds.ts";
-import { choose } from "./choice.ts";
+import { choose, unchanged } from "./choice.ts";
 import { follow, primaryNodes } from "./colocation.ts";
 import { type Holds, isPinned, NO_HOLDS } from "./holds.ts";
 import { consult } from "./look-ahead.ts";
@@ -106,11 +106,6 @@ function decide(board: Board, party: Party): void {
     placePool(board, party, party.pool.size, party.pool.perNode);
     if (party.pool.promotable) promote(board, party, party.pool);
   }
-}
-
-function unchanged(instance: Instance, { terms, scores }: Assignment): Assignment {
-  const [fact] = instance.active;
-  return { node: fact?.node, role: fact?.role ?? "Stopped", terms, scores, why: { kind: "frozen", instance } };
 }
 
 /** Applies no-quorum-policy to a running instance. A stopped one keeps its node, and its start is blocked. */

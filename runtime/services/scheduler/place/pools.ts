@@ -1,6 +1,7 @@
 // Placement of a clone or bundle: running rows keep their nodes where they can, and the others are spread.
 
-import { addScores, INFINITY } from "../../../model/values/score.ts";
+import { INFINITY } from "../../../model/values/score.ts";
+import { hasFailed } from "../observe/queries.ts";
 import type { Instance, Node, Row, Service } from "../observe/state.ts";
 import { contentBans } from "./accidents.ts";
 import { type Board, closureOf, nodeOf, record, sheetFor } from "./board.ts";
@@ -11,8 +12,8 @@ import { ranked } from "./lists.ts";
 import { influencesOn, primaryPreferences, rankAhead } from "./look-ahead.ts";
 import type { Assignment, Term } from "./placement.ts";
 import { promotionAppeal } from "./promotion-score.ts";
-import { currentNodeOf, hasFailed, homeOf, leadOf, leadsOf, swapToStay } from "./rows.ts";
-import { add, ban, isMandatory, sheetOf, termOf, totalOn } from "./terms.ts";
+import { currentNodeOf, homeOf, leadOf, leadsOf, swapToStay } from "./rows.ts";
+import { add, ban, isMandatory, sumOn, termOf, totalOn } from "./terms.ts";
 import { weigh } from "./trial.ts";
 
 interface Spread {
@@ -72,15 +73,12 @@ function byPrecedence(
 ): Contender[] {
   const shared = sheetFor(board, service);
   const bonds = board.bonds.byDependent.get(service) ?? [];
-  const primaries = sheetOf(
-    board.cluster.nodes,
-    bonds.map((bond) => primaryPreferences(board, bond)),
-  );
+  const ofPrimaries = bonds.map((bond) => primaryPreferences(board, bond));
 
   return ranked(contenders, ({ lead, home, healthy }) => {
     const appeal = sheetFor(board, lead).terms.find(({ why }) => why.kind === "promotion-score");
     const promotionScore = Math.max(0, ...(appeal?.scores ?? []));
-    const isUnwelcome = home !== undefined && standingScore(board, lead, home) < 0;
+    const isUnwelcome = home !== undefined && sumOn(board.standing.terms.get(lead) ?? [], home) < 0;
     const merits = [Number(!isUnwelcome), promotionScore, Number(home !== undefined)];
     if (home === undefined) return merits;
 
@@ -90,13 +88,9 @@ function byPrecedence(
       Number(open.has(home)),
       totalOn(shared, home),
       Number(healthy),
-      totalOn(primaries, home),
+      sumOn(ofPrimaries, home),
     ];
   });
-}
-
-function standingScore({ standing }: Board, lead: Instance, node: Node): number {
-  return (standing.terms.get(lead) ?? []).reduce((total, { scores }) => addScores(total, scores[node.index] ?? 0), 0);
 }
 
 /** Settles the rows that are entitled to their node, up to an even share for each open node. */
@@ -168,9 +162,7 @@ function settle(spread: Spread, lead: Instance, assignment: Assignment): void {
   const { node } = assignment;
 
   record(board, lead, assignment);
-  if (node !== undefined) {
-    counts[node.index] = (counts[node.index] ?? 0) + 1;
-  }
+  if (node !== undefined) counts[node.index] = (counts[node.index] ?? 0) + 1;
 
   for (const member of service.definition.kind === "clone" ? followersOf(lead) : []) {
     followRow(board, member);
@@ -206,22 +198,16 @@ function completeReplica(board: Board, container: Instance): void {
   for (const instance of followersOf(container)) {
     followRow(board, instance);
     const choice = choose(board, instance, weigh(board, instance, replicaLimits(board, container, instance)));
-    if (nodeOf(board, container) === undefined) withdraw(board, instance, choice, container);
-    else record(board, instance, choice);
-  }
-}
+    if (nodeOf(board, container) !== undefined || choice.node === undefined || isPinned(board.holds, instance)) {
+      record(board, instance, choice);
+      continue;
+    }
 
-/** Without its container, a connection runs nowhere. It still counts as load, so that other resources do not shift. */
-function withdraw(board: Board, instance: Instance, choice: Assignment, container: Instance): void {
-  const { node, terms } = choice;
-  if (isPinned(board.holds, instance) || node === undefined) {
-    record(board, instance, choice);
-    return;
+    // Without its container, a connection runs nowhere. It still counts as load, so that other resources do not shift.
+    const term = ban(board.cluster.nodes, { kind: "host", primary: container });
+    record(board, instance, { role: "Stopped", terms: [...choice.terms, term], scores: term.scores, why: term.why });
+    board.loads[choice.node.index] = (board.loads[choice.node.index] ?? 0) + 1;
   }
-
-  const term = ban(board.cluster.nodes, { kind: "host", primary: container });
-  record(board, instance, { role: "Stopped", terms: [...terms, term], scores: term.scores, why: term.why });
-  board.loads[node.index] = (board.loads[node.index] ?? 0) + 1;
 }
 
 /** A replica's content runs on its guest node or not at all. */

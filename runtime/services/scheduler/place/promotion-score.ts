@@ -21,7 +21,7 @@ export function promotionScoreOf(board: Board, lead: Instance, node: Node): numb
 /** Draws an instance to the nodes where it could be promoted. */
 export function promotionAppeal(board: Board, lead: Instance): Term {
   const sheet = sheetFor(board, lead);
-  const peers = lead.service.pool?.unique === true ? [] : copiesOf(lead).filter((copy) => copy !== lead);
+  const peers = copiesOf(lead).filter((copy) => copy !== lead);
   // Where another copy runs, the score is that copy's.
   const taken = new Set(peers.map(currentNodeOf));
   return termOf(board.cluster.nodes, { kind: "promotion-score", instance: lead }, (node) =>
@@ -53,11 +53,8 @@ function memberScore(board: Board, instance: Instance, node: Node): number | und
 
 /** A score may be stale until the resource has been probed on the node. At the very first start, there is no other. */
 function isCredible(instance: Instance, node: Node): boolean {
-  const { service, primitive, row } = instance;
   const isSeen = ({ facts }: Instance, where?: Node) =>
     facts.some((fact) => (where ?? fact.node) === fact.node && (fact.known || fact.role !== "Stopped"));
 
-  if (!isSeen(instance)) return true;
-  const rows = service.pool?.unique === true ? [row] : service.rows;
-  return rows.some(({ instances }) => instances.some((peer) => peer.primitive === primitive && isSeen(peer, node)));
+  return !isSeen(instance) || copiesOf(instance).some((copy) => isSeen(copy, node));
 }

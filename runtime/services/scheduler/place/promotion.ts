@@ -13,7 +13,7 @@ import { influencesOn, rankAhead } from "./look-ahead.ts";
 import type { Source, Term } from "./placement.ts";
 import { promotionScoreOf } from "./promotion-score.ts";
 import { coreOf, isPromoted, leadOf } from "./rows.ts";
-import { ban, sheetOf, termOf, termOn, totalOn } from "./terms.ts";
+import { ban, sheetOf, sumOn, termOf, termOn, totalOn } from "./terms.ts";
 
 /** A row that has a node. */
 interface Candidate {
@@ -104,11 +104,7 @@ function candidateOf(board: Board, lead: Instance | undefined): Candidate | unde
     ...members.flatMap((member) => obstacleTo(board, member) ?? []).map((why) => ban(nodes, why)),
     ...bondTerms(board, lead),
   ];
-  return { lead, members, host, terms, fitness: fitnessOn(host, terms), isOffered: (score ?? -1) >= 0 };
-}
-
-function fitnessOn(host: Node, terms: readonly Term[]): number {
-  return terms.reduce((total, { scores }) => addScores(total, scores[host.index] ?? 0), 0);
+  return { lead, members, host, terms, fitness: sumOn(terms, host), isOffered: (score ?? -1) >= 0 };
 }
 
 /**
@@ -120,7 +116,7 @@ function withoutPrematureMove(candidate: Candidate): Candidate {
 
   const isMove = ({ why }: Term) => why.kind === "location" && why.location.origin.constraint.startsWith("cli-prefer-");
   const terms = candidate.terms.filter((term) => !isMove(term));
-  const fitness = fitnessOn(candidate.host, terms);
+  const fitness = sumOn(terms, candidate.host);
   return fitness < 0 ? { ...candidate, terms, fitness } : candidate;
 }
 

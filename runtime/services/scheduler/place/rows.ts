@@ -1,7 +1,9 @@
 // The parts of a row: which instance chooses its node, and which ones take a role.
 
-import { flatMap } from "../../../kernel/objects.ts";
+import { flat, flatMap } from "../../../kernel/objects.ts";
 import { groupOf } from "../compile/accidents.ts";
+import type { Subject } from "../compile/cluster.ts";
+import { instancesIn } from "../observe/queries.ts";
 import type { Instance, Node, Row, Service } from "../observe/state.ts";
 
 /** What has scores: an instance, or a clone or bundle as a whole. */
@@ -9,6 +11,10 @@ export type Party = Instance | Service;
 
 export function serviceOf(party: Party): Service {
   return "row" in party ? party.service : party;
+}
+
+export function partiesOf(service: Service): readonly Party[] {
+  return service.pool === undefined ? instancesIn(service) : [service, ...instancesIn(service)];
 }
 
 /** The instance that chooses the row's node: a replica's container, or the first member. */
@@ -22,7 +28,13 @@ export function leadsOf(rows: readonly Row[]): Instance[] {
 
 /** The instances that choose a node: the leads, or every member of a group with collocated=false. */
 export function choosersOf(service: Service): Instance[] {
-  return groupOf(service)?.colocated === false ? flatMap(service.rows, (row) => row.instances) : leadsOf(service.rows);
+  return groupOf(service)?.colocated === false ? instancesIn(service) : leadsOf(service.rows);
+}
+
+/** The same for a constraint's subject, which may be a part of a service. */
+export function choosersIn({ service, whole, rows }: Subject): Instance[] {
+  if (whole) return choosersOf(service);
+  return groupOf(service)?.colocated === false ? flat(rows) : flatMap(rows, (row) => row.slice(0, 1));
 }
 
 /** The members of a group that follow a frozen one. That ignores the group's bans, so they need them too. */
@@ -72,10 +84,6 @@ export function swapToStay<Place extends { readonly node?: Node | undefined }>(
       if (left !== undefined && taken !== undefined) places.set(instance, taken).set(peer, left);
     }
   }
-}
-
-export function hasFailed({ facts }: Instance): boolean {
-  return facts.some(({ failed }) => failed !== undefined);
 }
 
 export function isPromoted({ active }: Instance): boolean {

@@ -1,16 +1,29 @@
 // Standing terms: those that hold wherever the other resources are placed.
 
-import { append, flatMap, groupBy } from "../../../kernel/objects.ts";
+import { append, groupBy } from "../../../kernel/objects.ts";
 import { isProbe } from "../../../model/history/entries.ts";
 import { INFINITY } from "../../../model/values/score.ts";
-import { groupOf, splitRows } from "../compile/accidents.ts";
+import { splitRows } from "../compile/accidents.ts";
 import type { Cluster, Subject, TicketDependency } from "../compile/cluster.ts";
-import { outsidersOf } from "../compile/guests.ts";
+import { machineGuests, outsidersOf } from "../compile/guests.ts";
+import { isWithheld } from "../compile/tickets.ts";
+import { needsMember } from "../observe/queries.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
 import { baseScoreOf, healthOf, isBundleNode } from "./nodes.ts";
 import type { Limit, Source, Term } from "./placement.ts";
-import { behindFrozen, choosersOf, currentNodeOf, isContent, isPromoted, leadsOf, type Party } from "./rows.ts";
-import { ban, termOf, termOn } from "./terms.ts";
+import {
+  behindFrozen,
+  choosersIn,
+  choosersOf,
+  currentNodeOf,
+  isContent,
+  isInterchangeable,
+  isPromoted,
+  leadsOf,
+  type Party,
+  partiesOf,
+} from "./rows.ts";
+import { ban, scoreOn, termOf, termOn } from "./terms.ts";
 
 type Terms = Map<Party, Term[]>;
 
@@ -29,19 +42,13 @@ export function standingOf(cluster: Cluster, limits: readonly Limit[]): Standing
   for (const location of cluster.locations) {
     const term = termOf(cluster.nodes, { kind: "location", location }, (node) => location.scores.get(node) ?? 0);
     if (location.role === "Promoted") addForPromotion(promotionTerms, location.subject, term);
-    else for (const party of locatedBy(location.subject)) append(terms, party, term);
-
-    const isBanned = (node: Node) => (term.scores[node.index] ?? 0) <= -INFINITY;
-    for (const member of location.subject.whole && location.role !== "Promoted"
-      ? behindFrozen(location.subject.service)
-      : [])
-      append(terms, member, ban(cluster.nodes, term.why, isBanned));
+    else addLocation(cluster, terms, location.subject, term);
   }
 
   for (const dependency of cluster.ticketDependencies.filter(isWithheld)) {
     const term = ban(cluster.nodes, { kind: "ticket", dependency });
     if (barsOnlyPromotion(dependency)) addForPromotion(promotionTerms, dependency.subject, term);
-    else for (const party of ticketHolders(dependency)) append(terms, party, term);
+    else addTo(terms, ticketHolders(dependency), term);
   }
 
   addSplitGroups(cluster, terms);
@@ -55,13 +62,17 @@ export function standingOf(cluster: Cluster, limits: readonly Limit[]): Standing
   return { terms, promotionTerms };
 }
 
-/** Whom a location's scores go to. In a colocated group, the other members follow the first. */
-function locatedBy({ service, definition, whole, rows }: Subject): readonly Party[] {
-  if (service.definition.kind === "bundle" && definition.kind !== "bundle") {
-    return rows.flat().filter(({ primitive }) => primitive === definition);
-  }
-  if (whole) return locatedIn(service);
-  return groupOf(service)?.colocated === false ? rows.flat() : rows.flatMap((row) => row.slice(0, 1));
+function addTo(terms: Terms, parties: readonly Party[], term: Term): void {
+  for (const party of parties) append(terms, party, term);
+}
+
+/** In a colocated group, the scores go to the first member, which the others follow. */
+function addLocation({ nodes }: Cluster, terms: Terms, subject: Subject, term: Term): void {
+  const { whole, service } = subject;
+  addTo(terms, whole ? locatedIn(service) : choosersIn(subject), term);
+
+  const isBanned = (node: Node) => scoreOn(term, node) <= -INFINITY;
+  for (const member of whole ? behindFrozen(service) : []) append(terms, member, ban(nodes, term.why, isBanned));
 }
 
 function locatedIn(service: Service): readonly Party[] {
@@ -71,11 +82,7 @@ function locatedIn(service: Service): readonly Party[] {
 function addForPromotion(terms: Terms, { service, whole, rows }: Subject, term: Term): void {
   if (service.pool?.promotable !== true) return;
   const covered = whole ? service.rows : rows.flatMap(([first]) => first?.row ?? []);
-  for (const lead of leadsOf(covered)) append(terms, lead, term);
-}
-
-function isWithheld({ ticket }: TicketDependency): boolean {
-  return !ticket.granted || ticket.standby;
+  addTo(terms, leadsOf(covered), term);
 }
 
 /** loss-policy=freeze leaves the active instances alone. */
@@ -104,20 +111,10 @@ function addAdmission(cluster: Cluster, terms: Terms): void {
     const why: Source = { kind: exclusive.length > 0 ? "exclusive-discovery" : "opt-in" };
     for (const party of partiesOf(service).filter((party) => !isImplied(party))) {
       const relevant = naming.filter(({ subject }) => covers(subject, party));
-      if (relevant.length === 0 && definitions.properties.symmetric) continue;
-      const isNamed = (node: Node) => relevant.some(({ scores }) => scores.has(node));
-      append(
-        terms,
-        party,
-        ban(nodes, why, (node) => !isNamed(node)),
-      );
+      const isUnnamed = (node: Node) => !relevant.some(({ scores }) => scores.has(node));
+      append(terms, party, ban(nodes, why, isUnnamed));
     }
   }
-}
-
-function partiesOf(service: Service): readonly Party[] {
-  const instances = flatMap(service.rows, (row) => row.instances);
-  return service.pool === undefined ? instances : [service, ...instances];
 }
 
 function covers({ whole, rows }: Subject, party: Party): boolean {
@@ -139,7 +136,7 @@ function addSplitGroups({ nodes, colocations }: Cluster, terms: Terms): void {
 function addBaseScores(cluster: Cluster, terms: Terms): void {
   const term = termOf(cluster.nodes, { kind: "base-score" }, (node) => baseScoreOf(cluster, node));
   if (term.scores.every((score) => score === 0)) return;
-  for (const party of cluster.services.flatMap(partiesOf)) append(terms, party, term);
+  addTo(terms, cluster.services.flatMap(partiesOf), term);
 }
 
 function addHealth(cluster: Cluster, terms: Terms): void {
@@ -149,7 +146,7 @@ function addHealth(cluster: Cluster, terms: Terms): void {
 
   for (const service of cluster.services) {
     const term = service.definition.settings.allowUnhealthyNodes ? lenient : health;
-    for (const party of locatedIn(service)) append(terms, party, term);
+    addTo(terms, locatedIn(service), term);
   }
 }
 
@@ -160,22 +157,16 @@ function addNodeBans(cluster: Cluster, terms: Terms): void {
   const bundleNodes = ban(nodes, { kind: "bundle-node" }, (node) => isBundleNode(cluster, node));
   const membersOnly = ban(nodes, { kind: "members-only" }, ({ kind }) => kind !== "member");
   // A machine must run where its connection can, whereas a bundle's container may be reached through another node.
-  const machines = new Set<Party | undefined>(
-    [...links].flatMap(([node, { host }]) => (isBundleNode(cluster, node) ? [] : [host])),
-  );
+  const machines = new Set<Party>(machineGuests(cluster).map(({ machine }) => machine));
 
   for (const party of services.flatMap(partiesOf).filter((party) => !isContent(party))) {
-    append(terms, party, needsMember(party) || machines.has(party) ? membersOnly : bundleNodes);
+    append(terms, party, ("row" in party && needsMember(party)) || machines.has(party) ? membersOnly : bundleNodes);
   }
 
   for (const [guest, outsiders] of outsidersOf(cluster)) {
     for (const [instance, machine] of outsiders)
       append(terms, instance, termOn(nodes, { kind: "outside-guest", machine }, guest, -INFINITY));
   }
-}
-
-function needsMember(party: Party): boolean {
-  return "row" in party && (party.primitive.isFenceDevice || party.primitive.connectsTo !== undefined);
 }
 
 /** Each instance can only keep its node and its role, or give them up. */
@@ -200,27 +191,19 @@ function addHistory({ nodes }: Cluster, terms: Terms, instance: Instance): void 
     append(terms, instance, termOn(nodes, { kind: "frozen", instance }, current.node, INFINITY));
   }
 
-  const exclude = (parties: readonly Party[], term: Term) => {
-    for (const party of parties) append(terms, party, term);
-  };
-
   for (const fact of instance.facts) {
     if (hasReachedThreshold(fact, migrationThreshold)) {
-      exclude(sharersOf(instance), termOn(nodes, { kind: "failures", instance, fact }, fact.node, -INFINITY));
+      addTo(terms, sharersOf(instance), termOn(nodes, { kind: "failures", instance, fact }, fact.node, -INFINITY));
     }
     if (fact.excludes !== undefined && !recoversInPlace(instance, fact)) {
-      const everywhere = fact.excludes.scope === "cluster";
+      const { scope, shared } = fact.excludes;
       const why: Source = { kind: "excluding-failure", instance, fact };
-      exclude(
-        fact.excludes.shared ? sharersOf(instance) : [instance],
-        ban(nodes, why, (node) => everywhere || node === fact.node),
-      );
+      const term = ban(nodes, why, (node) => scope === "cluster" || node === fact.node);
+      addTo(terms, shared ? sharersOf(instance) : [instance], term);
     }
     if (fact.lockedAtEpochSeconds !== undefined) {
-      exclude(
-        [instance],
-        ban(nodes, { kind: "shutdown-lock", instance, fact }, (node) => node !== fact.node),
-      );
+      const isElsewhere = (node: Node) => node !== fact.node;
+      append(terms, instance, ban(nodes, { kind: "shutdown-lock", instance, fact }, isElsewhere));
     }
   }
 }
@@ -234,12 +217,10 @@ function recoversInPlace(instance: Instance, fact: Fact): boolean {
 }
 
 function hasReachedThreshold({ failCount, ignored, retried }: Fact, threshold: number): boolean {
-  return threshold > 0 && failCount >= threshold && ignored === undefined && retried !== true;
+  return failCount >= threshold && ignored === undefined && retried !== true;
 }
 
 /** The copies of an anonymous clone are interchangeable, so a node that is unfit for one is unfit for all. */
 function sharersOf(instance: Instance): readonly Party[] {
-  const { service } = instance;
-  if (service.definition.kind !== "clone" || service.pool?.unique === true) return [instance];
-  return partiesOf(service);
+  return isInterchangeable(instance.service) ? partiesOf(instance.service) : [instance];
 }

@@ -1,8 +1,8 @@
 // The tables of final scores and of utilization, as `simulate` shows them.
 
 import type { Cluster } from "../compile/cluster.ts";
-import type { Instance } from "../observe/state.ts";
 import type { CapacityLine, ScoreLine } from "../result.ts";
+import { take } from "./nodes.ts";
 import type { Placement } from "./placement.ts";
 
 export function scoreLines({ nodes }: Cluster, { assignments, sequence }: Placement): ScoreLine[] {
@@ -22,27 +22,23 @@ export function scoreLines({ nodes }: Cluster, { assignments, sequence }: Placem
 }
 
 export function capacityLines({ nodes }: Cluster, { assignments, sequence }: Placement): CapacityLine[] {
-  const free = nodes.map(({ capacity }) => new Map(capacity));
-  const use = ({ id, index, primitive }: Instance): CapacityLine[] => {
+  const free = new Map(nodes.map((node) => [node, new Map(node.capacity)]));
+  const freeLines = (step: CapacityLine["step"]) =>
+    [...free].map(([{ name }, amounts]): CapacityLine => ({ step, node: name, amounts: amountsOf(amounts) }));
+
+  const lines = freeLines("original");
+  for (const instance of sequence) {
+    const { id, index, primitive } = instance;
     const node = assignments[index]?.node;
-    const left = node && free[node.index];
-    if (node === undefined || left === undefined) return [];
+    const left = node && free.get(node);
+    if (node === undefined || left === undefined) continue;
 
-    for (const [name, amount] of left) left.set(name, amount - (primitive.utilization.get(name) ?? 0));
-    return [{ step: "used", resource: id, node: node.name, amounts: amountsOf(primitive.utilization) }];
-  };
-
-  return [
-    ...nodes.map(
-      ({ name, capacity }): CapacityLine => ({ step: "original", node: name, amounts: amountsOf(capacity) }),
-    ),
-    ...sequence.flatMap(use),
-    ...nodes.map(
-      ({ name, index }): CapacityLine => ({ step: "remaining", node: name, amounts: amountsOf(free[index]) }),
-    ),
-  ];
+    take(left, instance);
+    lines.push({ step: "used", resource: id, node: node.name, amounts: amountsOf(primitive.utilization) });
+  }
+  return [...lines, ...freeLines("remaining")];
 }
 
-function amountsOf(amounts: ReadonlyMap<string, number> | undefined): CapacityLine["amounts"] {
-  return [...(amounts ?? [])].map(([name, amount]) => [name, String(amount)]);
+function amountsOf(amounts: ReadonlyMap<string, number>): CapacityLine["amounts"] {
+  return [...amounts].map(([name, amount]) => [name, String(amount)]);
 }

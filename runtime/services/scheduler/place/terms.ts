@@ -33,6 +33,14 @@ export function copyOf({ terms, totals }: Sheet): Sheet {
   return { terms: terms.slice(), totals: totals.slice() };
 }
 
+export function scoreOn({ scores }: Pick<Term, "scores">, node: Node): number {
+  return scores[node.index] ?? 0;
+}
+
+export function sumOn(terms: readonly Term[], node: Node): number {
+  return terms.reduce((total, term) => addScores(total, scoreOn(term, node)), 0);
+}
+
 export function totalOn({ totals }: Sheet, node: Node): number {
   return totals[node.index] ?? 0;
 }

@@ -5,12 +5,12 @@ import type { Instance, Node } from "../observe/state.ts";
 import { advise, type Board, bondsAt, closureOf, sheetFor } from "./board.ts";
 import { isPairing } from "./bond-roles.ts";
 import type { Bond } from "./bonds.ts";
-import { favourites } from "./choice.ts";
+import { favourite } from "./choice.ts";
 import { bondTerm, follow, primaryNodes } from "./colocation.ts";
 import { consult } from "./look-ahead.ts";
 import type { Term } from "./placement.ts";
 import { currentNodeOf } from "./rows.ts";
-import { add, ban, copyOf, isMandatory, type Sheet, totalOn } from "./terms.ts";
+import { add, copyOf, isMandatory, type Sheet, totalOn } from "./terms.ts";
 
 /** The instance's scores under the limits, with its advisory bonds and its dependents' preferences. */
 export function weigh(board: Board, instance: Instance, limits: readonly Term[]): Sheet {
@@ -40,19 +40,7 @@ function pair(board: Board, sheet: Sheet, instance: Instance, bond: Bond): void 
 /** Its current node if the primary is there, and otherwise the best of the primary's nodes. */
 function partnerNode(board: Board, sheet: Sheet, instance: Instance, bond: Bond): Node | undefined {
   const primaries = primaryNodes(board, bond) ?? [];
-  const current = currentNodeOf(instance);
-  if (
-    current !== undefined &&
-    primaries.includes(current) &&
-    closureOf(board, current) === undefined &&
-    totalOn(sheet, current) >= 0
-  )
-    return current;
-
-  const trial = copyOf(sheet);
-  add(
-    trial,
-    ban(board.cluster.nodes, bond.why, (node) => !primaries.includes(node)),
-  );
-  return favourites(board, instance, trial)[0];
+  const current = primaries.find((node) => node === currentNodeOf(instance));
+  const mayStay = current !== undefined && closureOf(board, current) === undefined && totalOn(sheet, current) >= 0;
+  return mayStay ? current : favourite(board, instance, sheet, primaries);
 }

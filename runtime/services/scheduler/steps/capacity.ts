@@ -3,6 +3,7 @@
 import { append } from "../../../kernel/objects.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import type { Instance, Node } from "../observe/state.ts";
+import { take } from "../place/nodes.ts";
 import type { Placement } from "../place/placement.ts";
 import { isContent } from "../place/rows.ts";
 import type { Finding, Path } from "./step.ts";
@@ -33,8 +34,4 @@ export function overbookings({ definitions }: Cluster, { sequence }: Placement, 
     }
   }
   return findings;
-}
-
-function take(free: Map<string, number>, { primitive }: Instance): void {
-  for (const [name, amount] of primitive.utilization) free.set(name, (free.get(name) ?? 0) - amount);
 }

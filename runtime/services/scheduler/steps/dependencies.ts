@@ -2,7 +2,10 @@
 
 import { flat, flatMap, groupBy } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
+import { groupOf } from "../compile/accidents.ts";
 import type { Cluster, Colocation } from "../compile/cluster.ts";
+import { neighbours } from "../compile/reading.ts";
+import { addressesOf, hostsOf, instancesIn } from "../observe/queries.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 import { between, type Dependency, type DependencyKind, restrict } from "./dependency.ts";
 import { type Fences, unreachable } from "./fencing.ts";
@@ -15,7 +18,8 @@ export function dependenciesOf(situation: Situation): Dependency[] {
   const { cluster, goals } = situation;
   return [
     ...flatMap(cluster.services, sequences),
-    ...flatMap(cluster.services, addresses),
+    // A container needs its address, but outlives a restart of it.
+    ...addressesOf(cluster).map(([container, ip]) => between("addressed", { kind: "replica" }, [ip], [container])),
     ...hosting(situation),
     ...flatMap(cluster.orderings, (ordering) => ordered(situation, ordering)),
     ...flatMap(cluster.colocations, (colocation) => colocated(colocation, goals)),
@@ -23,26 +27,9 @@ export function dependenciesOf(situation: Situation): Dependency[] {
   ];
 }
 
-function sequences({ definition, rows }: Service): Dependency[] {
-  const content = definition.kind === "clone" ? definition.content : definition;
-  if (content.kind !== "group" || !content.ordered) return [];
-
-  return flatMap(rows, ({ instances }) =>
-    instances
-      .slice(1)
-      .map((instance, previous) =>
-        between("sequence", { kind: "group" }, instances.slice(previous, previous + 1), [instance]),
-      ),
-  );
-}
-
-/** A container needs its address, but outlives a restart of it. */
-function addresses({ rows }: Service): Dependency[] {
-  return flatMap(rows, ({ instances: [address, container] }) =>
-    address?.primitive.implicit === "address" && container !== undefined
-      ? [between("addressed", { kind: "replica" }, [address], [container])]
-      : [],
-  );
+function sequences(service: Service): Dependency[] {
+  const pairs = groupOf(service)?.ordered === true ? flatMap(service.rows, (row) => neighbours(row.instances)) : [];
+  return pairs.map(({ first, next }) => between("sequence", { kind: "group" }, [first], [next]));
 }
 
 function hosting({ cluster, goals, fences }: Situation): Dependency[] {
@@ -85,18 +72,6 @@ function isHeldElsewhere({ active }: Instance, node: Node, fences: Fences): bool
   return unreachable(node, fences) === undefined && active.some((fact) => unreachable(fact.node, fences) !== undefined);
 }
 
-/** For each instance with `hostedBy`, the instance of that primitive. */
-export function hostsOf({ instances }: Cluster): Map<Instance, Instance> {
-  const hosted = instances.filter(({ primitive }) => primitive.hostedBy !== undefined);
-  const byId = new Map(hosted.length === 0 ? [] : instances.map((instance) => [instance.id, instance]));
-  const hosts = new Map<Instance, Instance>();
-  for (const instance of hosted) {
-    const host = byId.get(instance.primitive.hostedBy ?? "");
-    if (host !== undefined && host !== instance) hosts.set(instance, host);
-  }
-  return hosts;
-}
-
 /** Placement has dealt with a primary that has no node. What remains is one that has a node, but cannot start there. */
 function colocated(colocation: Colocation, goals: Goals): Dependency[] {
   if (colocation.score < INFINITY) return [];
@@ -130,10 +105,10 @@ function perNode(whole: Dependency, goals: Goals): Dependency[] {
   });
 }
 
-function succession({ pool, rows }: Service, goals: Goals): Dependency[] {
-  if (pool?.promotable !== true) return [];
+function succession(service: Service, goals: Goals): Dependency[] {
+  if (service.pool?.promotable !== true) return [];
 
-  const instances = flatMap(rows, (row) => row.instances);
+  const instances = instancesIn(service);
   const leaving = instances.filter((instance) => {
     const { role, node } = goals(instance);
     return instance.active.some((fact) => fact.role === "Promoted" && (role !== "Promoted" || fact.node !== node));

@@ -3,7 +3,7 @@
 import { awaitsKey } from "../../../model/records/remote-access.ts";
 import { isUnused } from "../../remote/node-state.ts";
 import type { Cluster } from "../compile/cluster.ts";
-import { factOn, stillResponds } from "../observe/queries.ts";
+import { factOn, lacksQuorum, stillResponds } from "../observe/queries.ts";
 import type { Fact, Instance, Node } from "../observe/state.ts";
 import type { Goals } from "./goal.ts";
 import type { NodeStep, Premise } from "./step.ts";
@@ -78,11 +78,11 @@ function isAbandoned(cluster: Cluster, node: Node, connection: Instance, fences:
 }
 
 function obstacle(cluster: Cluster, node: Node): Premise | undefined {
-  const { fencingEnabled, noQuorumPolicy, fenceRemoteWithoutQuorum } = cluster.definitions.properties;
+  const { fencingEnabled, fenceRemoteWithoutQuorum } = cluster.definitions.properties;
   if (!fencingEnabled) return { kind: "fencing-disabled" };
   if (!cluster.canFence) return { kind: "no-fence-device" };
   if (!cluster.instances.some(({ primitive }) => primitive.settings.managed)) return { kind: "nothing-managed" };
-  if (cluster.quorate || noQuorumPolicy === "ignore") return undefined;
+  if (!lacksQuorum(cluster)) return undefined;
 
   // A partition without quorum may fence only its own nodes.
   const connection = cluster.links.get(node)?.connection;

@@ -3,6 +3,7 @@
 import { NONE } from "../../../kernel/objects.ts";
 import type { Cluster, Verb } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
+import { requiresFencing } from "../observe/queries.ts";
 import type { Fact, Instance, Migration, Node } from "../observe/state.ts";
 import type { BlockedStep } from "../place/holds.ts";
 import type { Assignment, Placement, Term } from "../place/placement.ts";
@@ -66,9 +67,9 @@ export function survives(goal: Goal, verb: "stop" | "demote"): boolean {
   return !isLost && copies.length === 1 && copies[0]?.failed === undefined;
 }
 
-function copiesThatCount({ distrusted }: Cluster, { active, primitive }: Instance): readonly Fact[] {
-  const { requires } = primitive.settings;
-  if (active.length < 2 || requires === "fencing" || requires === "unfencing") return active;
+function copiesThatCount({ distrusted }: Cluster, instance: Instance): readonly Fact[] {
+  const { active } = instance;
+  if (active.length < 2 || requiresFencing(instance)) return active;
 
   const trusted = active.filter(({ node }) => !distrusted.has(node));
   return trusted.length === 0 ? active : trusted;

@@ -2,6 +2,7 @@
 
 import type { Verb } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
+import { runningRoleOf } from "../observe/queries.ts";
 import type { Fact, Instance, Node } from "../observe/state.ts";
 import { type Fences, unreachable } from "./fencing.ts";
 import { type Goal, leftoverNode } from "./goal.ts";
@@ -119,13 +120,12 @@ export function pathAlong(instance: Instance, steps: readonly RoleStep[]): Path 
   const [fact] = instance.active;
   if (steps.length === 0) return { steps, node: fact?.node, role: fact?.role ?? "Stopped" };
 
-  const running = instance.service.pool?.promotable === true && !instance.primitive.implicit ? "Unpromoted" : "Started";
   const roles = new Map<Node, Role>(instance.active.map(({ node, role }) => [node, role]));
   for (const { operation, node, blocked } of steps) {
     if (blocked !== undefined) continue;
 
     if (operation === "stop") roles.delete(node);
-    if (operation === "start" || operation === "demote") roles.set(node, running);
+    if (operation === "start" || operation === "demote") roles.set(node, runningRoleOf(instance));
     if (operation === "promote") roles.set(node, "Promoted");
   }
 

@@ -1,11 +1,10 @@
 // The claims that follow directly from the observed state and the placement. The rules derive all others from them.
 
 import { flatMap } from "../../../kernel/objects.ts";
-import { copiesOf } from "../observe/queries.ts";
+import { copiesOf, hostsOf } from "../observe/queries.ts";
 import type { Fact, Instance } from "../observe/state.ts";
 import { mayReplace, successorsOf } from "../observe/successors.ts";
 import { ranked } from "../place/lists.ts";
-import { hostsOf } from "./dependencies.ts";
 import { unreachable } from "./fencing.ts";
 import { type Goal, isActive, isHeld, isStuck, survives } from "./goal.ts";
 import type { Situation } from "./situation.ts";

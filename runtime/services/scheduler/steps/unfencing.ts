@@ -19,8 +19,7 @@ export function needsUnfencing({ primitive }: Instance): boolean {
 
 export function unfencingsOf(cluster: Cluster, goals: Goals, fences: Fences): Map<Node, NodeStep> {
   const steps = new Map<Node, NodeStep>();
-  const { usesUnfencing, properties } = cluster.definitions;
-  if (!usesUnfencing || !properties.fencingEnabled) return steps;
+  if (!cluster.definitions.usesUnfencing) return steps;
 
   const devices = cluster.instances.filter(({ primitive, removed }) => primitive.unfences && !removed);
   const hasOnlyDevices = cluster.instances.every(({ primitive }) => primitive.isFenceDevice);
@@ -44,9 +43,7 @@ export function unfencingsOf(cluster: Cluster, goals: Goals, fences: Fences): Ma
 
 /** Services that are active on a node before its first unfencing. */
 export function unfencingProblems({ instances }: Cluster, nodeSteps: readonly NodeStep[]): Problem[] {
-  const firstUses = nodeSteps.filter(
-    ({ operation, why }) => operation === "unfence" && why.kind === "unfencing" && why.occasion !== "device-changed",
-  );
+  const firstUses = nodeSteps.filter(({ why }) => why.kind === "unfencing" && why.occasion !== "device-changed");
   const nodes = new Set(firstUses.map(({ node }) => node));
   if (nodes.size === 0) return [];
 

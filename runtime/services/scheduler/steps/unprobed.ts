@@ -3,6 +3,7 @@
 import { flatMap, groupBy, NONE } from "../../../kernel/objects.ts";
 import type { Cluster, Location } from "../compile/cluster.ts";
 import { outsidersOf } from "../compile/guests.ts";
+import { needsMember } from "../observe/queries.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 
 /** One probe on each of the nodes would answer for all of `copies`. */
@@ -65,10 +66,6 @@ function couldRunOn(cluster: Cluster, instance: Instance, node: Node, limits: re
   if (!isDiscovered(limits, node)) return false;
   if (primitive.hostedBy !== undefined && primitive.connectsTo === undefined) return false;
   return suitsKind(instance, node);
-}
-
-function needsMember({ primitive }: Instance): boolean {
-  return primitive.isFenceDevice || primitive.connectsTo !== undefined;
 }
 
 /** Guests do not nest. */

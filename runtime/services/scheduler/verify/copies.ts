@@ -1,25 +1,17 @@
 // Checks that at no point of a plan a resource has too many copies or primaries, or is recovered before its fence.
 
+import { isAnonymous, lacksQuorum, requiresFencing } from "../observe/queries.ts";
 import type { Node } from "../observe/state.ts";
 import { type Change, type Course, isArrival, type Objection, type Unit } from "./course.ts";
-import { lacksQuorum } from "./permissions.ts";
-
-function needsFence({ primitive: { settings } }: Unit): boolean {
-  return settings.requires === "fencing" || settings.requires === "unfencing";
-}
 
 /** With requires=quorum or nothing, the administrator accepts that a copy may survive on a lost node. */
 function isWrittenOff({ cluster }: Course, unit: Unit, node: Node): boolean {
-  return !needsFence(unit) && (cluster.distrusted.has(node) || node.presence === "offline");
-}
-
-function isShared({ service, primitive }: Unit): boolean {
-  return service.pool?.unique === false && primitive.implicit === undefined;
+  return !requiresFencing(unit) && (cluster.distrusted.has(node) || node.presence === "offline");
 }
 
 /** A clone's copy that starts where it is already adds no copy, and takes over from no other node. */
 function isRestartOfCopy({ unit, node }: Change): boolean {
-  return isShared(unit) && unit.before.has(node);
+  return isAnonymous(unit) && unit.before.has(node);
 }
 
 /** A partition without quorum cannot fence, but may go on recovering what runs in it. */
@@ -33,7 +25,7 @@ function isHeldWithoutQuorum({ cluster }: Course, { before }: Unit): boolean {
  */
 function isMoveWithoutQuorum({ cluster }: Course, unit: Unit): boolean {
   const count = (roles: Unit["after"]) => [...roles.keys()].filter(({ presence }) => presence === "online").length;
-  return lacksQuorum(cluster) && isShared(unit) && count(unit.after) <= count(unit.before);
+  return lacksQuorum(cluster) && isAnonymous(unit) && count(unit.after) <= count(unit.before);
 }
 
 function namesOf(nodes: Iterable<Node>): string {
@@ -45,14 +37,14 @@ export function* secondCopies(course: Course): Iterable<Objection> {
     const { operation, unit, node } = change;
     if (operation !== "start") continue;
 
-    const limit = isShared(unit) ? (unit.service.pool?.size ?? 1) : 1;
+    const limit = isAnonymous(unit) ? (unit.service.pool?.size ?? 1) : 1;
     const earlier = unit.changes.slice(0, unit.changes.indexOf(change)).filter(isArrival);
     const others = new Set(earlier.map((arrival) => arrival.node));
     for (const other of unit.before.keys()) {
       if (!isWrittenOff(course, unit, other) && !course.hasEndedBefore(unit, other, change)) others.add(other);
     }
     // What has not been probed may be active.
-    for (const probe of isShared(unit) ? [] : unit.probes) {
+    for (const probe of isAnonymous(unit) ? [] : unit.probes) {
       if (probe.node.kind === "member" && !course.precedence.precedes(probe.id, change.id)) others.add(probe.node);
     }
     others.delete(node);
@@ -91,7 +83,7 @@ export function* earlyRecoveries(course: Course): Iterable<Objection> {
   for (const node of course.cluster.distrusted.keys()) {
     for (const change of course.changes) {
       const { operation, unit } = change;
-      if ((operation !== "start" && operation !== "promote") || !needsFence(unit)) continue;
+      if ((operation !== "start" && operation !== "promote") || !requiresFencing(unit)) continue;
       if (isRestartOfCopy(change) && (operation === "start" || unit.before.get(change.node) === "Promoted")) continue;
       if (node.presence === "offline" && isMoveWithoutQuorum(course, unit)) continue;
 

@@ -1,18 +1,11 @@
 // Checks that the cluster may act at all: on that node, with its quorum and tickets, and on that resource.
 
-import type { Cluster, TicketDependency } from "../compile/cluster.ts";
+import { isWithheld } from "../compile/tickets.ts";
+import { lacksQuorum } from "../observe/queries.ts";
 import { type Change, type Course, isArrival, type Objection } from "./course.ts";
 
 function raisesRole(change: Change): boolean {
   return isArrival(change) || change.operation === "promote";
-}
-
-export function lacksQuorum({ quorate, definitions }: Cluster): boolean {
-  return !quorate && definitions.properties.noQuorumPolicy !== "ignore";
-}
-
-export function isWithheld({ ticket }: TicketDependency): boolean {
-  return !ticket.granted || ticket.standby;
 }
 
 /** A remote or guest node may be connected by the same plan. */

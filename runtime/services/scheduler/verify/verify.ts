@@ -3,18 +3,13 @@
 
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
 import type { Cluster } from "../compile/cluster.ts";
+import { isWithheld } from "../compile/tickets.ts";
+import { lacksQuorum } from "../observe/queries.ts";
 import { bannedNodes, brokenColocations, brokenOrderings, overcommitments, strandedDependents } from "./constraints.ts";
 import { earlyRecoveries, excessPrimaries, secondCopies } from "./copies.ts";
 import { type Change, Course, changesRole, isFence } from "./course.ts";
 import { brokenGroups } from "./groups.ts";
-import {
-  isWithheld,
-  lacksQuorum,
-  startsWithoutQuorum,
-  startsWithoutTicket,
-  touchedUnmanaged,
-  unreachableNodes,
-} from "./permissions.ts";
+import { startsWithoutQuorum, startsWithoutTicket, touchedUnmanaged, unreachableNodes } from "./permissions.ts";
 import { Precedence } from "./precedence.ts";
 
 /** An action that fails several checks is reported for the first. */

@@ -2,15 +2,16 @@
 
 import { flatMap } from "../../../../kernel/objects.ts";
 import { addScores, formatScore, INFINITY } from "../../../../model/values/score.ts";
-import { isHalted } from "../../observe/queries.ts";
+import { containerOf, isHalted } from "../../observe/queries.ts";
 import type { Instance, Node } from "../../observe/state.ts";
 import type { Assignment, Source, Term } from "../../place/placement.ts";
+import { scoreOn } from "../../place/terms.ts";
 import type { Reason } from "../../result.ts";
 import { assignmentOf, type Decisions } from "../decisions.ts";
 import { cause } from "./cause.ts";
 import { on, phrase, phraseOf, worded } from "./phrase.ts";
 import { frozenReasons } from "./settings.ts";
-import { NO_NODE, type Question, scoreOn, sourceReason, TIE_BREAKS, termReason } from "./sources.ts";
+import { NO_NODE, type Question, sourceReason, TIE_BREAKS, termReason } from "./sources.ts";
 
 /** The causes that nothing about the instance can change come first: a node's kind, then its state. */
 const PLAINEST: readonly Source["kind"][] = ["members-only", "bundle-node", "unavailable"];
@@ -107,7 +108,7 @@ export function whyPromoted(question: Question): Reason | undefined {
   if (decision.kind === "rest") return sourceReason(question, decision);
 
   // The contest knows a bundle's content by the node of its container.
-  const container = instance.row.instances.find(({ primitive }) => primitive.implicit === "container");
+  const container = containerOf(instance.row);
   const node = (container && assignmentOf(decisions, container).node) ?? question.node;
   const reasonsOf = (terms: readonly Term[]) => terms.map((term) => termReason({ decisions, instance, node }, term));
   const { terms, score, why } = promotion;

@@ -6,6 +6,7 @@ import type { Cluster } from "../../compile/cluster.ts";
 import type { Fact, Instance, Node, Service } from "../../observe/state.ts";
 import { isPinned } from "../../place/holds.ts";
 import type { Source, Term, TieRule } from "../../place/placement.ts";
+import { scoreOn } from "../../place/terms.ts";
 import type { Reason } from "../../result.ts";
 import { assignmentOf, type Decisions } from "../decisions.ts";
 import { cause } from "./cause.ts";
@@ -28,10 +29,6 @@ export interface Question {
   readonly decisions: Decisions;
   readonly instance: Instance;
   readonly node: Node;
-}
-
-export function scoreOn({ scores }: Pick<Term, "scores">, node: Node): number {
-  return scores[node.index] ?? 0;
 }
 
 export function termReason(question: Question, term: Term): Reason {

@@ -53,7 +53,7 @@ test("a cycle of mandatory constraints is left out with what waits for it, and t
   assert.deepEqual(awaitedBy(plan, "start free"), ["fence n3"]);
 });
 
-test("an optional constraint gives way in a cycle, and the omission is recorded", () => {
+test("an optional constraint gives way in a cycle", () => {
   const plan = planOf(`
     nodes n1
     property stonith-enabled=false
@@ -64,10 +64,7 @@ test("an optional constraint gives way in a cycle, and the omission is recorded"
 
   assert.deepEqual(plan.cyclic, []);
   assert.deepEqual(awaitedBy(plan, "start b"), ["start a"]);
-  assert.deepEqual(
-    plan.omitted.map(({ edge, task }) => [nameOf(edge.first), nameOf(task), edge.rule]),
-    [["start b", "start a", "optional-constraint"]],
-  );
+  assert.deepEqual(awaitedBy(plan, "start a"), []);
 });
 
 test("two migrations that each wait for the other's capacity both run", () => {
@@ -83,9 +80,10 @@ test("two migrations that each wait for the other's capacity both run", () => {
     ran b start n2`);
 
   assert.deepEqual(plan.cyclic, []);
-  assert.deepEqual(
-    plan.omitted.map(({ edge }) => edge.rule),
-    ["capacity"],
+  // Only one of the two waits gives way.
+  assert.notEqual(
+    awaitedBy(plan, "migrate_to a").includes("stop b"),
+    awaitedBy(plan, "migrate_to b").includes("stop a"),
   );
 });
 
