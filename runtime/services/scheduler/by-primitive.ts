@@ -1,6 +1,6 @@
 // Groups the placements and actions of a plan by primitive.
 
-import { memoize } from "../../kernel/objects.ts";
+import { groupBy, memoize } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import type { GraphAction } from "../transition.ts";
 import type { Placement, Schedule } from "./result.ts";
@@ -12,16 +12,8 @@ export interface PrimitivePlan {
 }
 
 export const byPrimitive = memoize((plan: Schedule): ReadonlyMap<string, PrimitivePlan> => {
-  const list = new Map<string, { placements: Placement[]; actions: GraphAction[] }>();
-  const entry = (id: string) => {
-    const own = list.get(id) ?? { placements: [], actions: [] };
-    list.set(id, own);
-    return own;
-  };
-  for (const placement of plan.placements) entry(baseId(placement.resource)).placements.push(placement);
-  for (const { action } of plan.graph.synapses) {
-    const id = action.primitive?.longId ?? action.primitive?.id;
-    if (id !== undefined) entry(baseId(id)).actions.push(action);
-  }
-  return list;
+  const placements = groupBy(plan.placements, ({ resource }) => baseId(resource));
+  const all = plan.graph.synapses.map(({ action }) => action);
+  const actions = groupBy(all, ({ primitive }) => primitive && baseId(primitive.longId ?? primitive.id));
+  return new Map([...placements].map(([id, placements]) => [id, { placements, actions: actions.get(id) ?? [] }]));
 });

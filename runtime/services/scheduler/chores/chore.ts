@@ -14,8 +14,8 @@ export type CancelReason = "role" | "maintenance" | "removed";
 
 export type Chore =
   | (OnInstance & { readonly kind: "probe" })
-  /** Begins a recurring operation, which expects the given result. */
-  | (OnInstance & { readonly kind: "monitor"; readonly operation: Operation; readonly expectedResult: number })
+  /** Begins a recurring operation. */
+  | (OnInstance & { readonly kind: "monitor"; readonly operation: Operation })
   /** Ends a recurring operation. `before` is the role change that must wait for it. */
   | (OnInstance & {
       readonly kind: "cancel";

@@ -4,6 +4,7 @@
 import { flatMap } from "../../../kernel/objects.ts";
 import type { Verb } from "../compile/cluster.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
+import { coreOf } from "../place/rows.ts";
 import type { RoleStep, Steps } from "../steps/step.ts";
 import type { Chore } from "./chore.ts";
 import { type Outlook, stepsOf } from "./outlook.ts";
@@ -39,8 +40,8 @@ export function notifications(outlook: Outlook): Chore[] {
 }
 
 /** The instances that notify each other. A bundle's containers and connections take no part. */
-export function audienceOf({ rows }: Service): readonly Instance[] {
-  return flatMap(rows, ({ instances }) => instances.filter(({ primitive }) => primitive.implicit === undefined));
+export function audienceOf(service: Service): readonly Instance[] {
+  return flatMap(service.rows, coreOf);
 }
 
 export function announcedSteps(steps: Steps, audience: readonly Instance[]): readonly RoleStep[] {

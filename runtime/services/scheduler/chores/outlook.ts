@@ -53,3 +53,7 @@ export function stepsOf({ paths }: Steps, { index }: Instance): readonly RoleSte
 export function stepOf({ paths }: Steps, { index }: Instance, operation: RoleStep["operation"]): RoleStep | undefined {
   return paths[index]?.steps.find((step) => step.operation === operation && step.blocked === undefined);
 }
+
+export function stopsOn(steps: Steps, instance: Instance, node: Node): boolean {
+  return stepsOf(steps, instance).some((step) => step.operation === "stop" && step.node === node);
+}

@@ -1,21 +1,13 @@
 // Recurring operations: each runs where its instance has the operation's role, and begins again when the instance does.
 
-import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { NOT_RECURRING } from "../../../model/operations.ts";
 import type { Verb } from "../compile/cluster.ts";
 import type { Operation, Role } from "../define/definitions.ts";
-import { containerOf, factOn } from "../observe/queries.ts";
+import { factOn } from "../observe/queries.ts";
 import type { Fact, Instance, Monitor, Node } from "../observe/state.ts";
 import type { Path } from "../steps/step.ts";
 import type { CancelReason, Chore } from "./chore.ts";
-import { isKeptUp, type Outlook, stepOf, stepsOf } from "./outlook.ts";
-
-const EXPECTED_RESULTS: Readonly<Record<Role, number>> = {
-  Stopped: OCF.notRunning,
-  Started: OCF.ok,
-  Unpromoted: OCF.ok,
-  Promoted: OCF.promoted,
-};
+import { isKeptUp, type Outlook, stepOf, stepsOf, stopsOn } from "./outlook.ts";
 
 /** The steps after which an operation that suits the role both before and after must begin again. */
 const INTERRUPTING: ReadonlySet<string> = new Set(["stop", "start", "reload-agent"]);
@@ -42,8 +34,7 @@ export function recurring(outlook: Outlook): Chore[] {
       if (!recurs(operation, operations)) continue;
       for (const node of nodesFor(outlook, instance, operation)) {
         if (keepsRunning(outlook, instance, node, operation)) continue;
-        const expectedResult = EXPECTED_RESULTS[operation.role ?? "Started"];
-        chores.push({ kind: "monitor", instance, node, operation, expectedResult });
+        chores.push({ kind: "monitor", instance, node, operation });
       }
     }
   }
@@ -107,7 +98,6 @@ function keepsRunning({ cluster, steps }: Outlook, instance: Instance, node: Nod
   return reconnection === undefined || reconnection.migration !== undefined;
 }
 
-/** An instance that leaves its node needs no cancellation, since the stop ends its recurring operations. */
 function reasonToCancel(outlook: Outlook, instance: Instance, fact: Fact, monitor: Monitor): CancelReason | undefined {
   const { primitive, removed, frozen } = instance;
   const { node } = fact;
@@ -117,38 +107,17 @@ function reasonToCancel(outlook: Outlook, instance: Instance, fact: Fact, monito
     return fact.role !== "Stopped" && (node.maintenance || isKeptUp(node)) ? "maintenance" : undefined;
   }
 
+  // A stop ends the recurring operations, and so does the demotion before it.
+  if (stopsOn(outlook.steps, instance, node)) return undefined;
+
   const operation = primitive.operations.find((configured) => configured.enabled && isSame(configured, monitor));
-  if (operation === undefined) {
-    const { cancelRemoved } = outlook.cluster.definitions.properties;
-    const isDisabled = primitive.settings.roleLimit === "Stopped" && frozen === undefined;
-    return cancelRemoved && isKeptUp(node) && !isDisabled ? "removed" : undefined;
-  }
+  const { cancelRemoved } = outlook.cluster.definitions.properties;
+  if (operation === undefined) return cancelRemoved && isKeptUp(node) ? "removed" : undefined;
 
-  const planned = intendedState(outlook, instance, fact) ?? plannedState(outlook, instance);
+  const planned = plannedState(outlook, instance);
   if (planned?.node !== node || suits(operation, planned.role)) return undefined;
-  if (!isMonitored(instance) || !recurs(operation, primitive.operations)) return undefined;
-  return operation.role === "Stopped" || !isSuperseded(outlook, instance, fact, monitor) ? "role" : undefined;
-}
-
-/** The role that was meant for an instance that stops only because quorum, its container or a prerequisite is gone. */
-function intendedState(outlook: Outlook, instance: Instance, fact: Fact): Pick<Path, "node" | "role"> | undefined {
-  const { assignments } = outlook.placement;
-  const isDisabled = instance.primitive.settings.roleLimit === "Stopped";
-  if (isDisabled || stepOf(outlook.steps, instance, "stop") === undefined) return undefined;
-
-  const container = containerOf(instance.row);
-  const isEvicted = container !== undefined && assignments[container.index]?.node === undefined;
-  const demoted =
-    isEvicted && fact.role === "Promoted" ? ({ node: fact.node, role: "Unpromoted" } as const) : undefined;
-  const assigned = assignments[instance.index];
-  const isHeldDown = assigned?.role === "Promoted" && stepOf(outlook.steps, instance, "start") === undefined;
-  return assigned?.forgone ?? demoted ?? (isHeldDown ? assigned : undefined);
-}
-
-/** It belongs to an earlier configuration, or it found the failure for which the instance is stopped. */
-function isSuperseded({ steps }: Outlook, instance: Instance, { changed, failed }: Fact, monitor: Monitor): boolean {
-  if (monitor.changed || changed === "restart") return true;
-  return monitor.entry === failed?.failure.entry && stepOf(steps, instance, "stop") !== undefined;
+  if (monitor.changed && operation.role !== "Stopped") return undefined;
+  return isMonitored(instance) && recurs(operation, primitive.operations) ? "role" : undefined;
 }
 
 /** The step that takes the instance out of its present role. */

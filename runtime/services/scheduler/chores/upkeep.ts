@@ -3,7 +3,7 @@
 
 import type { Fact, Instance } from "../observe/state.ts";
 import type { Chore } from "./chore.ts";
-import { isKeptUp, type Outlook, stepsOf } from "./outlook.ts";
+import { isKeptUp, type Outlook, stopsOn } from "./outlook.ts";
 
 export function upkeep(outlook: Outlook): Chore[] {
   const { cluster, reachable, lasting } = outlook;
@@ -32,8 +32,7 @@ function isObsolete({ steps, reachable }: Outlook, instance: Instance, fact: Fac
   if (!instance.removed && fact.agentChanged !== true) return false;
   if (fact.history === undefined || instance.frozen !== undefined || !isKeptUp(fact.node)) return false;
 
-  const isStopped = ({ node, role }: Fact) =>
-    role === "Stopped" || stepsOf(steps, instance).some((step) => step.operation === "stop" && step.node === node);
+  const isStopped = ({ node, role }: Fact) => role === "Stopped" || stopsOn(steps, instance, node);
   if (fact.agentChanged === true) return isStopped(fact);
 
   // The record of a failure, such as the loss of its guest, is kept until its recovery has succeeded.

@@ -5,6 +5,10 @@ import type { Distrust, Instance, Node, Observation, Service, Ticket } from "../
 
 export type Verb = "demote" | "stop" | "start" | "promote";
 
+export function activates(verb: Verb): boolean {
+  return verb === "start" || verb === "promote";
+}
+
 /** What a constraint names, after sets, tags, templates and patterns are expanded. Equal subjects are one object. */
 export interface Subject {
   readonly id: string;

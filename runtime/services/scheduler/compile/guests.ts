@@ -4,10 +4,10 @@
 // guest. A failed probe counts as a copy.
 
 import { append, flat, flatMap, memoize } from "../../../kernel/objects.ts";
-import { copiesOf } from "../observe/queries.ts";
+import { copiesOf, isActiveOn } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { groupOf } from "./accidents.ts";
-import type { Cluster, Event } from "./cluster.ts";
+import { activates, type Cluster, type Event } from "./cluster.ts";
 
 /** By guest: the instances that are neither probed nor started there, each with the machine that is the reason. */
 type Outsiders = ReadonlyMap<Node, ReadonlyMap<Instance, Instance>>;
@@ -31,14 +31,15 @@ function findOutsiders(cluster: Cluster): Outsiders {
   return new Map(
     guests.map(({ node, machine }) => {
       const needed = prerequisitesOf(machine, predecessors).map((one) => [one, machine] as const);
-      return [node, new Map([...grouped, ...needed].filter(([one]) => !isActiveOn(one, node)))];
+      const isAbsent = (instance: Instance) => !copiesOf(instance).some((copy) => isActiveOn(copy, node));
+      return [node, new Map([...grouped, ...needed].filter(([instance]) => isAbsent(instance)))];
     }),
   );
 }
 
 /** By instance: what a mandatory order starts or promotes directly before it. */
 function predecessorsIn({ orderings }: Cluster): ReadonlyMap<Instance, Instance[][]> {
-  const activated = ({ subject, verb }: Event) => (verb === "start" || verb === "promote" ? flat(subject.rows) : []);
+  const activated = ({ subject, verb }: Event) => (activates(verb) ? flat(subject.rows) : []);
   const predecessors = new Map<Instance, Instance[][]>();
   for (const { kind, minimum, first, then } of orderings) {
     if (kind !== "mandatory" || minimum !== undefined) continue;
@@ -59,8 +60,4 @@ function prerequisitesOf(machine: Instance, predecessors: ReadonlyMap<Instance, 
     for (const earlier of [...inGroup, ...ordered]) chain.add(earlier);
   }
   return [...chain].slice(1);
-}
-
-function isActiveOn(instance: Instance, node: Node): boolean {
-  return copiesOf(instance).some(({ active }) => active.some((fact) => fact.node === node));
 }

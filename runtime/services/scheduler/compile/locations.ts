@@ -121,16 +121,12 @@ function scorer(scope: Scope, rule: Element, expandName: RuleInput["expandName"]
     throw new ConstraintFault(`rule "${idOf(rule)}" has neither a score nor a score-attribute`);
 
   const name = expandName?.(written) ?? written;
-  return ({ attributes }) => {
-    const text = attributes.get(name) ?? "";
-    return parseScore(text, scope.observation.definitions.properties.colors);
-  };
+  const { colors } = scope.observation.definitions.properties;
+  return ({ attributes }) => parseScore(attributes.get(name) ?? "", colors);
 }
 
 function parametersOn(definitions: Definitions, { definition }: Subject, node: Node): Values {
   if (definition.kind === "primitive") return parametersOf(definitions, definition, node);
-  return valuesOf(definition.element, "instance_attributes", {
-    ...definitions.ruleInput,
-    nodeAttributes: node.attributes,
-  });
+  const input = { ...definitions.ruleInput, nodeAttributes: node.attributes };
+  return valuesOf(definition.element, "instance_attributes", input);
 }

@@ -6,7 +6,7 @@ import { idOf } from "../../../model/cib/elements.ts";
 import { parseScore } from "../../../model/values/score.ts";
 import { parseBoolean } from "../../../model/values/text.ts";
 import { choiceOf } from "../define/settings.ts";
-import type { Event, Ordering, Subject, Verb } from "./cluster.ts";
+import { activates, type Event, type Ordering, type Subject, type Verb } from "./cluster.ts";
 import { allPairs, ConstraintFault, isList, type Members, neighbours, type Scope, setsOf, sideOf } from "./reading.ts";
 
 const VERBS = ["start", "stop", "promote", "demote"] as const;
@@ -14,6 +14,7 @@ const KINDS = ["mandatory", "optional", "serialize"] as const;
 const INVERSE: Readonly<Record<Verb, Verb>> = { start: "stop", stop: "start", promote: "demote", demote: "promote" };
 
 type Attributes = Element["attributes"];
+type Side = Pick<Members, "subjects" | "attributes">;
 /** What the orderings of one constraint or set have in common. */
 type Manner = Pick<Ordering, "kind" | "direction" | "origin">;
 
@@ -51,14 +52,14 @@ function mannerOf(attributes: Attributes, origin: Ordering["origin"]): Manner {
 }
 
 /** How many copies of a clone suffice, if not all. */
-function minimumOf({ subjects: [subject] }: Members, attributes: Attributes): number | undefined {
+function minimumOf({ subjects: [subject] }: Side, attributes: Attributes): number | undefined {
   if (subject?.definition.kind !== "clone") return undefined;
   const { minimum } = subject.definition.pool;
   if (minimum > 0) return minimum;
   return parseBoolean(attributes["require-all"]) === false ? 1 : undefined;
 }
 
-function verbOf({ attributes: { action = "start" } }: Members): Verb {
+function verbOf({ attributes: { action = "start" } }: Side): Verb {
   const verb = choiceOf(VERBS, action);
   if (verb === undefined) throw new ConstraintFault(`the action "${action}" does not exist`);
   return verb;
@@ -66,22 +67,17 @@ function verbOf({ attributes: { action = "start" } }: Members): Verb {
 
 function orderWithin(set: Members, manner: Manner): Ordering[] {
   const pairs = manner.kind === "serialize" ? allPairs(set.subjects) : set.sequential ? neighbours(set.subjects) : [];
-  const alone = (subject: Subject): Members => ({
-    subjects: [subject],
-    sequential: false,
-    attributes: { action: verbOf(set) },
-  });
+  const alone = (subject: Subject): Side => ({ subjects: [subject], attributes: { action: verbOf(set) } });
   return flatMap(pairs, ({ first, next }) => orderBetween(alone(first), alone(next), manner));
 }
 
-function orderBetween(first: Members, next: Members, { kind, direction, origin }: Manner): Ordering[] {
+function orderBetween(first: Side, next: Side, { kind, direction, origin }: Manner): Ordering[] {
   const orderings: Ordering[] = [];
 
   // Every pair is ordered, even in a sequence, because the members at its ends may have nothing to do.
-  const add = (before: Members, verb: Verb, after: readonly Event[], direction: Manner["direction"]): void => {
+  const add = (before: Side, verb: Verb, after: readonly Event[], direction: Manner["direction"]): void => {
     // Whatever goes down is awaited in full.
-    const isAnyOf =
-      (verb === "start" || verb === "promote") && parseBoolean(before.attributes["require-all"]) === false;
+    const isAnyOf = activates(verb) && parseBoolean(before.attributes["require-all"]) === false;
     const events = eventsOf(before, verb);
     const minimum = isAnyOf ? 1 : undefined;
     for (const first of isAnyOf ? [events] : events.map((event) => [event])) {
@@ -97,6 +93,6 @@ function orderBetween(first: Members, next: Members, { kind, direction, origin }
   return orderings;
 }
 
-function eventsOf({ subjects }: Members, verb: Verb): Event[] {
+function eventsOf({ subjects }: Side, verb: Verb): Event[] {
   return subjects.map((subject) => ({ subject, verb }));
 }

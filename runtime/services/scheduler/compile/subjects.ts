@@ -47,6 +47,10 @@ export function namesIn({ services, definitions }: Observation): Names {
   return { wholes, subjects, lists: listsIn(definitions.configuration), enclosing };
 }
 
+export function covers({ service, whole, rows }: Subject, instance: Instance): boolean {
+  return service === instance.service && (whole || rows.some((row) => row.includes(instance)));
+}
+
 function wholeOf(service: Service): Subject {
   const { id, definition, rows } = service;
   return { id, service, definition, whole: true, rows: rows.map(({ instances }) => instances) };

@@ -3,21 +3,13 @@
 import { assert } from "../../../kernel/assert.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import type { Instance } from "../observe/state.ts";
-import type { Task } from "../order/plan.ts";
 import type { Assignment, Placement } from "../place/placement.ts";
-import type { Problem, Reason } from "../result.ts";
 import type { RoleStep, Steps } from "../steps/step.ts";
 
 export interface Decisions {
   readonly cluster: Cluster;
   readonly placement: Placement;
   readonly steps: Steps;
-}
-
-/** The tasks that could run, but are not in the graph, and what the operator is told of them. */
-export interface Omissions {
-  readonly problems: readonly Problem[];
-  readonly dropped: ReadonlyMap<Task, Reason>;
 }
 
 export function assignmentOf({ placement }: Decisions, instance: Instance): Assignment {

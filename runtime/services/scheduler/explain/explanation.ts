@@ -1,6 +1,7 @@
 // The explanation of a plan: for each instance, why its node was chosen, why the others were not, and its actions.
 
-import { append, given } from "../../../kernel/objects.ts";
+import { append, flatMap, given } from "../../../kernel/objects.ts";
+import { byPriority, instancesIn } from "../observe/queries.ts";
 import type { Instance } from "../observe/state.ts";
 import type { Task } from "../order/plan.ts";
 import { scoreOn } from "../place/terms.ts";
@@ -20,16 +21,11 @@ export function explainCluster(outcome: Outcome): ClusterExplanation {
   }
 
   return {
-    instances: outcome.cluster.instances
+    instances: flatMap(byPriority(outcome.cluster.services), instancesIn)
       .filter((instance) => !instance.removed || instance.active.length > 0 || chores.has(instance))
-      .sort((left, right) => priorityOf(right) - priorityOf(left))
       .map((instance) => explainInstance(outcome, instance, chores.get(instance) ?? [])),
     nodeActions: outcome.steps.nodeSteps.map((step) => explainAction(outcome, step)),
   };
-}
-
-function priorityOf({ service }: Instance): number {
-  return service.definition.settings.priority;
 }
 
 function explainInstance(decisions: Outcome, instance: Instance, chores: readonly Task[]): InstanceExplanation {

@@ -4,10 +4,15 @@ import { given } from "../../../kernel/objects.ts";
 import type { Task } from "../order/plan.ts";
 import type { Problem, Reason } from "../result.ts";
 import type { Verdict, Violation } from "../verify/verify.ts";
-import type { Omissions } from "./decisions.ts";
 
 /** Further violations are only counted. */
 const MAX_PROBLEMS = 10;
+
+/** The tasks that could run, but are not in the graph, and what the operator is told of them. */
+interface Omissions {
+  readonly problems: readonly Problem[];
+  readonly dropped: ReadonlyMap<Task, Reason>;
+}
 
 /** `tasks` are in the order of their actions, whose ids count from 1. */
 export function reportViolations({ violations, dropped }: Verdict, tasks: Iterable<Task>): Omissions {

@@ -10,6 +10,7 @@ import { operationOf } from "../define/operations.ts";
 import { parametersOf, usesHostAddress, variesByNode, withOperationParameters } from "../define/parameters.ts";
 import { containerOf } from "../observe/queries.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
+import { windsDown } from "../order/connections.ts";
 import type { Edge } from "../order/plan.ts";
 import type { Placement } from "../place/placement.ts";
 import type { Steps } from "../steps/step.ts";
@@ -146,12 +147,6 @@ function routerOf(connection: Instance, inputs: readonly Edge[]): Node | undefin
   for (const { first } of inputs)
     if (first.kind === "role" && first.operation === "start" && first.instance === connection) return first.node;
   return connection.active[0]?.node;
-}
-
-function windsDown(task: InstanceTask): boolean {
-  if (task.kind === "notify") return task.verb === "demote" || task.verb === "stop";
-  if (task.kind === "role") return ["demote", "stop", "migrate_to"].includes(task.operation);
-  return task.kind === "cancel";
 }
 
 /** The stop of a connection takes its node down, unless the connection has migrated. */

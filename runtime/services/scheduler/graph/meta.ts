@@ -41,10 +41,10 @@ export function addTaskMeta(attributes: Attributes, task: InstanceTask): void {
     // A later plan must see that a migration is under way.
     const isRecorded = task.operation === "migrate_to" && task.instance.primitive.connectsTo === undefined;
     if (isRecorded) attributes["CRM_meta_record_pending"] = "true";
-  } else if (task.kind === "probe") {
+  } else if (task.kind === "probe" || (task.kind === "monitor" && task.operation.role === "Stopped")) {
     attributes["CRM_meta_op_target_rc"] = `${OCF.notRunning}`;
-  } else if (task.kind === "monitor" && task.expectedResult !== OCF.ok) {
-    attributes["CRM_meta_op_target_rc"] = `${task.expectedResult}`;
+  } else if (task.kind === "monitor" && task.operation.role === "Promoted") {
+    attributes["CRM_meta_op_target_rc"] = `${OCF.promoted}`;
   } else if (task.kind === "cancel") {
     const monitors = task.why === "role" ? [] : (factOn(task.instance, task.node)?.monitors ?? []);
     const monitor = monitors.find(({ name, intervalMs }) => name === task.name && intervalMs === task.intervalMs);

@@ -4,11 +4,11 @@
 import { flatMap } from "../../../kernel/objects.ts";
 import { compareText } from "../../../model/values/text.ts";
 import { announcedSteps, audienceOf } from "../chores/notifications.ts";
-import type { Cluster, TicketDependency } from "../compile/cluster.ts";
+import type { Cluster } from "../compile/cluster.ts";
 import type { Role, Values } from "../define/definitions.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 import type { Placement } from "../place/placement.ts";
-import type { RoleStep, Steps } from "../steps/step.ts";
+import type { Steps } from "../steps/step.ts";
 
 interface Entry {
   readonly instance: Instance;
@@ -39,8 +39,7 @@ export function notifyLists(cluster: Cluster, { cutOff }: Placement, steps: Step
   add("master", inRole("Promoted"));
   add("slave", inRole("Unpromoted"));
   add("demote", doing("demote"));
-  // An instance on a lost node counts as stopping even while its node cannot be fenced.
-  add("stop", flatMap(audience, ({ index }) => steps.paths[index]?.steps ?? []).filter(isListedStop));
+  add("stop", doing("stop"));
   add("start", doing("start"));
   add("promote", doing("promote"));
   // Pacemaker has no such list.
@@ -56,20 +55,8 @@ export function notifyLists(cluster: Cluster, { cutOff }: Placement, steps: Step
   return lists.set("CRM_meta_notify_available_uname", nodeList(availableNodes(cluster, service)));
 }
 
-function isListedStop({ operation, implied, blocked, node }: RoleStep): boolean {
-  const isLost = node.kind !== "guest" && node.presence !== "online";
-  return operation === "stop" && implied !== "expected" && (blocked === undefined || isLost);
-}
-
 /** The nodes that the configuration considers for a service, whatever their scores. */
-function availableNodes(cluster: Cluster, service: Service): readonly Node[] {
-  const { definitions, nodes, links, locations, ticketDependencies } = cluster;
-
-  // A ticket that is withheld from the promoted role counts as a location on every node.
-  const isBarred = ({ subject, role, ticket }: TicketDependency) =>
-    subject.service === service && role === "Promoted" && (!ticket.granted || ticket.standby);
-  if (ticketDependencies.some(isBarred)) return nodes;
-
+function availableNodes({ definitions, nodes, links, locations }: Cluster, service: Service): readonly Node[] {
   const preferences = locations.filter(({ subject }) => subject.service === service);
   const exclusive = preferences.filter(({ discovery }) => discovery === "exclusive");
   const isOptIn = exclusive.length > 0 || !definitions.properties.symmetric;

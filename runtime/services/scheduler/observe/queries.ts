@@ -10,6 +10,10 @@ export function factOn<Kind extends Fact>(instance: { readonly facts: readonly K
   return undefined;
 }
 
+export function byPriority(services: readonly Service[]): Service[] {
+  return services.toSorted((left, right) => right.definition.settings.priority - left.definition.settings.priority);
+}
+
 export function instancesIn({ rows }: Service): Instance[] {
   return flatMap(rows, (row) => row.instances);
 }
@@ -36,6 +40,10 @@ export function hostsOf({ instances }: Observation): Map<Instance, Instance> {
     if (host !== undefined && host !== instance) hosts.set(instance, host);
   }
   return hosts;
+}
+
+export function isActiveOn({ active }: Instance, node: Node): boolean {
+  return active.some((fact) => fact.node === node);
 }
 
 export function hasFailed({ facts }: Instance): boolean {

@@ -59,8 +59,6 @@ export interface Failure {
   readonly entry: Element;
 }
 
-export type { Recovery };
-
 /** A recurring operation that the history shows as running. */
 export interface Monitor {
   readonly name: string;

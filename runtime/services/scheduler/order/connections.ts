@@ -66,7 +66,7 @@ function usesOldConnection(agenda: Agenda, task: RoleStep | InstanceChore, link:
   return windsDown(task) || (task.kind === "role" && task.operation === "migrate_from");
 }
 
-function windsDown(task: RoleStep | InstanceChore): boolean {
+export function windsDown(task: RoleStep | InstanceChore): boolean {
   switch (task.kind) {
     case "role":
       return task.operation === "stop" || task.operation === "demote" || task.operation === "migrate_to";

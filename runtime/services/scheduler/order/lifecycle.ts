@@ -57,20 +57,13 @@ function orderChore(context: Context, chore: InstanceChore): void {
     tasks.filter((task) => task.node === node);
 
   switch (chore.kind) {
-    case "monitor": {
-      const { name, intervalMs, role } = chore.operation;
-      const replaced = here(agenda.choresOf(instance, "cancel")).filter(
-        (cancel) => cancel.kind === "cancel" && cancel.name === name && cancel.intervalMs === intervalMs,
-      );
-      draft.link(replaced, [chore], "cancel");
+    case "monitor":
       draft.link(here(agenda.choresOf(instance, "probe")), [chore], "monitor");
       draft.link(here(agenda.stepsOf(instance)), [chore], "monitor");
-      if (role !== "Stopped") draft.link(lastNotifications(context, chore), [chore], "monitor");
+      if (chore.operation.role !== "Stopped") draft.link(lastNotifications(context, chore), [chore], "monitor");
       break;
-    }
     case "cancel":
       if (chore.before !== undefined) draft.link([chore], here(agenda.stepsOf(instance, chore.before)), "cancel");
-      else if (chore.why === "removed") draft.link(here(agenda.stepsOf(instance, "stop")), [chore], "cancel");
       break;
     case "clear-failures":
       if (instance.removed) draft.link([chore], agenda.stepsOf(instance, "stop"), "history");

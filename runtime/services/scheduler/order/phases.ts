@@ -26,10 +26,6 @@ type Notification = Extract<Task, { readonly kind: "notify" }>;
 /** In the order of an instance's lifecycle. */
 export const VERBS: readonly Verb[] = ["demote", "stop", "start", "promote"];
 
-export function activates(verb: Verb): boolean {
-  return verb === "start" || verb === "promote";
-}
-
 /** A scope in which nothing happens passes no order on. */
 export const IDLE: Phase = { announcement: NONE, entry: NONE, completion: NONE, exit: NONE };
 

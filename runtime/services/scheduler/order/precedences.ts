@@ -1,12 +1,12 @@
 // Precedences between resources: what groups, clones, bundles, hosts and constraints say must happen first.
 
 import { INFINITY } from "../../../model/values/score.ts";
-import type { Ordering, Verb } from "../compile/cluster.ts";
+import { activates, type Ordering, type Verb } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
 import { addressesOf, hostsOf } from "../observe/queries.ts";
 import type { Instance } from "../observe/state.ts";
 import type { Context } from "./context.ts";
-import { activates, IDLE, VERBS } from "./phases.ts";
+import { IDLE, VERBS } from "./phases.ts";
 import type { Rule } from "./rules.ts";
 import type { Scope } from "./scopes.ts";
 
@@ -86,13 +86,7 @@ function* constraints({ agenda, scopes }: Context): Iterable<Precedence> {
       // A member cannot start after its own group has, so such a constraint gives way.
       const isOwnPart = verb === "start" && scopes.parentOf(later) === first;
       const rule = ordering.kind === "mandatory" && !isOwnPart ? "constraint" : "optional-constraint";
-      const laterVerb = ordering.then.verb;
-      yield { first, firstVerb: verb, later, laterVerb, rule, ordering };
-
-      // A bundle counts as started only when the content that leaves has stopped.
-      const content = first.kind === "bundle" && verb === "start" ? first.parts.at(-1) : undefined;
-      if (content !== undefined && activates(laterVerb))
-        yield { first: content, firstVerb: "stop", later, laterVerb, rule: "optional-constraint", ordering };
+      yield { first, firstVerb: verb, later, laterVerb: ordering.then.verb, rule, ordering };
     }
   }
 }

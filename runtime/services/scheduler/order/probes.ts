@@ -1,10 +1,10 @@
 // The order of probes. Their results may overturn the plan, so they come before the steps that they could change.
 
 import { append, flatMap, memoize, NONE } from "../../../kernel/objects.ts";
+import { activates } from "../compile/cluster.ts";
 import type { Instance } from "../observe/state.ts";
 import type { Agenda, InstanceChore } from "./agenda.ts";
 import type { Context } from "./context.ts";
-import { activates } from "./phases.ts";
 import type { Task } from "./plan.ts";
 import type { Precedence } from "./precedences.ts";
 import type { Scope } from "./scopes.ts";

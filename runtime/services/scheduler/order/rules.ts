@@ -12,7 +12,7 @@ type Requirement =
   | "migration"
   /** A monitor begins when its instance has reached its role, and the pool has been notified. */
   | "monitor"
-  /** A monitor ends before the role changes, and before its replacement begins. */
+  /** A monitor ends before the role changes. */
   | "cancel"
   /**
    * History is deleted after the stop, and before the start. A removed resource's failures are cleared before its stop.

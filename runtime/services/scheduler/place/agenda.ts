@@ -3,14 +3,14 @@
 import { flat, flatMap, NONE } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import { compareText } from "../../../model/values/text.ts";
-import { instancesIn } from "../observe/queries.ts";
+import { byPriority, instancesIn } from "../observe/queries.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 import { advise, type Board, bondsAt, closureOf, sheetFor } from "./board.ts";
 import type { Bond } from "./bonds.ts";
 import { compareCapacity } from "./capacity.ts";
 import { ranked } from "./lists.ts";
 import { preferenceTerm, primaryPreferences } from "./look-ahead.ts";
-import { currentNodeOf, leadsOf, type Party, partiesOf } from "./rows.ts";
+import { homeOf, leadsOf, type Party, partiesOf } from "./rows.ts";
 import { isMandatory, type Sheet, sheetOf, totalOn } from "./terms.ts";
 
 /** A dependent follows each bond at once, so that its later primaries see the nodes that it has left. */
@@ -25,8 +25,8 @@ type Item = Task | { readonly kind: "visit"; readonly party: Party };
 /** A claim counts at most this many primaries, which keeps long chains linear. */
 const MAX_PRIMARIES = 32;
 
-export function agendaOf(board: Board, services: readonly Service[]): Task[] {
-  const parties = flatMap(services, decidersOf);
+export function agendaOf(board: Board): Task[] {
+  const parties = flatMap(servicesByPrecedence(board), decidersOf);
   const connections = parties.filter((party) => "row" in party && party.primitive.connectsTo !== undefined);
   const roots = [...connections, ...parties];
 
@@ -71,14 +71,13 @@ function itemsForBond(bond: Bond): Item[] {
 }
 
 /** Where capacity counts, running services claim theirs first, and then those with the strongest preferences. */
-export function servicesByPrecedence(board: Board): Service[] {
+function servicesByPrecedence(board: Board): Service[] {
   const { services, definitions } = board.cluster;
-  const priorityOf = ({ definition }: Service) => definition.settings.priority;
-  if (definitions.properties.placement === "default") return ranked(services, (service) => [priorityOf(service)]);
+  if (definitions.properties.placement === "default") return byPriority(services);
 
   const nodes = nodesByPrecedence(board);
   const preferences = withoutCloneTickets(board);
-  return ranked(services, (service) => [priorityOf(service), ...claimOf(preferences, service, nodes)]);
+  return byPriority(ranked(services, (service) => claimOf(preferences, service, nodes)));
 }
 
 /** A withheld ticket stops a clone's instances, but the clone's preferences still rank it and its dependents. */
@@ -116,8 +115,7 @@ function claimOf(board: Board, service: Service, nodes: readonly Node[]): number
   for (const bond of memberBonds) advise(board, sheet, preferenceTerm(board, bond, 1));
   addPrimaries(board, sheet, party);
 
-  const running = leadsOf(service.rows).find(({ active }) => active.length > 0);
-  const current = running && currentNodeOf(running);
+  const current = homeOf({ instances: leadsOf(service.rows) });
   return [current, ...nodes].map((node) => (node === undefined ? -INFINITY : totalOn(sheet, node)));
 }
 

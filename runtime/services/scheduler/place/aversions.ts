@@ -14,9 +14,10 @@ import { carrierAttribute, readCarrier } from "../../../model/records/carrier.ts
 import { CRASH_LOOP_FAILURES, crashesAttribute, readCrashes } from "../../../model/records/crash-loop.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import type { Cluster } from "../compile/cluster.ts";
-import type { Primitive } from "../define/definitions.ts";
+import type { Primitive, Role } from "../define/definitions.ts";
 import { instancesIn } from "../observe/queries.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
+import type { Board } from "./board.ts";
 import type { Assignment, Limit, Source } from "./placement.ts";
 import { leadsOf } from "./rows.ts";
 import { termOn } from "./terms.ts";
@@ -110,12 +111,9 @@ type Assignments = ReadonlyMap<Instance, Assignment>;
 
 /** The healthy primaries that only `trial` demotes. */
 function demotedBy({ instances }: Cluster, plain: Assignments, trial: Assignments): Instance[] {
-  return instances.filter(
-    (instance) =>
-      isToBePromoted(plain.get(instance)) &&
-      !isToBePromoted(trial.get(instance)) &&
-      instance.active.some((fact) => fact.role === "Promoted" && isHealthy(fact)),
-  );
+  return instances
+    .filter((instance) => plain.get(instance)?.role === "Promoted" && trial.get(instance)?.role !== "Promoted")
+    .filter(({ active }) => active.some((fact) => fact.role === "Promoted" && isHealthy(fact)));
 }
 
 /** Whether an address that is colocated with the instance is banned from its node, because its link is down. */
@@ -130,20 +128,12 @@ function isCutOff(cluster: Cluster, { service, active }: Instance, banning: read
 function losersOf({ instances }: Cluster, plain: Assignments, trial: Assignments): Set<Service> {
   const losers = new Set<Service>();
   for (const copies of groupBy(instances, ({ primitive }) => primitive).values()) {
-    for (const counts of [isPlaced, isToBePromoted]) {
-      const [before = [], after = []] = [plain, trial].map((all) => copies.filter((copy) => counts(all.get(copy))));
-      if (before[0] !== undefined && after.length < before.length) losers.add(before[0].service);
-    }
+    const count = (assignments: Assignments, role: Role) =>
+      copies.filter((copy) => (assignments.get(copy)?.role ?? "Stopped") === role).length;
+    const gain = (role: Role) => count(trial, role) - count(plain, role);
+    if (copies[0] !== undefined && (gain("Stopped") > 0 || gain("Promoted") < 0)) losers.add(copies[0].service);
   }
   return losers;
-}
-
-function isPlaced(assignment: Assignment | undefined): boolean {
-  return assignment?.node !== undefined;
-}
-
-function isToBePromoted(assignment: Assignment | undefined): boolean {
-  return assignment?.role === "Promoted";
 }
 
 /** These services, and all that colocations connect them with. */
@@ -160,10 +150,7 @@ function withColocated({ colocations }: Cluster, services: ReadonlySet<Service>)
 }
 
 /** Each round moves at least one primitive to its next step, so the loop ends. */
-export function placeWithAversions<Result extends { readonly board: { readonly assignments: Assignments } }>(
-  cluster: Cluster,
-  placeWith: (terms: readonly Limit[]) => Result,
-): Result & { readonly cutOff: readonly Instance[] } {
+export function placeWithAversions(cluster: Cluster, placeWith: (limits: readonly Limit[]) => Board) {
   const plain = placeWith([]);
   const aversions = aversionsOf(cluster);
   // The aversions of one primitive give way together.
@@ -173,13 +160,13 @@ export function placeWithAversions<Result extends { readonly board: { readonly a
 
   for (;;) {
     const banning = aversions.filter(isBanning);
-    if (banning.length === 0) return { ...plain, cutOff: [] };
+    if (banning.length === 0) return { board: plain, cutOff: [] };
 
     const result = placeWith(banning.flatMap((aversion) => limitsOf(cluster, aversion)));
-    const losers = losersOf(cluster, plain.board.assignments, result.board.assignments);
-    const demoted = demotedBy(cluster, plain.board.assignments, result.board.assignments);
+    const losers = losersOf(cluster, plain.assignments, result.assignments);
+    const demoted = demotedBy(cluster, plain.assignments, result.assignments);
     for (const primary of demoted) if (!isCutOff(cluster, primary, banning)) losers.add(primary.service);
-    if (losers.size === 0) return { ...result, cutOff: demoted };
+    if (losers.size === 0) return { board: result, cutOff: demoted };
 
     // The nearest suspects first. Through capacities, any move can displace any resource.
     const among = (services: ReadonlySet<Service>) => banning.filter(({ instance }) => services.has(instance.service));

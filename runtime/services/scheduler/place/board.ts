@@ -88,7 +88,7 @@ export function record(board: Board, instance: Instance, assignment: Assignment)
   board.turns.set(instance, board.turns.size);
   board.sheets.set(instance, { terms: terms.slice(), totals: scores.slice() });
 
-  const free = node === undefined ? undefined : board.free[node.index];
+  const free = node && board.free[node.index];
   if (node !== undefined && free !== undefined) {
     board.loads[node.index] = (board.loads[node.index] ?? 0) + 1;
     take(free, instance);

@@ -45,10 +45,9 @@ export function primaryNodes(board: Board, bond: Bond): Node[] | undefined {
 }
 
 function isElsewhere(board: Board, member: Instance, node: Node, bond: Bond): boolean {
-  const { attribute } = bond;
   const other = nodeOf(board, member);
   if (other === undefined) return board.assignments.has(member);
-  return isLost(member, bond) || siteOf(other, attribute) !== siteOf(node, attribute);
+  return isLost(member, bond) || siteOf(other, bond.attribute) !== siteOf(node, bond.attribute);
 }
 
 /**

@@ -31,8 +31,11 @@ export function influencesOn(board: Board, primary: Party): readonly Bond[] {
 export function isUnheard({ bonds }: Board, bond: Bond): boolean {
   const { primary, why } = bond;
   if ("row" in primary || primary.definition.kind !== "bundle") return false;
-  if (!primary.rows[0]?.instances.some(({ primitive }) => primitive.implicit === "connection")) return false;
-  return bonds.byPrimary.get(primary)?.[0]?.why !== why;
+  return (
+    primary.rows.length > 0 &&
+    primary.definition.content !== undefined &&
+    bonds.byPrimary.get(primary)?.[0]?.why !== why
+  );
 }
 
 /** Looks ahead at the instance's mandatory dependents, or at its advisory ones. */

@@ -1,8 +1,10 @@
+// The placement stage: gives each instance a node and a role, greedily and in the order of dependencies.
+
 import type { Cluster } from "../compile/cluster.ts";
 import { isHalted } from "../observe/queries.ts";
-import type { Instance, Service } from "../observe/state.ts";
+import type { Instance } from "../observe/state.ts";
 import { unheardLocations } from "./accidents.ts";
-import { agendaOf, servicesByPrecedence } from "./agenda.ts";
+import { agendaOf } from "./agenda.ts";
 import { placeWithAversions } from "./aversions.ts";
 import { type Board, nodeOf, openBoard, record, sheetFor } from "./board.ts";
 import type { Bond } from "./bonds.ts";
@@ -18,13 +20,8 @@ import { add, ban, isMandatory, sheetOf, totalOn } from "./terms.ts";
 
 const NOWHERE: Assignment = { role: "Stopped", terms: [], scores: [], why: { kind: "no-node" } };
 
-interface Round {
-  readonly board: Board;
-  readonly precedence: readonly Service[];
-}
-
 export function place(cluster: Cluster, holds = NO_HOLDS): Placement {
-  const { board, precedence, cutOff } = placeWithAversions(cluster, (aversions) => placeAll(cluster, holds, aversions));
+  const { board, cutOff } = placeWithAversions(cluster, (aversions) => placeAll(cluster, holds, aversions));
 
   const assignments = cluster.instances.map((instance) => {
     const assignment = board.assignments.get(instance) ?? NOWHERE;
@@ -32,23 +29,22 @@ export function place(cluster: Cluster, holds = NO_HOLDS): Placement {
     return cluster.quorate ? assignment : withoutQuorum(cluster, instance, assignment);
   });
   const sequence = [...board.assignments.keys()];
-  return { assignments, sequence, precedence, cutOff, holds, problems: unheardLocations(board) };
+  return { assignments, sequence, cutOff, holds, problems: unheardLocations(board) };
 }
 
 /**
  * In a cycle, an instance is decided before its primary. If it breaks the bond, another round bans it. One that
  * runs is first told where the primary has gone.
  */
-function placeAll(cluster: Cluster, holds: Holds, aversions: readonly Limit[]): Round {
+function placeAll(cluster: Cluster, holds: Holds, aversions: readonly Limit[]): Board {
   const banned = new Map<Party, Term>();
   const guided = new Map<Party, Term>();
   for (;;) {
     const board = openBoard(cluster, holds, aversions);
     for (const [party, term] of [...guided, ...banned]) add(sheetFor(board, party), term);
 
-    const precedence = servicesByPrecedence(board);
     const open: Bond[] = [];
-    for (const task of agendaOf(board, precedence)) {
+    for (const task of agendaOf(board)) {
       if (task.kind === "decide") decide(board, task.party);
       else if (task.kind === "consult") consult(board, sheetFor(board, task.instance), task.instance, "mandatory");
       else if (primaryNodes(board, task.bond) === undefined) open.push(task.bond);
@@ -56,7 +52,7 @@ function placeAll(cluster: Cluster, holds: Holds, aversions: readonly Limit[]): 
     }
 
     const breaches = open.flatMap((bond) => offendersOf(board, bond, banned).map((follower) => ({ bond, follower })));
-    if (breaches.length === 0) return { board, precedence };
+    if (breaches.length === 0) return board;
 
     // Without the newcomers, the primary may stay with those that run.
     const newcomers = breaches.filter(({ follower }) => nodeOf(board, follower) !== currentNodeOf(follower));
@@ -120,5 +116,5 @@ function withoutQuorum({ definitions }: Cluster, instance: Instance, assignment:
   if (policy === "freeze") return assignment.role === "Promoted" && !isPromoted(instance) ? unpromoted : assignment;
   if (policy === "demote" && promotion !== undefined) return unpromoted;
   if (instance.primitive.settings.requires === "nothing") return assignment;
-  return { ...assignment, node: undefined, role: "Stopped", why, forgone: { node, role: assignment.role } };
+  return { ...assignment, node: undefined, role: "Stopped", why };
 }

@@ -106,8 +106,6 @@ export interface Assignment {
   /** The tie-break that chose the node, or what left it without one. */
   readonly why: Source;
   readonly promotion?: Promotion | undefined;
-  /** What it would have been given with quorum. */
-  readonly forgone?: { readonly node: Node; readonly role: Role } | undefined;
 }
 
 export interface Placement {
@@ -115,8 +113,6 @@ export interface Placement {
   readonly assignments: readonly Assignment[];
   /** The instances in the order in which they were decided. */
   readonly sequence: readonly Instance[];
-  /** The services by priority and, where capacity counts, by their claim to it. */
-  readonly precedence: readonly Service[];
   /** The primaries that are demoted because the link to their clients is down. */
   readonly cutOff: readonly Instance[];
   readonly holds: Holds;

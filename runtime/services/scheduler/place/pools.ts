@@ -60,9 +60,8 @@ function membersOf(row: Row): readonly Instance[] {
 }
 
 function contenderOf(lead: Instance): Contender {
-  const members = membersOf(lead.row);
-  const running = members.find(({ active }) => active.length > 0);
-  return { lead, home: running && currentNodeOf(running), healthy: !members.some(hasFailed) };
+  const instances = membersOf(lead.row);
+  return { lead, home: homeOf({ instances }), healthy: !instances.some(hasFailed) };
 }
 
 /** The order in which rows keep or choose a node. Rows that tie stay in the order of their numbers. */
@@ -164,7 +163,7 @@ function settle(spread: Spread, lead: Instance, assignment: Assignment): void {
   record(board, lead, assignment);
   if (node !== undefined) counts[node.index] = (counts[node.index] ?? 0) + 1;
 
-  for (const member of service.definition.kind === "clone" ? followersOf(lead) : []) {
+  for (const member of service.definition.kind === "clone" ? lead.row.instances.slice(1) : []) {
     followRow(board, member);
     const limits = limitsOf(spread, member, copyCounts(board, member));
     record(board, member, choose(board, member, weigh(board, member, limits), currentNodeOf(member) ?? node));
@@ -182,10 +181,6 @@ function copyCounts(board: Board, member: Instance): number[] {
   return counts;
 }
 
-function followersOf(lead: Instance): Instance[] {
-  return lead.row.instances.filter((instance) => instance !== lead);
-}
-
 function followRow(board: Board, instance: Instance): void {
   for (const bond of board.bonds.byDependent.get(instance) ?? []) {
     const isInternal = "row" in bond.primary && bond.primary.row === instance.row;
@@ -195,7 +190,7 @@ function followRow(board: Board, instance: Instance): void {
 
 /** Places a replica's address, connection and content, once all containers have their nodes. */
 function completeReplica(board: Board, container: Instance): void {
-  for (const instance of followersOf(container)) {
+  for (const instance of container.row.instances.filter((part) => part !== container)) {
     followRow(board, instance);
     const choice = choose(board, instance, weigh(board, instance, replicaLimits(board, container, instance)));
     if (nodeOf(board, container) !== undefined || choice.node === undefined || isPinned(board.holds, instance)) {

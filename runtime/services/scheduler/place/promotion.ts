@@ -12,7 +12,7 @@ import { ranked } from "./lists.ts";
 import { influencesOn, rankAhead } from "./look-ahead.ts";
 import type { Source, Term } from "./placement.ts";
 import { promotionScoreOf } from "./promotion-score.ts";
-import { coreOf, isPromoted, leadOf } from "./rows.ts";
+import { coreOf, isPromoted, leadOf, leadsOf } from "./rows.ts";
 import { ban, sheetOf, sumOn, termOf, termOn, totalOn } from "./terms.ts";
 
 /** A row that has a node. */
@@ -29,7 +29,7 @@ interface Candidate {
 }
 
 export function promote(board: Board, service: Service, { promotedMax, promotedPerNode }: Pool): void {
-  const placed = service.rows.flatMap((row) => candidateOf(board, leadOf(row)) ?? []);
+  const placed = leadsOf(service.rows).flatMap((lead) => candidateOf(board, lead) ?? []);
   const candidates = placed.some(({ isOffered }) => isOffered) ? placed.map(withoutPrematureMove) : placed;
   const contest = contestOf(board, service, candidates);
   const scoreOf = ({ fitness, host }: Candidate) => (fitness < 0 ? fitness : totalOn(contest, host));
@@ -88,12 +88,12 @@ export function promote(board: Board, service: Service, { promotedMax, promotedP
   }
 }
 
-function candidateOf(board: Board, lead: Instance | undefined): Candidate | undefined {
-  const members = lead === undefined ? [] : coreOf(lead.row);
+function candidateOf(board: Board, lead: Instance): Candidate | undefined {
+  const members = coreOf(lead.row);
   const [first] = members;
   const host = nodeOf(board, lead);
   const node = nodeOf(board, first);
-  if (lead === undefined || first === undefined || host === undefined || node === undefined) return undefined;
+  if (first === undefined || host === undefined || node === undefined) return undefined;
 
   const { nodes } = board.cluster;
   const score = promotionScoreOf(board, lead, node);

@@ -31,9 +31,8 @@ export function choosersOf(service: Service): Instance[] {
   return groupOf(service)?.colocated === false ? instancesIn(service) : leadsOf(service.rows);
 }
 
-/** The same for a constraint's subject, which may be a part of a service. */
-export function choosersIn({ service, whole, rows }: Subject): Instance[] {
-  if (whole) return choosersOf(service);
+/** The same for a constraint's subject that is no clone or bundle as a whole. */
+export function choosersIn({ service, rows }: Subject): Instance[] {
   return groupOf(service)?.colocated === false ? flat(rows) : flatMap(rows, (row) => row.slice(0, 1));
 }
 
@@ -57,7 +56,7 @@ export function currentNodeOf(instance: Instance): Node | undefined {
 }
 
 /** The node on which a row runs, wholly or in part. */
-export function homeOf({ instances }: Row): Node | undefined {
+export function homeOf({ instances }: Pick<Row, "instances">): Node | undefined {
   return instances.find(({ active }) => active.length > 0)?.active[0]?.node;
 }
 

@@ -6,6 +6,7 @@ import { INFINITY } from "../../../model/values/score.ts";
 import { splitRows } from "../compile/accidents.ts";
 import type { Cluster, Subject, TicketDependency } from "../compile/cluster.ts";
 import { machineGuests, outsidersOf } from "../compile/guests.ts";
+import { covers } from "../compile/subjects.ts";
 import { isWithheld } from "../compile/tickets.ts";
 import { needsMember } from "../observe/queries.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
@@ -79,10 +80,8 @@ function locatedIn(service: Service): readonly Party[] {
   return service.pool === undefined ? choosersOf(service) : [service, ...choosersOf(service)];
 }
 
-function addForPromotion(terms: Terms, { service, whole, rows }: Subject, term: Term): void {
-  if (service.pool?.promotable !== true) return;
-  const covered = whole ? service.rows : rows.flatMap(([first]) => first?.row ?? []);
-  addTo(terms, leadsOf(covered), term);
+function addForPromotion(terms: Terms, { rows }: Subject, term: Term): void {
+  addTo(terms, leadsOf(rows.flatMap(([first]) => first?.row ?? [])), term);
 }
 
 /** loss-policy=freeze leaves the active instances alone. */
@@ -110,15 +109,11 @@ function addAdmission(cluster: Cluster, terms: Terms): void {
     const naming = exclusive.length > 0 ? exclusive : locations.filter(({ role }) => role !== "Promoted");
     const why: Source = { kind: exclusive.length > 0 ? "exclusive-discovery" : "opt-in" };
     for (const party of partiesOf(service).filter((party) => !isImplied(party))) {
-      const relevant = naming.filter(({ subject }) => covers(subject, party));
+      const relevant = naming.filter(({ subject }) => !("row" in party) || covers(subject, party));
       const isUnnamed = (node: Node) => !relevant.some(({ scores }) => scores.has(node));
       append(terms, party, ban(nodes, why, isUnnamed));
     }
   }
-}
-
-function covers({ whole, rows }: Subject, party: Party): boolean {
-  return whole || !("row" in party) || rows.some((row) => row.includes(party));
 }
 
 /** Its node follows from that of its machine or container, so it needs no location. */

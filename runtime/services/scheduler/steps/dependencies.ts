@@ -5,7 +5,7 @@ import { INFINITY } from "../../../model/values/score.ts";
 import { groupOf } from "../compile/accidents.ts";
 import type { Cluster, Colocation } from "../compile/cluster.ts";
 import { neighbours } from "../compile/reading.ts";
-import { addressesOf, hostsOf, instancesIn } from "../observe/queries.ts";
+import { addressesOf, hostsOf, instancesIn, isActiveOn } from "../observe/queries.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
 import { between, type Dependency, type DependencyKind, restrict } from "./dependency.ts";
 import { type Fences, unreachable } from "./fencing.ts";
@@ -62,8 +62,7 @@ function hosting({ cluster, goals, fences }: Situation): Dependency[] {
 
 /** What a failure has blocked is no reason to reconnect, but does not prevent that for others on its node. */
 function needsConnection({ instances }: Cluster, instance: Instance, node: Node): boolean {
-  const isRecoverable = ({ frozen, active }: Instance) =>
-    frozen !== "failed" && active.some((fact) => fact.node === node);
+  const isRecoverable = (other: Instance) => other.frozen !== "failed" && isActiveOn(other, node);
   return isRecoverable(instance) || instances.some(isRecoverable);
 }
 

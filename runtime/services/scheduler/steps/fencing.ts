@@ -3,7 +3,7 @@
 import { awaitsKey } from "../../../model/records/remote-access.ts";
 import { isUnused } from "../../remote/node-state.ts";
 import type { Cluster } from "../compile/cluster.ts";
-import { factOn, lacksQuorum, stillResponds } from "../observe/queries.ts";
+import { factOn, isActiveOn, lacksQuorum, stillResponds } from "../observe/queries.ts";
 import type { Fact, Instance, Node } from "../observe/state.ts";
 import type { Goals } from "./goal.ts";
 import type { NodeStep, Premise } from "./step.ts";
@@ -58,7 +58,8 @@ function isAbandoned(cluster: Cluster, node: Node, connection: Instance, fences:
   // A node that has no key, or has not been connected with its first, cannot have been told to run anything.
   const isNew = awaitsKey(cluster.definitions.configuration, node.name) || (node.state && isUnused(node.state));
   const isClean = node.fenced || isNew;
-  if (isClean && cluster.instances.every(({ active }) => active.every((fact) => fact.node !== node))) return false;
+  const residents = cluster.instances.filter((instance) => isActiveOn(instance, node));
+  if (isClean && residents.length === 0) return false;
   if (node.state === undefined && startupFencing) return true;
   if (connection.frozen !== undefined) return false;
   // Nothing is to be stopped or recovered there.
@@ -68,13 +69,10 @@ function isAbandoned(cluster: Cluster, node: Node, connection: Instance, fences:
   // A connection that works is stopped last.
   if (connection.active.some((fact) => !fences.has(fact.node))) return false;
 
-  const facts = cluster.instances.flatMap((instance) => factOn(instance, node) ?? []);
-  const isUnknown = facts.length === 0 && connection.active.length > 0;
+  const isUnknown = connection.active.length > 0 && !cluster.instances.some((instance) => factOn(instance, node));
   // A node that is disconnected on purpose keeps what the cluster must not touch.
   const isLeftAlone = ({ frozen }: Instance) => node.leaving && UNTOUCHED.has(frozen);
-  const isStranded = (instance: Instance) =>
-    (factOn(instance, node)?.role ?? "Stopped") !== "Stopped" && !isLeftAlone(instance);
-  return isUnknown || cluster.instances.some(isStranded);
+  return isUnknown || !residents.every(isLeftAlone);
 }
 
 function obstacle(cluster: Cluster, node: Node): Premise | undefined {

@@ -2,7 +2,7 @@
 
 import type { Verb } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
-import { runningRoleOf } from "../observe/queries.ts";
+import { isActiveOn, runningRoleOf } from "../observe/queries.ts";
 import type { Fact, Instance, Node } from "../observe/state.ts";
 import { type Fences, unreachable } from "./fencing.ts";
 import { type Goal, leftoverNode } from "./goal.ts";
@@ -37,7 +37,7 @@ function leftoverStops({ instance }: Goal, fences: Fences): RoleStep[] {
 
   return instance.migrations.flatMap((migration) => {
     const node = leftoverNode(migration);
-    if (node === undefined || node.maintenance || instance.active.some((fact) => fact.node === node)) return [];
+    if (node === undefined || node.maintenance || isActiveOn(instance, node)) return [];
 
     const why: Premise = { kind: "unfinished-migration", instance, migration };
     const implied = fences.has(node) ? "fence" : undefined;

@@ -2,9 +2,10 @@
 
 import { flatMap } from "../../../kernel/objects.ts";
 import { copiesOf, hostsOf } from "../observe/queries.ts";
-import type { Fact, Instance } from "../observe/state.ts";
+import type { Fact } from "../observe/state.ts";
 import { mayReplace, successorsOf } from "../observe/successors.ts";
 import { ranked } from "../place/lists.ts";
+import { isPromoted } from "../place/rows.ts";
 import { unreachable } from "./fencing.ts";
 import { type Goal, isActive, isHeld, isStuck, survives } from "./goal.ts";
 import type { Situation } from "./situation.ts";
@@ -148,17 +149,14 @@ function quorum(goal: Goal, note: Note, { cluster }: Situation): void {
 /** A guest node is fenced by stopping its host, and on-fail=restart-container asks for the same. */
 function failedHosts({ cluster, fences }: Situation): Finding[] {
   const findings: Finding[] = [];
-  const stop = (instance: Instance | undefined, premise: Premise) => {
-    if (instance !== undefined) findings.push({ instance, claim: "stop", premise });
-  };
-
   for (const [node, { why }] of fences) {
-    const link = cluster.links.get(node);
-    if (link?.host?.active.every((fact) => fact.failed === undefined && !fences.has(fact.node))) stop(link.host, why);
+    const host = cluster.links.get(node)?.host;
+    const isHealthy = host?.active.every((fact) => fact.failed === undefined && !fences.has(fact.node));
+    if (host !== undefined && isHealthy) findings.push({ instance: host, claim: "stop", premise: why });
   }
   for (const [instance, host] of hostsOf(cluster)) {
     const fact = instance.facts.find(({ failed }) => failed?.recovery === "restart-host");
-    if (fact !== undefined) stop(host, { kind: "failure", instance, fact });
+    if (fact) findings.push({ instance: host, claim: "stop", premise: { kind: "failure", instance, fact } });
   }
   return findings;
 }
@@ -187,12 +185,11 @@ function stuckOrphans({ cluster, fences }: Situation): Finding[] {
 
   return flatMap(stuck, (orphan) => {
     const premise: Premise = { kind: "stuck-orphan", instance: orphan };
-    const isPromoted = orphan.active.some(({ role }) => role === "Promoted");
 
     return flatMap(successorsOf(cluster, orphan), (instance): Finding[] => {
       if (mayReplace(instance)) return [{ instance, claim: "no start", premise }];
       // Probes may have found its other copies under the new id.
-      return isPromoted ? [{ instance, claim: "no promote", premise }] : [];
+      return isPromoted(orphan) ? [{ instance, claim: "no promote", premise }] : [];
     });
   });
 }

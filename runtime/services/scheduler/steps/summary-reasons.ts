@@ -1,6 +1,6 @@
 // The short reasons in the transition summary. Each names the nearest cause; explain/ follows the whole chain.
 
-import type { Event, Ordering } from "../compile/cluster.ts";
+import { covers } from "../compile/subjects.ts";
 import type { Distrust, Instance, Node } from "../observe/state.ts";
 import type { Assignment, Placement, Source, Term } from "../place/placement.ts";
 import { isStuck } from "./goal.ts";
@@ -19,7 +19,8 @@ function causeText(premise: Premise, placement: Placement, node: Node): string {
       const { tie, instance, claim } = premise;
       if (tie === undefined) return causeText(premise.premise, placement, node);
       if (claim === "frozen") return frozenText(instance);
-      if (claim.startsWith("no ") && premise.premise.kind === "placement") return absenceText(tie, instance, claim);
+      if (claim.startsWith("no ") && premise.premise.kind === "placement")
+        return absenceText(tie, instance, claim, node);
       return claim.startsWith("no ") ? `impossible ${claim.slice(3)} of ${instance.id}` : `${claim} of ${instance.id}`;
     }
     case "missing":
@@ -64,31 +65,22 @@ const PLAIN_CAUSES = {
 };
 
 /** The prerequisite is not placed in the role that the tie needs. */
-function absenceText(tie: Tie, instance: Instance, claim: Claim): string {
-  const event = tie.kind === "ordering" ? tie.ordering.first.find((first) => involves(first, instance)) : undefined;
-  if (tie.kind === "ordering" && tie.ordering.minimum !== undefined) return shortageText(tie.ordering);
-  return `${event?.subject.id ?? instance.id} ${stateText(claim === "no promote")}`;
-}
+function absenceText(tie: Tie, instance: Instance, claim: Claim, node: Node): string {
+  const ordering = tie.kind === "ordering" ? tie.ordering : undefined;
+  if (ordering?.minimum !== undefined) return missingText(tie, node);
 
-function involves({ subject }: Event, instance: Instance): boolean {
-  return subject.service === instance.service && subject.rows.some((row) => row.includes(instance));
+  const { id } = ordering?.first.find(({ subject }) => covers(subject, instance))?.subject ?? instance;
+  return `${id} ${stateText(claim === "no promote")}`;
 }
 
 /** An ordering lacks the peer on the node, or enough copies. */
 function missingText(tie: Tie, node: Node): string {
   if (tie.kind !== "ordering") return "a missing prerequisite";
 
-  const { ordering } = tie;
-  if (ordering.minimum !== undefined) return shortageText(ordering);
-  return `${namesOf(ordering)} ${stateText(ordering.first[0]?.verb === "promote")} on ${node.name}`;
-}
-
-function shortageText(ordering: Ordering): string {
-  return `too few of ${namesOf(ordering)} running`;
-}
-
-function namesOf({ first }: Ordering): string {
-  return first.map(({ subject }) => subject.id).join(", ");
+  const { first, minimum } = tie.ordering;
+  const names = first.map(({ subject }) => subject.id).join(", ");
+  if (minimum !== undefined) return `too few of ${names} running`;
+  return `${names} ${stateText(first[0]?.verb === "promote")} on ${node.name}`;
 }
 
 function stateText(needsPromotion: boolean): string {

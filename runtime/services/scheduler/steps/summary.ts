@@ -2,8 +2,9 @@
 
 import { flatMap } from "../../../kernel/objects.ts";
 import type { Cluster } from "../compile/cluster.ts";
-import { roleOf } from "../observe/queries.ts";
+import { byPriority, instancesIn, roleOf } from "../observe/queries.ts";
 import type { Instance } from "../observe/state.ts";
+import { isPromotableRole } from "../place/bond-roles.ts";
 import type { Placement } from "../place/placement.ts";
 import type { PlannedAction } from "../result.ts";
 import { leftoverNode } from "./goal.ts";
@@ -16,7 +17,7 @@ type Dropped = Pick<ReadonlySet<RoleStep | NodeStep>, "has">;
 
 export function summaryOf(cluster: Cluster, placement: Placement, steps: Steps, dropped: Dropped): PlannedAction[] {
   const nodeSteps = steps.nodeSteps.filter((step) => runs(step, dropped)).reverse();
-  const instances = flatMap(placement.precedence, ({ rows }) => flatMap(rows, (row) => row.instances));
+  const instances = flatMap(byPriority(cluster.services), instancesIn);
   return [
     ...nodeSteps.map((step) => nodeAction(cluster, step)),
     ...flatMap(instances, (instance) => {
@@ -54,18 +55,15 @@ function instanceActions(instance: Instance, path: Path, placement: Placement, d
   const stops = path.steps.filter(({ operation, why }) => operation === "stop" && !isLeftover(why));
   const [stop] = stops;
   const role = roleOf(instance);
-  const hasRoles = role === "Promoted" || role === "Unpromoted";
+  const placeOf = ({ node }: RoleStep) => (isPromotableRole(role) ? `${role} ${node.name}` : node.name);
 
   if (start?.migration !== undefined)
     return [action("Migrate", `${start.migration.source.name} -> ${start.migration.target.name}`, ifBlocked(start))];
   if (stop !== undefined && (start === undefined || !runs(start, dropped)))
-    return stops.map((step) => action("Stop", hasRoles ? `${role} ${step.node.name}` : step.node.name, step));
+    return stops.map((step) => action("Stop", placeOf(step), step));
   if (stop !== undefined && start !== undefined) {
-    const outcome = pathAlong(
-      instance,
-      path.steps.filter((step) => runs(step, dropped)),
-    );
-    const detail = changeText(instance, stop, start, outcome);
+    const running = path.steps.filter((step) => runs(step, dropped));
+    const detail = changeText(instance, stop, start, pathAlong(instance, running));
     const surplusOn = stops.filter(({ implied }) => implied !== "expected").map(({ node }) => node.name);
     const surplus = start.implied === "expected" ? { surplusOn } : {};
     if (hasFailed(instance, stop)) return [{ ...action("Recover", detail), ...surplus }];
@@ -75,15 +73,11 @@ function instanceActions(instance: Instance, path: Path, placement: Placement, d
   }
 
   if (promote !== undefined && role === "Promoted")
-    return [
-      action(demote === undefined ? "Promote" : "Re-promote", `Promoted ${promote.node.name}`, ifBlocked(promote)),
-    ];
+    return [action(demote === undefined ? "Promote" : "Re-promote", placeOf(promote), ifBlocked(promote))];
   if (promote !== undefined) return [action("Promote", `${role} -> Promoted ${promote.node.name}`, ifBlocked(promote))];
   if (demote !== undefined) return [action("Demote", `Promoted -> Unpromoted ${demote.node.name}`, ifBlocked(demote))];
   if (start !== undefined && start.why.kind !== "pending") return [action("Start", start.node.name, ifBlocked(start))];
-  return reload === undefined
-    ? []
-    : [action("Reload", hasRoles ? `${role} ${reload.node.name}` : reload.node.name, ifBlocked(reload))];
+  return reload === undefined ? [] : [action("Reload", placeOf(reload), ifBlocked(reload))];
 }
 
 /** What runs in a guest that is fenced has failed with it. */

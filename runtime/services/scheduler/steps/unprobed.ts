@@ -1,10 +1,12 @@
 // What is still to be probed: each resource on each node where its state is unknown and where it could run.
 
-import { flatMap, groupBy, NONE } from "../../../kernel/objects.ts";
+import { groupBy, NONE } from "../../../kernel/objects.ts";
 import type { Cluster, Location } from "../compile/cluster.ts";
 import { outsidersOf } from "../compile/guests.ts";
-import { needsMember } from "../observe/queries.ts";
+import { covers } from "../compile/subjects.ts";
+import { instancesIn, needsMember } from "../observe/queries.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
+import { isInterchangeable } from "../place/rows.ts";
 
 /** One probe on each of the nodes would answer for all of `copies`. */
 interface Unknown {
@@ -43,10 +45,10 @@ export function unprobedOn(cluster: Cluster, node: Node): Instance[] {
 }
 
 /** The instances, grouped by the history that they share: one probe answers for all copies of an anonymous clone. */
-function historiesOf({ rows, pool, definition }: Service): Iterable<readonly Instance[]> {
-  const instances = flatMap(rows, (row) => row.instances.filter(({ removed }) => !removed || pool?.unique === false));
-  const isShared = pool?.unique === false && definition.kind === "clone";
-  return isShared ? groupBy(instances, ({ primitive }) => primitive).values() : instances.map((instance) => [instance]);
+function historiesOf(service: Service): Iterable<readonly Instance[]> {
+  const instances = instancesIn(service);
+  if (isInterchangeable(service)) return groupBy(instances, ({ primitive }) => primitive).values();
+  return instances.map((instance) => [instance]);
 }
 
 /** By `Node.index`. */
@@ -80,7 +82,7 @@ function suitsKind({ primitive, row }: Instance, { kind }: Node): boolean {
 function limitsOf(instance: Instance, limits: readonly Location[]): readonly Location[] {
   // A bundle's locations are about its containers. Its connections may need another node.
   if (limits.length === 0 || instance.primitive.implicit === "connection") return NONE;
-  return limits.filter(({ subject }) => subject.whole || subject.rows.some((row) => row.includes(instance)));
+  return limits.filter(({ subject }) => covers(subject, instance));
 }
 
 /** resource-discovery: `never` hides a node, and `exclusive` hides all nodes that no such location names. */

@@ -2,8 +2,9 @@
 
 import { flatMap } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
-import type { Colocation, Event, Ordering } from "../compile/cluster.ts";
+import { activates, type Colocation, type Event, type Ordering } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
+import { isActiveOn } from "../observe/queries.ts";
 import type { Node } from "../observe/state.ts";
 import { type Change, type Course, isArrival, type Objection, type Unit } from "./course.ts";
 
@@ -117,8 +118,7 @@ function testOf(course: Course, { minimum, then, direction }: Ordering, event: E
     (!isLocal || machineOf(course, first.unit, first.node) === machineOf(course, change.unit, change.node));
 
   // An order of stops also orders the starts, but does not make one need the other.
-  const needsRole =
-    direction !== "inverse" && [verb, then.verb].every((step) => step === "start" || step === "promote");
+  const needsRole = direction !== "inverse" && [verb, then.verb].every(activates);
   const holdsRole = ({ after }: Unit) => [...after.values()].some((role) => verb === "start" || role === "Promoted");
   if (needsRole && !course.unitsIn(subject, verb === "promote").some(holdsRole)) return () => false;
   return (change) =>
@@ -142,7 +142,9 @@ export function* strandedDependents(course: Course): Iterable<Objection> {
     for (const change of changesIn(course, then)) {
       const { unit, node } = change;
       const remains = ({ after }: Unit) => (isLocal ? after.has(node) : after.size > 0);
-      if (copiesOn(unit, node) !== 1 || course.unitsIn(then.subject, false).some(remains)) continue;
+      // A node may have several histories of one anonymous clone. The stop of a surplus one leaves the other running.
+      const copies = unit.instances.filter((instance) => isActiveOn(instance, node));
+      if (copies.length !== 1 || course.unitsIn(then.subject, false).some(remains)) continue;
 
       const user = course
         .unitsIn(event.subject, false)
@@ -150,11 +152,6 @@ export function* strandedDependents(course: Course): Iterable<Objection> {
       if (user !== undefined) yield { change, text: `${user.id} keeps running on it (order ${origin.constraint})` };
     }
   }
-}
-
-/** A node may have several histories of one anonymous clone. The stop of a surplus one leaves the other running. */
-function copiesOn({ instances }: Unit, node: Node): number {
-  return instances.filter(({ active }) => active.some((fact) => fact.node === node)).length;
 }
 
 function keepsRunning({ before, after, changes }: Unit, node: Node): boolean {

@@ -4,6 +4,7 @@ import { commandLine } from "../../../../model/command-line.ts";
 import { formatScore } from "../../../../model/values/score.ts";
 import type { Cluster } from "../../compile/cluster.ts";
 import type { Instance, Migration, Node, Service } from "../../observe/state.ts";
+import { isPromoted } from "../../place/rows.ts";
 import type { Reason } from "../../result.ts";
 import { isStuck } from "../../steps/goal.ts";
 import type { Claim, Premise, Tie } from "../../steps/step.ts";
@@ -154,10 +155,7 @@ function placementReasons(decisions: Decisions, instance: Instance, claim: Claim
 
   const others = service.rows.flatMap((row) => (row === instance.row ? [] : row.instances));
   if (claim === "promote" && role === "Promoted") {
-    const previous = others.find(
-      (other) =>
-        other.active.some((fact) => fact.role === "Promoted") && assignmentOf(decisions, other).role !== "Promoted",
-    );
+    const previous = others.find((other) => isPromoted(other) && assignmentOf(decisions, other).role !== "Promoted");
     const need = previous === undefined ? `${service.id} needs a promoted instance` : `${previous.id} is to be demoted`;
     const score = promotion?.score ?? 0;
     const text = score > 0 ? `${need} and its promotion score is the best (${formatScore(score)})` : need;

@@ -38,6 +38,11 @@ test("a monitor is cancelled when it is removed, and in maintenance", () => {
   assert.deepEqual(planned("cancel", "node n1 maintenance", monitored, ...running), ["web_monitor_10000 n1"]);
 });
 
+test("a monitor that a stop ends is not cancelled", () => {
+  const running = ["ran web start n1 0", "ran web monitor n1 0 10 with CRM_meta_timeout=20000"];
+  assert.deepEqual(planned("cancel", "nodes n1", "primitive web", "location web on n1 -INFINITY", ...running), []);
+});
+
 test("only instances that are active and managed at the time are notified", () => {
   const clone = ["primitive db", "clone dbs of db notify=true", "ran db start n1 0", "ran db start n3 0"];
   assert.deepEqual(planned("notify", "nodes n1 n2", "node n3 maintenance", ...clone), [

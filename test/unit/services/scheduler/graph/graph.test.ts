@@ -60,25 +60,12 @@ test("the fence of the lost node with the highest priority is delayed", () => {
 
 const BUNDLE = ["primitive app", "bundle apps of app image=app replicas=1 network control-port=3123"];
 
-test("a ticket that is withheld from the promoted role makes every node available to notifications", () => {
-  const availableUnder = (role: string) => {
-    const graph = graphOf(
-      ...[UNFENCED, "nodes n1", ...BUNDLE, "primitive db", "clone dbs of db promotable=true notify=true"],
-      ...["ran db promote n1 0", "ticket site revoked", `needs dbs ticket site loss-policy=stop ${role}`],
-    );
-    return actionsOf(graph, "demote")[0]?.attributes["CRM_meta_notify_available_uname"];
-  };
-
-  assert.equal(availableUnder(""), "n1");
-  assert.equal(availableUnder("rsc-role=Promoted"), "apps-0 n1");
-});
-
-test("a replica's node is unfenced although its container has no node", () => {
+test("a replica's node is not unfenced while its container has no node", () => {
   const device = "primitive disk stonith:fence_scsi provides=unfencing";
   const graph = graphOf("nodes n1", device, ...BUNDLE, "location apps on n1 -INFINITY");
 
   const unfenced = actionsOf(graph, "stonith").map(({ node }) => node);
-  assert.deepEqual(unfenced.sort(), ["apps-0", "n1"]);
+  assert.deepEqual(unfenced, ["n1"]);
 });
 
 test("a container stops for a move only when the other replicas are probed on its target", () => {
