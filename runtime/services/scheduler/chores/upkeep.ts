@@ -3,7 +3,7 @@
 
 import type { Fact, Instance } from "../observe/state.ts";
 import type { Chore } from "./chore.ts";
-import { isKeptUp, type Outlook, stepsOf } from "./outlook.ts";
+import { isKeptUp, type Outlook, stopsOn } from "./outlook.ts";
 
 export function upkeep(outlook: Outlook): Chore[] {
   const { cluster, reachable, lasting } = outlook;
@@ -14,18 +14,14 @@ export function upkeep(outlook: Outlook): Chore[] {
       const { node } = fact;
       if (fact.lockEnded === true) chores.push({ kind: "release-lock", instance, node });
       if (!reachable.has(node) || !lasting.has(node)) continue;
-      if (isForgiven(instance, fact)) chores.push({ kind: "clear-failures", instance, node });
+      const isForgiven = fact.forgiven === "parameters-changed" ? isKeptUp(node) : fact.forgiven !== undefined;
+      if (isForgiven) chores.push({ kind: "clear-failures", instance, node });
       if (isObsolete(outlook, instance, fact)) chores.push({ kind: "delete-history", instance, node });
     }
   }
 
   const nodes = cluster.nodes.filter((node) => node.kind !== "member" && node.maintenance !== node.recordedMaintenance);
   return nodes.length === 0 ? chores : [...chores, { kind: "record-maintenance", nodes }];
-}
-
-function isForgiven({ frozen }: Instance, { forgiven, node }: Fact): boolean {
-  if (forgiven === "removed") return frozen === undefined;
-  return forgiven === "parameters-changed" ? isKeptUp(node) : forgiven !== undefined;
 }
 
 /**
@@ -36,8 +32,7 @@ function isObsolete({ steps, reachable }: Outlook, instance: Instance, fact: Fac
   if (!instance.removed && fact.agentChanged !== true) return false;
   if (fact.history === undefined || instance.frozen !== undefined || !isKeptUp(fact.node)) return false;
 
-  const isStopped = ({ node, role }: Fact) =>
-    role === "Stopped" || stepsOf(steps, instance).some((step) => step.operation === "stop" && step.node === node);
+  const isStopped = ({ node, role }: Fact) => role === "Stopped" || stopsOn(steps, instance, node);
   if (fact.agentChanged === true) return isStopped(fact);
 
   // The record of a failure, such as the loss of its guest, is kept until its recovery has succeeded.

@@ -36,14 +36,8 @@ export function locationsOf(scope: Scope, constraint: Element): Location[] {
     const node = scope.observation.nodes.find(({ name }) => sameText(name, nodeName));
     if (node === undefined) return [];
     const scores = new Map([[node, value]]);
-    return targets.map(({ subject, role }) => ({
-      subject,
-      role: placedRole(role),
-      scores,
-      changesAtEpochSeconds: undefined,
-      discovery,
-      origin: { constraint: id },
-    }));
+    const origin = { constraint: id };
+    return targets.map(({ subject, role }) => ({ subject, role: placedRole(role), scores, discovery, origin }));
   }
 
   const reference = childNamed(constraint, "rule");
@@ -127,16 +121,12 @@ function scorer(scope: Scope, rule: Element, expandName: RuleInput["expandName"]
     throw new ConstraintFault(`rule "${idOf(rule)}" has neither a score nor a score-attribute`);
 
   const name = expandName?.(written) ?? written;
-  return ({ attributes }) => {
-    const text = attributes.get(name) ?? "";
-    return parseScore(text, scope.observation.definitions.properties.colors);
-  };
+  const { colors } = scope.observation.definitions.properties;
+  return ({ attributes }) => parseScore(attributes.get(name) ?? "", colors);
 }
 
 function parametersOn(definitions: Definitions, { definition }: Subject, node: Node): Values {
   if (definition.kind === "primitive") return parametersOf(definitions, definition, node);
-  return valuesOf(definition.element, "instance_attributes", {
-    ...definitions.ruleInput,
-    nodeAttributes: node.attributes,
-  });
+  const input = { ...definitions.ruleInput, nodeAttributes: node.attributes };
+  return valuesOf(definition.element, "instance_attributes", input);
 }

@@ -1,13 +1,15 @@
 // The explanation of a plan: for each instance, why its node was chosen, why the others were not, and its actions.
 
-import { append, given } from "../../../kernel/objects.ts";
+import { append, flatMap, given } from "../../../kernel/objects.ts";
+import { byPriority, instancesIn } from "../observe/queries.ts";
 import type { Instance } from "../observe/state.ts";
 import type { Task } from "../order/plan.ts";
+import { scoreOn } from "../place/terms.ts";
 import type { ClusterExplanation, InstanceExplanation, NodeExplanation } from "../result.ts";
 import { explainAction, type Outcome } from "./action-explanation.ts";
 import { assignmentOf, stepsOf } from "./decisions.ts";
 import { scoreSteps, whyHere, whyNotHere, whyNowhere } from "./reasons/placement.ts";
-import { type Question, scoreOn } from "./reasons/sources.ts";
+import type { Question } from "./reasons/sources.ts";
 
 /** Probes, monitors and notifications are too many to be listed. */
 const LISTED_CHORES: readonly Task["kind"][] = ["cancel", "clear-failures", "delete-history", "release-lock"];
@@ -19,16 +21,11 @@ export function explainCluster(outcome: Outcome): ClusterExplanation {
   }
 
   return {
-    instances: outcome.cluster.instances
+    instances: flatMap(byPriority(outcome.cluster.services), instancesIn)
       .filter((instance) => !instance.removed || instance.active.length > 0 || chores.has(instance))
-      .sort((left, right) => priorityOf(right) - priorityOf(left))
       .map((instance) => explainInstance(outcome, instance, chores.get(instance) ?? [])),
     nodeActions: outcome.steps.nodeSteps.map((step) => explainAction(outcome, step)),
   };
-}
-
-function priorityOf({ service }: Instance): number {
-  return service.definition.settings.priority;
 }
 
 function explainInstance(decisions: Outcome, instance: Instance, chores: readonly Task[]): InstanceExplanation {

@@ -12,8 +12,8 @@ import { ranked } from "./lists.ts";
 import { influencesOn, rankAhead } from "./look-ahead.ts";
 import type { Source, Term } from "./placement.ts";
 import { promotionScoreOf } from "./promotion-score.ts";
-import { coreOf, isPromoted, leadOf } from "./rows.ts";
-import { ban, sheetOf, termOf, termOn, totalOn } from "./terms.ts";
+import { coreOf, isPromoted, leadOf, leadsOf } from "./rows.ts";
+import { ban, sheetOf, sumOn, termOf, termOn, totalOn } from "./terms.ts";
 
 /** A row that has a node. */
 interface Candidate {
@@ -29,7 +29,7 @@ interface Candidate {
 }
 
 export function promote(board: Board, service: Service, { promotedMax, promotedPerNode }: Pool): void {
-  const placed = service.rows.flatMap((row) => candidateOf(board, leadOf(row)) ?? []);
+  const placed = leadsOf(service.rows).flatMap((lead) => candidateOf(board, lead) ?? []);
   const candidates = placed.some(({ isOffered }) => isOffered) ? placed.map(withoutPrematureMove) : placed;
   const contest = contestOf(board, service, candidates);
   const scoreOf = ({ fitness, host }: Candidate) => (fitness < 0 ? fitness : totalOn(contest, host));
@@ -88,12 +88,12 @@ export function promote(board: Board, service: Service, { promotedMax, promotedP
   }
 }
 
-function candidateOf(board: Board, lead: Instance | undefined): Candidate | undefined {
-  const members = lead === undefined ? [] : coreOf(lead.row);
+function candidateOf(board: Board, lead: Instance): Candidate | undefined {
+  const members = coreOf(lead.row);
   const [first] = members;
   const host = nodeOf(board, lead);
   const node = nodeOf(board, first);
-  if (lead === undefined || first === undefined || host === undefined || node === undefined) return undefined;
+  if (first === undefined || host === undefined || node === undefined) return undefined;
 
   const { nodes } = board.cluster;
   const score = promotionScoreOf(board, lead, node);
@@ -104,11 +104,7 @@ function candidateOf(board: Board, lead: Instance | undefined): Candidate | unde
     ...members.flatMap((member) => obstacleTo(board, member) ?? []).map((why) => ban(nodes, why)),
     ...bondTerms(board, lead),
   ];
-  return { lead, members, host, terms, fitness: fitnessOn(host, terms), isOffered: (score ?? -1) >= 0 };
-}
-
-function fitnessOn(host: Node, terms: readonly Term[]): number {
-  return terms.reduce((total, { scores }) => addScores(total, scores[host.index] ?? 0), 0);
+  return { lead, members, host, terms, fitness: sumOn(terms, host), isOffered: (score ?? -1) >= 0 };
 }
 
 /**
@@ -120,7 +116,7 @@ function withoutPrematureMove(candidate: Candidate): Candidate {
 
   const isMove = ({ why }: Term) => why.kind === "location" && why.location.origin.constraint.startsWith("cli-prefer-");
   const terms = candidate.terms.filter((term) => !isMove(term));
-  const fitness = fitnessOn(candidate.host, terms);
+  const fitness = sumOn(terms, candidate.host);
   return fitness < 0 ? { ...candidate, terms, fitness } : candidate;
 }
 
