@@ -105,7 +105,7 @@ const STAGES = [
   ["order"],
   ["graph"],
   ["explain"],
-  ["decide.ts"],
+  ["decide"],
   ["schedule.ts"],
   ["mod.ts", "explain.ts"],
 ];

@@ -93,6 +93,7 @@ export const REASON_CODES: Readonly<Record<string, string>> = {
   removed: "it is no longer configured",
   requested: "an operator requested it",
   "resource-failed": "a resource failed in a way that calls for fencing",
+  rest: "the next plans would overturn the placement that the scores ask for now",
   restart: "it is stopped, and starts again",
   "search-ended": "the search for a change ended early",
   "shutdown-lock": "it waits for the node that was shut down cleanly",

@@ -10,6 +10,7 @@ type Moment = "before" | "after";
 
 export function isHealthy({ instances }: Unit, node: Node): boolean {
   const facts = instances.flatMap(({ active }) => active).filter((fact) => fact.node === node);
+  if (instances.some(({ migrations }) => migrations.length > 0)) return false;
   return facts.length === 1 && facts.every(({ failed, changed }) => failed === undefined && changed === undefined);
 }
 
@@ -49,6 +50,7 @@ export function breaksConstraint(course: Course, { unit, node }: Change, moment:
 
   const lacksPartner = colocations.some(({ dependent, primary, primaryRole, score }) => {
     if (score >= INFINITY) return covers(dependent, unit) && !isWhole(primary, [node], primaryRole);
+    if (score <= -INFINITY && moment === "before" && covers(primary, unit) && isThere(dependent)) return true;
     return score <= -INFINITY && covers(dependent, unit) && isThere(primary, primaryRole);
   });
   const lacksPrerequisite = orderings.some(({ kind, direction, first, then }) => {

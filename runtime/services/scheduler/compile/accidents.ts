@@ -3,9 +3,9 @@
 
 import type { EventCode } from "../../../kernel/event-codes.ts";
 import { INFINITY } from "../../../model/values/score.ts";
-import type { Group, Role } from "../define/definitions.ts";
+import type { Group } from "../define/definitions.ts";
 import { warningIn } from "../define/problems.ts";
-import type { Instance, Node, Row, Service } from "../observe/state.ts";
+import type { Row, Service } from "../observe/state.ts";
 import type { Problem } from "../result.ts";
 import type { Cluster, Colocation, Location, Origin, Subject, TicketDependency } from "./cluster.ts";
 
@@ -57,7 +57,6 @@ export function accidentsIn({ services, locations, colocations, ticketDependenci
     ...warnings("colocation-within-group", colocations, idleColocation),
     ...warnings("constraint-enforced", ticketDependencies, ticketEffect, ENFORCED),
     ...warnings("constraint-enforced", colocations, colocationEffect, ENFORCED),
-    ...warnings("constraint-enforced", locations, locationEffect, ENFORCED),
     ...negativeStickiness(services),
   ];
 }
@@ -90,29 +89,9 @@ function colocationEffect({ dependent, dependentRole, primary, primaryRole, scor
   if (pool === undefined || primary.service.pool === undefined) return undefined;
 
   const isPaired = pool.interleave || primary.definition.kind === "bundle";
-  if (score <= -INFINITY && isPaired && dependentRole === undefined) {
-    const taken = new Set(primary.rows.flatMap((row) => machineOf(row, primaryRole) ?? []));
-    const shared = [...taken].find((node) => dependent.rows.some((row) => machineOf(row) === node));
-    return shared && `stops "${dependent.id}" on ${shared.name}, where it runs beside "${primary.id}"`;
-  }
-
   const namesRole = primary.service.pool.promotable && primaryRole !== undefined;
   const demotes = score >= INFINITY && dependentRole === "Promoted" && pool.promotable && !isPaired && !namesRole;
   return demotes ? `demotes "${dependent.id}" on a node without "${primary.id}"` : undefined;
-}
-
-function locationEffect({ subject, role, scores }: Location) {
-  if (role !== "Promoted" || subject.definition.kind !== "bundle") return undefined;
-
-  const hosts = subject.rows.flatMap((row) => machineOf(row, role) ?? []);
-  const banned = hosts.find((node) => (scores.get(node) ?? 0) <= -INFINITY);
-  return banned && `demotes the replica of "${subject.id}" on ${banned.name}`;
-}
-
-/** Where a row runs, if it has the role. For a replica, that is the node of its container. */
-function machineOf(row: readonly Instance[], role?: Role): Node | undefined {
-  const facts = row.flatMap(({ active }) => active);
-  return role === undefined || facts.some((fact) => fact.role === role) ? facts[0]?.node : undefined;
 }
 
 function negativeStickiness(services: readonly Service[]): Problem[] {

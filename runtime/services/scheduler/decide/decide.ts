@@ -10,7 +10,7 @@ import type { Decisions } from "../explain/decisions.ts";
 import type { Fact, Instance } from "../observe/state.ts";
 import { order } from "../order/order.ts";
 import type { Plan } from "../order/plan.ts";
-import { holdOn, NO_HOLDS } from "../place/holds.ts";
+import { holdOn } from "../place/holds.ts";
 import { readCluster } from "../read.ts";
 import type { Problem } from "../result.ts";
 import { atRest } from "./rest.ts";
@@ -47,7 +47,7 @@ function decisionsFor(cluster: Cluster): Ordered {
 /** Steps that wait for each other in a cycle show only when they are ordered. They are held like other blocked ones. */
 function ordered(unordered: Decisions): Ordered {
   const problems: Problem[] = [];
-  let holds = NO_HOLDS;
+  let holds: Decisions["holds"] = new Map();
   let decisions = unordered;
 
   // Each further round holds another step, so the loop ends.

@@ -7,7 +7,6 @@
 import type { Cluster } from "../compile/cluster.ts";
 import { assignmentOf, type Decisions } from "../explain/decisions.ts";
 import type { Instance } from "../observe/state.ts";
-import type { Hold } from "../place/holds.ts";
 import { ranked } from "../place/lists.ts";
 import { place } from "../place/place.ts";
 import type { Assignment, Source } from "../place/placement.ts";
@@ -24,11 +23,11 @@ export function atRest(direct: Decisions, decideNext: (cluster: Cluster) => Deci
   if (!allSteps(direct).some(({ blocked }) => blocked) && isStable(direct)) return direct;
 
   const plans = [direct];
-  const outcomes = [outcomeOf(direct)];
+  const outcomes = [outcomeOf(direct.cluster, direct)];
   let recurrence = -1;
   for (let last = direct; recurrence < 0 && plans.length < MAX_PLANS; ) {
     last = decideNext(projectionOf(last));
-    const outcome = outcomeOf(last);
+    const outcome = outcomeOf(direct.cluster, last);
     recurrence = outcomes.indexOf(outcome);
     outcomes.push(outcome);
     if (recurrence < 0) plans.push(last);
@@ -46,12 +45,14 @@ function isStable(direct: Decisions): boolean {
   );
 }
 
-/** Equal for plans that leave the same running. */
-function outcomeOf({ cluster, steps }: Decisions): string {
-  const places = cluster.instances.map((instance) => {
-    const { node, role } = steps.paths[instance.index] ?? {};
-    return `${isInterchangeable(instance.service) ? instance.primitive.id : instance.id} ${node?.index} ${role}`;
-  });
+/** Equal for plans that leave the same running, of what the present plan may touch. */
+function outcomeOf({ instances }: Cluster, { steps }: Decisions): string {
+  const places = instances
+    .filter(({ frozen }) => frozen === undefined)
+    .map((instance) => {
+      const { node, role } = steps.paths[instance.index] ?? {};
+      return `${isInterchangeable(instance.service) ? instance.primitive.id : instance.id} ${node?.index} ${role}`;
+    });
   return places.sort().join();
 }
 
@@ -70,16 +71,16 @@ function shortcut(direct: Decisions, later: Decisions): Decisions | undefined {
 
   const assignments = [...ends].map(([instance, end]): Assignment => {
     const assignment = assignmentOf(direct, instance);
-    const { node, role } = assignment;
-    return end.node === node && end.role === role ? assignment : { ...assignment, ...end, why: { kind: "rest" } };
+    const isSame = instance.frozen !== undefined || (end.node === assignment.node && end.role === assignment.role);
+    return isSame ? assignment : { ...assignment, ...end, why: { kind: "rest" } };
   });
   if (assignments.some(isPremature)) return undefined;
 
-  const remains = ([{ index }, steps]: [Instance, readonly Hold[]]) =>
-    assignments[index]?.why.kind !== "rest" || steps.some(goesDown);
-  const placement = { ...direct.placement, assignments, holds: new Map([...direct.placement.holds].filter(remains)) };
-  const decisions = { cluster, placement, steps: deriveSteps(cluster, placement) };
-  return outcomeOf(decisions) === outcomeOf(later) ? decisions : undefined;
+  const isAsBefore = ({ index }: Instance) => assignments[index]?.why.kind !== "rest";
+  const holds = new Map([...direct.holds].filter(([instance, steps]) => isAsBefore(instance) || steps.some(goesDown)));
+  const placement = { ...direct.placement, assignments };
+  const decisions = { cluster, placement, holds, steps: deriveSteps(cluster, placement, holds) };
+  return outcomeOf(cluster, decisions) === outcomeOf(cluster, later) ? decisions : undefined;
 }
 
 /** The obstacles that a projection no longer has, but which hold until the plan has really run. */

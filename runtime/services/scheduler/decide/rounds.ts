@@ -5,49 +5,57 @@ import { flatMap, groupBy } from "../../../kernel/objects.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import { assignmentOf, type Decisions } from "../explain/decisions.ts";
 import { factOn } from "../observe/queries.ts";
-import { type BlockedStep, type Holds, holdOn, NO_HOLDS } from "../place/holds.ts";
+import { holdOn } from "../place/holds.ts";
 import { place } from "../place/place.ts";
-import type { Assignment } from "../place/placement.ts";
-import { chainOf, type Premise, type RoleStep } from "../steps/step.ts";
+import type { Assignment, Holds } from "../place/placement.ts";
+import { type BlockedStep, chainOf, type HeldStep, type Premise, type RoleStep } from "../steps/step.ts";
 import { deriveSteps } from "../steps/steps.ts";
 
 /** Bounds the time for a large cluster in which one node after another turns out to be blocked. */
 const MAX_ROUNDS = 24;
 
-export function decideFeasible(cluster: Cluster, known = NO_HOLDS): Decisions {
+export function decideFeasible(cluster: Cluster, known: Holds<HeldStep> = new Map()): Decisions {
   const first = round(cluster, known);
 
   let last = first;
   for (let count = 1; count < MAX_ROUNDS; count += 1) {
     const obstacles = obstaclesIn(last);
     if (obstacles.length === 0) break;
-    last = round(cluster, withHolds(last.placement.holds, last, obstacles));
+    last = round(cluster, withHolds(last.holds, last, obstacles));
   }
 
   // What a blocked step has left free is no reason to disturb a cluster that is at rest.
   return last !== first && allSteps(first).every(isBlocked) && allSteps(last).some(interrupts) ? first : last;
 }
 
-function round(cluster: Cluster, holds: Holds): Decisions {
+function round(cluster: Cluster, holds: Holds<HeldStep>): Decisions {
   const placement = place(cluster, holds);
-  return { cluster, placement, steps: deriveSteps(cluster, placement) };
+  return { cluster, placement, holds, steps: deriveSteps(cluster, placement, holds) };
 }
 
-export function withHolds(holds: Holds, decisions: Decisions, steps: readonly BlockedStep[]): Holds {
-  const added = steps.map((step) => ({ ...step, wanted: assignmentOf(decisions, step.instance) }));
+export function withHolds(
+  holds: Holds<HeldStep>,
+  decisions: Decisions,
+  steps: readonly BlockedStep[],
+): Holds<HeldStep> {
+  const added = steps.map((step) => ({
+    ...step,
+    isEverywhere: isBlockedEverywhere(step),
+    wanted: assignmentOf(decisions, step.instance),
+  }));
   return groupBy([...holds.values(), added].flat(), ({ instance }) => instance);
 }
 
 /** For reports: an instance whose step is held has the assignment that it cannot reach. */
-export function asWanted({ cluster, placement, steps }: Decisions): Decisions {
+export function asWanted({ cluster, placement, holds, steps }: Decisions): Decisions {
   const assignments = placement.assignments.slice();
-  for (const [{ index }, holds] of placement.holds) {
-    const hold = holds.find((step) =>
+  for (const [{ index }, held] of holds) {
+    const hold = held.find((step) =>
       steps.paths[index]?.steps.some(({ operation, blocked }) => blocked && operation === step.operation),
     );
     if (hold !== undefined) assignments[index] = hold.wanted;
   }
-  return { cluster, placement: { ...placement, assignments }, steps };
+  return { cluster, placement: { ...placement, assignments }, holds, steps };
 }
 
 export function allSteps({ steps }: Decisions): RoleStep[] {
@@ -70,7 +78,7 @@ export function interrupts(step: RoleStep): boolean {
 
 /** The blocked steps that are to be held next. The surest come first, since holding them may free the others. */
 function obstaclesIn(decisions: Decisions): BlockedStep[] {
-  const { holds } = decisions.placement;
+  const { holds } = decisions;
   const fresh = allSteps(decisions)
     .filter(isBlocked)
     .filter((step) => !("wanted" in step));
@@ -109,4 +117,15 @@ function mayChange(decisions: Decisions, link: Premise): boolean {
   if (link.kind === "placement") return isCrowdedOut(assignmentOf(decisions, link.instance));
   if (link.kind !== "derived" || link.tie === undefined) return link.kind === "full";
   return link.instance.service.pool !== undefined || link.tie.kind === "connection" || link.tie.kind === "host";
+}
+
+/** What blocks a copy of a clone may be peculiar to its node. */
+function isBlockedEverywhere({ instance: { service }, blocked }: BlockedStep): boolean {
+  const cause = chainOf(blocked).find((link) => link.kind !== "derived" || link.tie !== undefined);
+  if (service.definition.kind !== "clone") return service.pool === undefined;
+  if (cause?.kind !== "derived") return cause?.kind === "no-quorum";
+
+  const lacksPrerequisite =
+    cause.tie?.kind === "ordering" && (cause.claim === "no start" || cause.claim === "no promote");
+  return cause.tie?.kind === "promotion" || (lacksPrerequisite && !service.definition.pool.interleave);
 }

@@ -6,8 +6,8 @@ import type { Cluster, Event, Ordering } from "../compile/cluster.ts";
 import { keyOf } from "../graph/names.ts";
 import type { Instance } from "../observe/state.ts";
 import type { Task } from "../order/plan.ts";
-import type { BlockedStep } from "../place/holds.ts";
 import type { Problem, Reason } from "../result.ts";
+import type { BlockedStep } from "../steps/step.ts";
 
 const MAX_NAMED = 4;
 

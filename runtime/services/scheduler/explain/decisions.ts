@@ -3,12 +3,13 @@
 import { assert } from "../../../kernel/assert.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import type { Instance } from "../observe/state.ts";
-import type { Assignment, Placement } from "../place/placement.ts";
-import type { RoleStep, Steps } from "../steps/step.ts";
+import type { Assignment, Holds, Placement } from "../place/placement.ts";
+import type { HeldStep, RoleStep, Steps } from "../steps/step.ts";
 
 export interface Decisions {
   readonly cluster: Cluster;
   readonly placement: Placement;
+  readonly holds: Holds<HeldStep>;
   readonly steps: Steps;
 }
 

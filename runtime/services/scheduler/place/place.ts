@@ -10,9 +10,9 @@ import { type Board, nodeOf, openBoard, record, sheetFor } from "./board.ts";
 import type { Bond } from "./bonds.ts";
 import { choose, unchanged } from "./choice.ts";
 import { follow, primaryNodes } from "./colocation.ts";
-import { type Holds, isPinned, NO_HOLDS } from "./holds.ts";
+import { isPinned } from "./holds.ts";
 import { consult } from "./look-ahead.ts";
-import type { Assignment, Limit, Placement, Term } from "./placement.ts";
+import type { Assignment, Holds, Limit, Placement, Term } from "./placement.ts";
 import { placePool } from "./pools.ts";
 import { promote } from "./promotion.ts";
 import { behindFrozen, choosersOf, currentNodeOf, isPromoted, type Party, serviceOf } from "./rows.ts";
@@ -20,7 +20,7 @@ import { add, ban, isMandatory, sheetOf, totalOn } from "./terms.ts";
 
 const NOWHERE: Assignment = { role: "Stopped", terms: [], scores: [], why: { kind: "no-node" } };
 
-export function place(cluster: Cluster, holds = NO_HOLDS): Placement {
+export function place(cluster: Cluster, holds: Holds = new Map()): Placement {
   const { board, cutOff } = placeWithAversions(cluster, (aversions) => placeAll(cluster, holds, aversions));
 
   const assignments = cluster.instances.map((instance) => {
@@ -29,12 +29,12 @@ export function place(cluster: Cluster, holds = NO_HOLDS): Placement {
     return cluster.quorate ? assignment : withoutQuorum(cluster, instance, assignment);
   });
   const sequence = [...board.assignments.keys()];
-  return { assignments, sequence, cutOff, holds, problems: unheardLocations(board) };
+  return { assignments, sequence, cutOff, problems: unheardLocations(board) };
 }
 
 /**
  * In a cycle, an instance is decided before its primary. If it breaks the bond, another round bans it. One that
- * runs is first told where the primary has gone.
+ * runs is spared if a rival can keep off its node, or if it can follow the primary.
  */
 function placeAll(cluster: Cluster, holds: Holds, aversions: readonly Limit[]): Board {
   const banned = new Map<Party, Term>();
@@ -57,6 +57,18 @@ function placeAll(cluster: Cluster, holds: Holds, aversions: readonly Limit[]): 
     // Without the newcomers, the primary may stay with those that run.
     const newcomers = breaches.filter(({ follower }) => nodeOf(board, follower) !== currentNodeOf(follower));
     for (const { bond, follower } of newcomers.length > 0 ? newcomers : breaches) {
+      const home = currentNodeOf(follower);
+      const isIntruding = (rival: Instance) =>
+        nodeOf(board, rival) === home && currentNodeOf(rival) !== home && !guided.has(rival);
+      const intruder = newcomers.length === 0 && bond.score < 0 ? bond.primaryRows.flat().find(isIntruding) : undefined;
+      if (intruder !== undefined) {
+        guided.set(
+          intruder,
+          ban(cluster.nodes, bond.why, (node) => node === home),
+        );
+        continue;
+      }
+
       const mayFollow = follower.active.length > 0 && follower.service.pool === undefined && !guided.has(follower);
       const term = ban(cluster.nodes, bond.why, (node) => !mayFollow || breaks(board, follower, bond, node));
       (mayFollow ? guided : banned).set(follower, term);

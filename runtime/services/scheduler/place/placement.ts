@@ -5,7 +5,6 @@ import type { Colocation, Location, TicketDependency } from "../compile/cluster.
 import type { Role } from "../define/definitions.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
 import type { Problem } from "../result.ts";
-import type { BlockedStep, Holds } from "./holds.ts";
 
 /** The replica whose state keeps a bundle's content off every node. `guest` is absent if the container has no node. */
 interface Replica {
@@ -15,6 +14,18 @@ interface Replica {
 
 /** Why a node runs nothing. `host-stopped`: a guest node whose host or connection has no node. */
 export type Unavailability = "offline" | "pending" | "unclean" | "leaving" | "standby" | "maintenance" | "host-stopped";
+
+/** A step that an earlier round of planning has found blocked. */
+export interface Hold {
+  readonly operation: string;
+  readonly instance: Instance;
+  readonly node: Node;
+  /** It would be blocked on any other node too. */
+  readonly isEverywhere: boolean;
+}
+
+/** In the order in which they were found. */
+export type Holds<Step = Hold> = ReadonlyMap<Instance, readonly Step[]>;
 
 /** What makes one instance follow another. */
 export type Attachment =
@@ -51,7 +62,7 @@ export type Source =
   /** The clone or bundle as a whole has a negative score here, by terms that its instances share. */
   | { readonly kind: "negative-for-all"; readonly service: Service }
   /** The step cannot run, so the instance keeps its node or role, or is not given a new one. */
-  | { readonly kind: "blocked"; readonly step: BlockedStep }
+  | { readonly kind: "blocked"; readonly step: Hold }
   /** The scores ask for another placement, which the next plans would overturn. */
   | { readonly kind: "rest" }
   /** A colocation among its members has split the group, and they stay where they are. */
@@ -115,6 +126,5 @@ export interface Placement {
   readonly sequence: readonly Instance[];
   /** The primaries that are demoted because the link to their clients is down. */
   readonly cutOff: readonly Instance[];
-  readonly holds: Holds;
   readonly problems: readonly Problem[];
 }

@@ -82,7 +82,8 @@ export function promote(board: Board, service: Service, { promotedMax, promotedP
     for (const member of members) {
       const assignment = board.assignments.get(member);
       if (assignment?.node === undefined) continue;
-      const role = isChosen && member.frozen === undefined ? "Promoted" : assignment.role;
+      const qualifies = scoreOf(candidate) >= 0 || isPromoted(member);
+      const role = isChosen && qualifies && member.frozen === undefined ? "Promoted" : assignment.role;
       board.assignments.set(member, { promotion, ...assignment, role });
     }
   }

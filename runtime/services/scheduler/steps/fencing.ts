@@ -3,7 +3,7 @@
 import { awaitsKey } from "../../../model/records/remote-access.ts";
 import { isUnused } from "../../remote/node-state.ts";
 import type { Cluster } from "../compile/cluster.ts";
-import { factOn, isActiveOn, lacksQuorum, stillResponds } from "../observe/queries.ts";
+import { factOn, hasFailed, isActiveOn, lacksQuorum, stillResponds } from "../observe/queries.ts";
 import type { Fact, Instance, Node } from "../observe/state.ts";
 import type { Goals } from "./goal.ts";
 import type { NodeStep, Premise } from "./step.ts";
@@ -92,13 +92,17 @@ function obstacle(cluster: Cluster, node: Node): Premise | undefined {
 }
 
 function hostObstacle(cluster: Cluster, guest: Node, fences: Fences): Premise | undefined {
-  const host = cluster.links.get(guest)?.host;
-  if (host === undefined) return undefined;
+  const { host, connection } = cluster.links.get(guest) ?? {};
+  if (host === undefined || connection === undefined) return undefined;
 
   for (const { node } of host.active) {
     const premise = unreachable(node, fences);
     if (premise !== undefined) return premise;
   }
+
+  // The failure of a connection that must not be touched would outlast each restart of the host.
+  const isHealthy = host.active.some(({ node, failed }) => failed === undefined && !fences.has(node));
+  if (isHealthy && connection.frozen && hasFailed(connection)) return { kind: "frozen", instance: connection };
   return host.frozen === undefined || host.active.length === 0 ? undefined : { kind: "frozen", instance: host };
 }
 

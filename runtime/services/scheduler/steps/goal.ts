@@ -5,8 +5,8 @@ import type { Cluster, Verb } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
 import { requiresFencing } from "../observe/queries.ts";
 import type { Fact, Instance, Migration, Node } from "../observe/state.ts";
-import type { BlockedStep } from "../place/holds.ts";
-import type { Assignment, Placement, Term } from "../place/placement.ts";
+import type { Assignment, Holds, Placement, Term } from "../place/placement.ts";
+import type { BlockedStep } from "./step.ts";
 
 export interface Goal {
   readonly instance: Instance;
@@ -29,16 +29,16 @@ export interface Goal {
 
 export type Goals = (instance: Instance) => Goal;
 
-export function goalsOf(cluster: Cluster, placement: Placement): Goals {
-  const goals = cluster.instances.map((instance) => goalOf(cluster, placement, instance));
-  return (instance) => goals[instance.index] ?? goalOf(cluster, placement, instance);
+export function goalsOf(cluster: Cluster, placement: Placement, holds: Holds<BlockedStep>): Goals {
+  const goals = cluster.instances.map((instance) => goalOf(cluster, placement, holds, instance));
+  return (instance) => goals[instance.index] ?? goalOf(cluster, placement, holds, instance);
 }
 
-function goalOf(cluster: Cluster, placement: Placement, instance: Instance): Goal {
+function goalOf(cluster: Cluster, placement: Placement, holds: Holds<BlockedStep>, instance: Instance): Goal {
   const { node, role = "Stopped" } = placement.assignments[instance.index] ?? {};
   const promoted = instance.active.some((fact) => fact.role === "Promoted");
   const migration = node === undefined || isOnUnfitNode(cluster, instance) ? undefined : migrationTo(instance, node);
-  const held = placement.holds.get(instance) ?? NONE;
+  const held = holds.get(instance) ?? NONE;
   const imperative = imperativeSteps(placement.assignments[instance.index]);
   return { instance, node, role, copies: copiesThatCount(cluster, instance), promoted, held, imperative, migration };
 }

@@ -143,20 +143,23 @@ function quorum(goal: Goal, note: Note, { cluster }: Situation): void {
   if (!goal.promoted) note("no promote", premise);
 
   const mayStay = policy === "freeze" || (policy === "demote" && instance.service.pool?.promotable === true);
-  if (!mayStay || !isActive(goal)) note("no start", premise);
+  const isInPartition = instance.active.some(({ node }) => node.kind === "member" || node.presence === "online");
+  if (!mayStay || !isInPartition) note("no start", premise);
 }
 
 /** A guest node is fenced by stopping its host, and on-fail=restart-container asks for the same. */
 function failedHosts({ cluster, fences }: Situation): Finding[] {
   const findings: Finding[] = [];
-  for (const [node, { why }] of fences) {
+  for (const [node, { why, blocked }] of fences) {
     const host = cluster.links.get(node)?.host;
     const isHealthy = host?.active.every((fact) => fact.failed === undefined && !fences.has(fact.node));
-    if (host !== undefined && isHealthy) findings.push({ instance: host, claim: "stop", premise: why });
+    if (host !== undefined && isHealthy && blocked === undefined)
+      findings.push({ instance: host, claim: "stop", premise: why });
   }
   for (const [instance, host] of hostsOf(cluster)) {
     const fact = instance.facts.find(({ failed }) => failed?.recovery === "restart-host");
-    if (fact) findings.push({ instance: host, claim: "stop", premise: { kind: "failure", instance, fact } });
+    if (fact && instance.frozen === undefined)
+      findings.push({ instance: host, claim: "stop", premise: { kind: "failure", instance, fact } });
   }
   return findings;
 }

@@ -3,6 +3,7 @@
 import type { Colocation, Ordering, Verb } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
 import type { Distrust, Fact, Instance, Migration, Node } from "../observe/state.ts";
+import type { Assignment, Hold } from "../place/placement.ts";
 
 /**
  * What the rules can conclude about an instance. A bare verb says that the step is needed, and "no" that it cannot run.
@@ -94,6 +95,11 @@ export interface RoleStep {
   /** Set on all steps of a live migration. */
   readonly migration?: { readonly source: Node; readonly target: Node } | undefined;
 }
+
+export type BlockedStep = RoleStep & { readonly blocked: Premise };
+
+/** `wanted` is the assignment that needed the step. */
+export type HeldStep = BlockedStep & Hold & { readonly wanted: Assignment };
 
 export interface NodeStep {
   readonly kind: "node";

@@ -6,7 +6,7 @@
 import type { Cluster } from "../compile/cluster.ts";
 import { isHalted } from "../observe/queries.ts";
 import type { Distrust, Node } from "../observe/state.ts";
-import type { Placement } from "../place/placement.ts";
+import type { Holds, Placement } from "../place/placement.ts";
 import { overbookings } from "./capacity.ts";
 import { dependenciesOf } from "./dependencies.ts";
 import { type Fences, fencesOf } from "./fencing.ts";
@@ -15,11 +15,11 @@ import { infer } from "./inference.ts";
 import { pathAlong, pathOf } from "./path.ts";
 import { seedsOf } from "./seeds.ts";
 import type { Situation } from "./situation.ts";
-import type { NodeStep, Path, Premise, Steps } from "./step.ts";
+import type { BlockedStep, NodeStep, Path, Premise, Steps } from "./step.ts";
 import { unfencingsOf } from "./unfencing.ts";
 
-export function deriveSteps(cluster: Cluster, placement: Placement): Steps {
-  const goals = goalsOf(cluster, placement);
+export function deriveSteps(cluster: Cluster, placement: Placement, holds: Holds<BlockedStep> = new Map()): Steps {
+  const goals = goalsOf(cluster, placement, holds);
   const fences = fencesOf(cluster, goals);
 
   if (isHalted(cluster)) {

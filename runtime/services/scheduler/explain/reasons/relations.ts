@@ -73,8 +73,7 @@ function whereText(decisions: Decisions, instances: readonly Instance[], role?: 
   const now = flatMap(instances, ({ active }) => active.filter((fact) => hasRole(fact.role)).map(({ node }) => node));
   const assignments = instances.map(
     (instance) =>
-      (decisions.placement.holds.has(instance) && decisions.steps.paths[instance.index]) ||
-      assignmentOf(decisions, instance),
+      (decisions.holds.has(instance) && decisions.steps.paths[instance.index]) || assignmentOf(decisions, instance),
   );
   const next = flatMap(assignments, (one) => (one.node !== undefined && hasRole(one.role) ? [one.node] : []));
   if (next.length === 0)

@@ -154,7 +154,8 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
     cause("dependency-blocked", `the ${operation} of ${instance.id} on ${node.name} is blocked`, {
       resource: instance.id,
     }),
-  rest: () => cause("rest", "the next plans would overturn the placement that the scores ask for now"),
+  rest: ({ service: { id } }) =>
+    cause("rest", "the next plans would overturn the placement that the scores ask for now", { resource: id }),
   "no-node": () => NO_NODE,
 };
 
@@ -215,10 +216,11 @@ function lockReason({ definitions }: Cluster, { node, lockedAtEpochSeconds = 0 }
 }
 
 function capacityReason({ decisions, instance, node }: Context, { instances }: Of<"capacity">): Reason {
-  const { sequence, holds } = decisions.placement;
+  const { sequence } = decisions.placement;
   const turn = sequence.indexOf(instance);
   const earlier = sequence.filter(
-    (other, index) => (index < turn || isPinned(holds, other)) && assignmentOf(decisions, other).node === node,
+    (other, index) =>
+      (index < turn || isPinned(decisions.holds, other)) && assignmentOf(decisions, other).node === node,
   );
   const sum = (users: readonly Instance[], name: string) =>
     users.reduce((total, { primitive }) => total + (primitive.utilization.get(name) ?? 0), 0);
