@@ -25,7 +25,7 @@ export function schedulerProblems(cib: Element, validated: readonly Problem[]): 
   if (configuration === undefined || validated.some(({ severity }) => severity === "error")) return [];
 
   const cluster = readCluster(cib, scheduleOptionsAt(Date.now()));
-  const problems = [...cluster.problems, ...enforcements(cluster)]
+  const problems = [...cluster.problems, ...ticketFences(cluster), ...enforcements(cluster)]
     .filter(({ code }) => !OF_STATE.has(code) && !CHECKED_ELSEWHERE.has(code))
     .filter(({ code, element }) => code !== "constraint-ignored" || !namesCloneMember(element, validated));
   if (problems.length === 0) return [];
@@ -35,6 +35,15 @@ export function schedulerProblems(cib: Element, validated: readonly Problem[]): 
   return problems.map(({ code, element = "", text }) => {
     const place = byId.get(element)?.place ?? root;
     return { severity: "warning", code, ...locationOf(place), text };
+  });
+}
+
+function ticketFences({ distrusted }: Cluster): PlanProblem[] {
+  return [...distrusted].flatMap(([{ name }, cause]): PlanProblem[] => {
+    if (cause.kind !== "ticket-lost") return [];
+
+    const text = `The next plan fences ${name}, because "${cause.instance.id}" runs there without the ticket "${cause.ticket}". Change the loss-policy if that is not wanted.`;
+    return [{ severity: "warning", code: "constraint-enforced", element: cause.constraint, text }];
   });
 }
 
@@ -49,7 +58,7 @@ function enforcements(cluster: Cluster): PlanProblem[] {
   if (!scheduleCluster(cluster).graph.synapses.some(({ action }) => goesDown(action))) return [];
 
   const instances = schedule(cib, { ...options, explain: true }).explanation?.instances ?? [];
-  return instances.flatMap(({ resource, actions }): PlanProblem[] => {
+  return instances.flatMap(({ resource, node, actions }): PlanProblem[] => {
     const action = actions.findLast((step) => goesDown(step) && step.state === "planned");
     const reasons = action?.because.flatMap(
       (reason) => (reason.code === "promotion-forbidden" && reason.because) || reason,
@@ -57,7 +66,9 @@ function enforcements(cluster: Cluster): PlanProblem[] {
     const reason = reasons?.find(({ code, score = INFINITY }) => COMPELLING.has(code) && Math.abs(score) >= INFINITY);
     if (action === undefined || reason?.constraint === undefined) return [];
 
-    const text = `The next plan ${action.operation}s "${resource}" on ${action.node}, because ${reason.text}. Change the constraint if that is not wanted.`;
+    const moves = node !== undefined && node !== action.node;
+    const change = moves ? `moves "${resource}" to ${node}` : `${action.operation}s "${resource}" on ${action.node}`;
+    const text = `The next plan ${change}, because ${reason.text}. Change the constraint if that is not wanted.`;
     return [{ severity: "warning", code: "constraint-enforced", element: reason.constraint, text }];
   });
 }

@@ -111,7 +111,10 @@ function notMoved(goal: MoveGoal, now: Snapshot): Problem[] {
 
   const [instance] = now.isPartial ? [] : reportOn(now.cib, now.moment.nowEpochSeconds, { resource, node }).instances;
   const [there] = instance?.nodes ?? [];
-  const cause = (place === "absent" ? undefined : there?.excluded) ?? instance?.because[0];
+  const blocked = (now.isPartial ? [] : now.explained(missing))
+    .flatMap(({ actions }) => actions)
+    .find(({ operation, state }) => state === "blocked" && operation === (promoted ? "demote" : "stop"));
+  const cause = blocked?.because[0] ?? (place === "absent" ? undefined : there?.excluded) ?? instance?.because[0];
   const because = cause === undefined ? "" : `, because ${cause.text}`;
   const change = there?.changes.find((one) => one.goal === place)?.change;
   const commands = (change?.parts ?? []).map(({ command, text }) => command ?? text);

@@ -109,6 +109,9 @@ function checkNodeNames(survey: Survey, problems: Problems): void {
     for (const found of foundNamed(survey, element)) {
       const node = found.element.attributes[attribute];
       if (node === undefined || names.has(node.toLowerCase())) continue;
+      // The node of a replica.
+      if (survey.byId.get(/^(.+)-\d+$/.exec(node)?.[1] ?? "")?.element.name === "bundle") continue;
+
       const text = `There is no node "${node}" (yet), so this has no effect.${didYouMean(node, [...names])}`;
       problems.add("warning", "unknown-node", found.place, text);
     }
