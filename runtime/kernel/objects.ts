@@ -21,6 +21,11 @@ export function given(members: object): object {
   return defined;
 }
 
+/** `{ ...old, ...changes }` for objects that hot paths read: all copies have one shape, also the copies of copies. */
+export function amended<T extends object, Changes extends Partial<T>>(old: T, changes: Changes): T & Changes {
+  return Object.assign({}, old, changes);
+}
+
 export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
@@ -43,6 +48,10 @@ export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) =>
 
 /** For hot paths: the arrays' own `flatMap` and `flat` are about ten times slower. */
 export function flatMap<Item, Part>(items: readonly Item[], partsOf: (item: Item) => readonly Part[]): Part[] {
+  // Most lists have one item, and the first `push` would allocate room for seventeen.
+  const only = items.length === 1 ? items[0] : undefined;
+  if (only !== undefined) return partsOf(only).slice();
+
   const parts: Part[] = [];
   for (const item of items) for (const part of partsOf(item)) parts.push(part);
   return parts;
@@ -50,6 +59,27 @@ export function flatMap<Item, Part>(items: readonly Item[], partsOf: (item: Item
 
 export function flat<Item>(lists: readonly (readonly Item[])[]): Item[] {
   return flatMap(lists, (list) => list);
+}
+
+const MAX_INSERTION_SORT = 12;
+
+/** A stable sort for hot paths: on a short list, the arrays' own spends most of its time on allocating its work space. */
+export function sortInPlace<Item extends object | string>(
+  items: Item[],
+  compare: (left: Item, right: Item) => number,
+): Item[] {
+  if (items.length > MAX_INSERTION_SORT) return items.sort(compare);
+
+  for (let end = 1; end < items.length; end += 1) {
+    for (let index = end; index > 0; index -= 1) {
+      const left = items[index - 1];
+      const right = items[index];
+      if (left === undefined || right === undefined || compare(left, right) <= 0) break;
+      items[index - 1] = right;
+      items[index] = left;
+    }
+  }
+  return items;
 }
 
 /** For immutable keys, such as elements. A result lives as long as its key. */

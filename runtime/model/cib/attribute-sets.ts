@@ -95,7 +95,7 @@ export function valuesOf(owner: Element | undefined, kind: string, input: RuleIn
 
 /** "#default" unsets an earlier value. */
 export function isDefault(value: string): boolean {
-  return sameText(value, "#default");
+  return value.startsWith("#") && sameText(value, "#default");
 }
 
 /** Whether an owner's sets of one kind depend on the time or on the node. */

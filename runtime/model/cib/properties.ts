@@ -98,6 +98,8 @@ class Reader {
   text(name: string): string | undefined {
     const written = NAMES.get(name)?.find((alias) => this.values.has(alias)) ?? name;
     const value = this.values.get(written);
+    if (value === undefined) return undefined;
+
     return this.#dormant.some((setting) => setting.name === written && setting.value === value) ? undefined : value;
   }
 

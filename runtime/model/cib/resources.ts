@@ -162,7 +162,10 @@ function metaOf(
   input: RuleInput,
 ): Map<string, string> {
   const meta = new Map<string, string>();
-  addMissing(meta, Object.entries(config.attributes));
+  for (const name in config.attributes) {
+    const value = config.attributes[name];
+    if (value !== undefined && !isDefault(value)) meta.set(name, value);
+  }
   readSets(config, "meta_attributes", meta, input);
 
   // Each ancestor is read separately, so that its "#default" affects only its own sets.
@@ -175,8 +178,10 @@ function metaOf(
   return meta;
 }
 
-function addMissing(values: Map<string, string>, weaker: Iterable<readonly [string, string]>): void {
-  for (const [name, value] of weaker) if (!values.has(name) && !isDefault(value)) values.set(name, value);
+function addMissing(values: Map<string, string>, weaker: ReadonlyMap<string, string>): void {
+  weaker.forEach((value, name) => {
+    if (!values.has(name) && !isDefault(value)) values.set(name, value);
+  });
 }
 
 export function readResource(

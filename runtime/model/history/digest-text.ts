@@ -1,5 +1,8 @@
 // The text whose MD5 is an operation's digest. Its bytes must not change: stored digests decide restarts.
 
+import { sortInPlace } from "../../kernel/objects.ts";
+import { compareText } from "../values/text.ts";
+
 const ESCAPES: Readonly<Record<string, string>> = {
   "&": "&amp;",
   "<": "&lt;",
@@ -20,7 +23,7 @@ export function escapeAttribute(text: string): string {
 /** The text whose MD5 is the digest of a set of parameters, or of those in it that count. */
 export function digestText(parameters: ReadonlyMap<string, string>, counts?: (name: string) => boolean): string {
   let text = " <parameters";
-  for (const name of [...parameters.keys()].sort()) {
+  for (const name of sortInPlace([...parameters.keys()], compareText)) {
     if (counts?.(name) !== false) text += ` ${name}="${escapeAttribute(parameters.get(name) ?? "")}"`;
   }
   return `${text}/>\n`;

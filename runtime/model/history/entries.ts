@@ -2,6 +2,7 @@
 // Source of the format: Pacemaker Explained, "Operation History".
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { sortInPlace } from "../../kernel/objects.ts";
 import { leadingInteger } from "../values/score.ts";
 
 /** The last result of one operation on one node. */
@@ -87,7 +88,12 @@ export function entriesOf(history: Element): Entry[] {
   // `map` allocates no spare capacity, unlike `filter`.
   const read = history.children.map(readEntry);
   const entries = read.every(isEntry) ? read : read.filter(isEntry);
-  return entries.length > 1 ? entries.sort(compareEntries) : entries;
+  if (entries.length < 2) return entries;
+
+  // With a pending entry the comparison is not transitive, so the method of sorting must not change.
+  return entries.every(({ callId }) => callId >= 0)
+    ? sortInPlace(entries, compareEntries)
+    : entries.sort(compareEntries);
 }
 
 function isEntry(entry: Entry | undefined): entry is Entry {

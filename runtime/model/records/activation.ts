@@ -6,8 +6,8 @@
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import type { CibEdit, CibPath } from "../../kernel/messages.ts";
-import { memoize } from "../../kernel/objects.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { flatMap, memoize } from "../../kernel/objects.ts";
 import { literalValue } from "../cib/attribute-sets.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import { momentAt } from "../cib/moment.ts";
@@ -68,6 +68,7 @@ const LATE_OPTIONS: readonly LateOption[] = [
   },
 ];
 
+const OPTIONS_BY_NAME = new Map(LATE_OPTIONS.flatMap((option) => option.names.map((name) => [name, option])));
 const RECORD_NAMES = new Set(LATE_OPTIONS.flatMap(({ names }) => names.map((name) => `${ACTIVATION_PREFIX}${name}`)));
 
 function hasOtherFenceMethod(configuration: Element): boolean {
@@ -79,16 +80,18 @@ function hasOtherFenceMethod(configuration: Element): boolean {
 interface Pair {
   readonly name: string;
   readonly value: string;
-  readonly path: CibPath;
+  readonly setId: string;
+  readonly id: string;
 }
 
 /** Rules do not count: a setting is dormant at all times or at none. */
 function pairsOf(configuration: Element): Pair[] {
-  return childrenNamed(childNamed(configuration, "crm_config"), "cluster_property_set").flatMap((set) =>
+  return flatMap(childrenNamed(childNamed(configuration, "crm_config"), "cluster_property_set"), (set) =>
     childrenNamed(set, "nvpair").map(({ attributes: { id = "", name = "", value = "" } }) => ({
       name,
       value,
-      path: propertyPath(set.attributes["id"] ?? "", id),
+      setId: set.attributes["id"] ?? "",
+      id,
     })),
   );
 }
@@ -102,8 +105,8 @@ interface Reading {
 
 const read = memoize((configuration: Element): Reading => {
   const pairs = pairsOf(configuration);
-  const settings = pairs.flatMap(({ name, value }) => {
-    const option = LATE_OPTIONS.find(({ names }) => names.includes(name));
+  const settings = flatMap(pairs, ({ name, value }) => {
+    const option = OPTIONS_BY_NAME.get(name);
     return option?.wasIgnored(value, configuration) === true ? [{ name, value, effect: option.effect }] : [];
   });
   // The records of a later release are left alone.
@@ -155,7 +158,7 @@ export function withActivations(previous: Element, next: Element): Element {
   const obsolete = records.filter((record) => !settings.some(({ name }) => hasRecord([record], name)));
   const edits = [
     ...added.map(({ name }) => activationEdit(name)),
-    ...obsolete.map(({ path }): CibEdit => ({ edit: "delete", path })),
+    ...obsolete.map(({ setId, id }): CibEdit => ({ edit: "delete", path: propertyPath(setId, id) })),
   ];
   if (edits.length === 0) return next;
 

@@ -26,14 +26,20 @@ function holdsWithin(enclosing: readonly Element[], written: Element, input: Rul
   const rule = input.resolve(written);
   if (rule === undefined || enclosing.includes(rule)) return false;
 
-  const holds = (condition: Element): boolean =>
-    condition.name === "rule"
-      ? holdsWithin([...enclosing, rule], condition, input)
-      : (EXPRESSIONS.get(condition.name)?.(condition, input) ?? false);
-  const conditions = rule.children.filter((child) => !isComment(child));
   const operator = rule.attributes["boolean-op"]?.toLowerCase() ?? "and";
-  if (operator === "or") return conditions.length === 0 || conditions.some(holds);
-  return operator === "and" && conditions.every(holds);
+  if (operator !== "and" && operator !== "or") return false;
+
+  let holds = true;
+  for (const condition of rule.children) {
+    if (isComment(condition)) continue;
+
+    holds =
+      condition.name === "rule"
+        ? holdsWithin([...enclosing, rule], condition, input)
+        : (EXPRESSIONS.get(condition.name)?.(condition, input) ?? false);
+    if (holds === (operator === "or")) break;
+  }
+  return holds;
 }
 
 function agentMatches({ attributes }: Element, input: RuleInput): boolean {

@@ -19,6 +19,9 @@ function isSpace(code: number): boolean {
 
 /** Parses a leading integer like C's strtoll; undefined if there is none. */
 export function leadingInteger(text: string): number | undefined {
+  // A read beyond the end would make V8 compile all reads here for that case.
+  if (text === "") return undefined;
+
   let start = 0;
   while (isSpace(text.charCodeAt(start))) start += 1;
   const sign = text.charCodeAt(start);
