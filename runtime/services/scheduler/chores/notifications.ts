@@ -23,13 +23,14 @@ const MOMENTS: readonly { verb: Verb; phase: "pre" | "post"; after: "nothing" | 
 
 export function notifications(outlook: Outlook): Chore[] {
   const notifying = outlook.cluster.services.filter(({ pool }) => pool?.notify);
-  return notifying.flatMap((service) => {
+  return flatMap(notifying, (service) => {
     const audience = audienceOf(service);
     const steps = announcedSteps(outlook.steps, audience);
     const verbs = new Set(steps.map(({ operation }) => operation));
     const followsFence = steps.some(({ implied }) => implied === "fence");
 
-    return MOMENTS.filter(({ verb }) => verbs.has(verb)).flatMap(({ verb, phase, after }) =>
+    const moments = MOMENTS.filter(({ verb }) => verbs.has(verb));
+    return flatMap(moments, ({ verb, phase, after }) =>
       flatMap(audience, (instance) =>
         listeningOn(outlook, instance, after).map(
           (node): Chore => ({ kind: "notify", instance, node, phase, verb, followsFence }),

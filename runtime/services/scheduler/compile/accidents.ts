@@ -38,11 +38,10 @@ function warnings<Relation extends { readonly origin: Origin }>(
   textOf: (relation: Relation) => string | undefined,
   ending = "",
 ): Problem[] {
-  const texts = new Map<string, string>();
-  for (const relation of relations) {
-    const text = textOf(relation);
-    if (text !== undefined) texts.set(relation.origin.constraint, text);
-  }
+  const affected = relations.filter((relation) => textOf(relation) !== undefined);
+  if (affected.length === 0) return [];
+
+  const texts = new Map(affected.map((relation) => [relation.origin.constraint, textOf(relation)]));
   return [...texts].map(([id, text]) => warningIn(id, code, `Constraint "${id}" ${text}${ending}`));
 }
 

@@ -31,7 +31,8 @@ export function withRelations(observation: Observation): Cluster {
   const scope = { observation, names: namesIn(observation) };
   const constraints = childNamed(definitions.configuration, "constraints")?.children ?? [];
   const byKind = groupBy(constraints, ({ name }) => name);
-  const problems = [...observation.problems];
+  const { problems: observed, ...state } = observation;
+  const problems = observed.slice();
 
   const ignore = (constraint: Element, { message, remedy }: ConstraintFault): [] => {
     const id = idOf(constraint);
@@ -68,12 +69,8 @@ export function withRelations(observation: Observation): Cluster {
     earliest(observation.recheckAtEpochSeconds, definitions.changesAtEpochSeconds),
   );
   const distrusted = withTicketLosses(observation.distrusted, written.ticketDependencies);
-  return {
-    ...observation,
-    ...written,
-    locations,
-    distrusted,
-    recheckAtEpochSeconds,
-    problems: [...problems, ...accidentsIn(written)],
-  };
+  for (const accident of accidentsIn(written)) problems.push(accident);
+
+  // A leading spread would give each cluster a shape of its own (kernel/objects.ts), and every stage reads it.
+  return { problems, ...state, ...written, locations, distrusted, recheckAtEpochSeconds };
 }

@@ -127,6 +127,6 @@ function scorer(scope: Scope, rule: Element, expandName: RuleInput["expandName"]
 
 function parametersOn(definitions: Definitions, { definition }: Subject, node: Node): Values {
   if (definition.kind === "primitive") return parametersOf(definitions, definition, node);
-  const input = { ...definitions.ruleInput, nodeAttributes: node.attributes };
+  const input = { nodeAttributes: node.attributes, ...definitions.ruleInput };
   return valuesOf(definition.element, "instance_attributes", input);
 }

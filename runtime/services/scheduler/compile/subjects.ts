@@ -41,7 +41,7 @@ export function namesIn({ services, definitions }: Observation): Names {
 
       // The name that anonymous copies share stands for their clone, unless one runs under a number, as in Pacemaker 1.
       if (copiesOf(instance).some(({ active }) => active.some(({ historyId }) => historyId !== primitive.id))) continue;
-      subjects.set(primitive.id, definition.kind === "bundle" ? { ...whole, alias: primitive.id } : whole);
+      subjects.set(primitive.id, definition.kind === "bundle" ? { alias: primitive.id, ...whole } : whole);
     }
   }
   return { wholes, subjects, lists: listsIn(definitions.configuration), enclosing };

@@ -49,11 +49,8 @@ export function withTicketLosses(
 ): ReadonlyMap<Node, Distrust> {
   const all = new Map(distrusted);
   for (const dependency of dependencies.filter(({ lossPolicy }) => lossPolicy === "fence")) {
-    const loss = {
-      kind: "ticket-lost",
-      ticket: dependency.ticket.id,
-      constraint: dependency.origin.constraint,
-    } as const;
+    const { ticket, origin } = dependency;
+    const loss = { kind: "ticket-lost", ticket: ticket.id, constraint: origin.constraint } as const;
     for (const { instance, node } of lossesOf(dependency)) if (!all.has(node)) all.set(node, { instance, ...loss });
   }
   return all;

@@ -55,11 +55,10 @@ function ordered(unordered: Decisions): Ordered {
     const { cluster, placement, steps } = decisions;
     const plan = order(cluster, steps, deriveChores(cluster, placement, steps));
     const cycle = reportCycle(cluster, plan.cyclic);
-    if (cycle === undefined) return { ...decisions, plan, problems };
-    if (problems.length === 0) problems.push(cycle.problem);
+    if (cycle !== undefined && problems.length === 0) problems.push(cycle.problem);
 
-    const fresh = cycle.steps.filter(({ instance, operation }) => !holdOn(holds, instance, operation));
-    if (fresh.length === 0) return { ...decisions, plan, problems };
+    const fresh = cycle?.steps.filter(({ instance, operation }) => !holdOn(holds, instance, operation)) ?? [];
+    if (fresh.length === 0) return { cluster, placement, holds: decisions.holds, steps, plan, problems };
 
     holds = withHolds(holds, decisions, fresh);
     decisions = decideFeasible(cluster, holds);

@@ -19,14 +19,17 @@ import { allSteps, goesDown, interrupts } from "./rounds.ts";
 const MAX_PLANS = 12;
 
 export function atRest(direct: Decisions, decideNext: (cluster: Cluster) => Decisions): Decisions {
-  if (!allSteps(direct).some(interrupts)) return direct;
-  if (!allSteps(direct).some(({ blocked }) => blocked) && isStable(direct)) return direct;
+  const steps = allSteps(direct);
+  if (!steps.some(interrupts)) return direct;
+
+  const next = projectionOf(direct);
+  if (!steps.some(({ blocked }) => blocked) && isStable(direct, next)) return direct;
 
   const plans = [direct];
   const outcomes = [outcomeOf(direct.cluster, direct)];
   let recurrence = -1;
   for (let last = direct; recurrence < 0 && plans.length < MAX_PLANS; ) {
-    last = decideNext(projectionOf(last));
+    last = decideNext(last === direct ? next : projectionOf(last));
     const outcome = outcomeOf(direct.cluster, last);
     recurrence = outcomes.indexOf(outcome);
     outcomes.push(outcome);
@@ -38,8 +41,8 @@ export function atRest(direct: Decisions, decideNext: (cluster: Cluster) => Deci
 }
 
 /** The usual case, which needs no steps to tell: the next placement is the same. */
-function isStable(direct: Decisions): boolean {
-  const { assignments } = place(projectionOf(direct));
+function isStable(direct: Decisions, next: Cluster): boolean {
+  const { assignments } = place(next);
   return direct.steps.paths.every(
     ({ node, role }, index) => assignments[index]?.node?.index === node?.index && assignments[index]?.role === role,
   );

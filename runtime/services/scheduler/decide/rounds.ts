@@ -8,7 +8,7 @@ import { factOn } from "../observe/queries.ts";
 import { holdOn } from "../place/holds.ts";
 import { place } from "../place/place.ts";
 import type { Assignment, Holds } from "../place/placement.ts";
-import { type BlockedStep, chainOf, type HeldStep, type Premise, type RoleStep } from "../steps/step.ts";
+import { type BlockedStep, chainOf, type HeldStep, linkCounter, type Premise, type RoleStep } from "../steps/step.ts";
 import { deriveSteps } from "../steps/steps.ts";
 
 /** Bounds the time for a large cluster in which one node after another turns out to be blocked. */
@@ -39,9 +39,9 @@ export function withHolds(
   steps: readonly BlockedStep[],
 ): Holds<HeldStep> {
   const added = steps.map((step) => ({
-    ...step,
     isEverywhere: isBlockedEverywhere(step),
     wanted: assignmentOf(decisions, step.instance),
+    ...step,
   }));
   return groupBy([...holds.values(), added].flat(), ({ instance }) => instance);
 }
@@ -79,9 +79,7 @@ export function interrupts(step: RoleStep): boolean {
 /** The blocked steps that are to be held next. The surest come first, since holding them may free the others. */
 function obstaclesIn(decisions: Decisions): BlockedStep[] {
   const { holds } = decisions;
-  const fresh = allSteps(decisions)
-    .filter(isBlocked)
-    .filter((step) => !("wanted" in step));
+  const fresh = allSteps(decisions).filter((step): step is BlockedStep => isBlocked(step) && !("wanted" in step));
 
   const stays = (step: BlockedStep) => goesDown(step) && !holdOn(holds, step.instance, step.operation);
   const stuck = new Set(fresh.filter(stays).map(({ instance }) => instance));
@@ -90,19 +88,19 @@ function obstaclesIn(decisions: Decisions): BlockedStep[] {
   const arrivals = fresh.filter((step) => !goesDown(step));
   if (arrivals.length === 0 || !mayCostOthers(decisions)) return [];
 
-  const doubtsOf = ({ blocked }: BlockedStep) => chainOf(blocked).filter((link) => mayChange(decisions, link)).length;
-  const byDoubts = groupBy(arrivals, doubtsOf);
+  const doubtsIn = linkCounter((link) => mayChange(decisions, link));
+  const byDoubts = groupBy(arrivals, ({ blocked }) => doubtsIn(blocked));
   return byDoubts.get(Math.min(...byDoubts.keys())) ?? [];
 }
 
 /** Whether a blocked start or promotion may be the cause of an interruption, or keep a rival from its turn. */
 function mayCostOthers(decisions: Decisions): boolean {
-  const isAvoidable = (link: Premise) => {
+  const avoidableIn = linkCounter((link) => {
     if (link.kind === "placement") return assignmentOf(decisions, link.instance).node !== undefined;
     return link.kind === "changed" || (link.kind === "derived" && link.rule === "repeat-after");
-  };
+  });
   const costs = (step: RoleStep) =>
-    isBlocked(step) ? step.operation === "promote" : interrupts(step) && chainOf(step.why).some(isAvoidable);
+    isBlocked(step) ? step.operation === "promote" : interrupts(step) && avoidableIn(step.why) > 0;
 
   return allSteps(decisions).some(costs) || decisions.placement.assignments.some(isCrowdedOut);
 }
@@ -121,7 +119,7 @@ function mayChange(decisions: Decisions, link: Premise): boolean {
 
 /** What blocks a copy of a clone may be peculiar to its node. */
 function isBlockedEverywhere({ instance: { service }, blocked }: BlockedStep): boolean {
-  const cause = chainOf(blocked).find((link) => link.kind !== "derived" || link.tie !== undefined);
+  const cause = chainOf(blocked, ({ tie }) => tie !== undefined).at(-1);
   if (service.definition.kind !== "clone") return service.pool === undefined;
   if (cause?.kind !== "derived") return cause?.kind === "no-quorum";
 

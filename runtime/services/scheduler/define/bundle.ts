@@ -85,30 +85,31 @@ interface Parts {
 }
 
 function replicaOf({ environment, resource, blueprint, content }: Parts, host: ReplicaHost, index: number): Replica {
-  const implied = (implicit: Position["implicit"], sketch: Sketch): Primitive =>
-    sketchedPrimitive(environment, sketch, { implicit }, resource);
+  const implied = (position: Position, sketch: Sketch) => sketchedPrimitive(environment, sketch, position, resource);
   const { engine, network } = blueprint;
   const { ip } = host;
 
-  const sketched = implied("container", {
+  const sketch = {
     id: host.container,
     agent: { class: "ocf", provider: "heartbeat", type: engine.name },
     parameters: containerParameters(blueprint, host),
     operations: [MONITOR],
-  });
-  const container = { ...sketched, tolerated: () => resizedOptions(blueprint, host) };
+  };
+  const tolerated = () => resizedOptions(blueprint, host);
+  // The content uses the capacity of the node that runs its container.
+  const container = implied({ implicit: "container", tolerated, utilization: content?.utilization }, sketch);
   const isRepeated = blueprint.hosts.findIndex((other) => other.ip === ip) < index;
   const binding = ip === undefined || isRepeated ? undefined : replicaAddress(resource.id, ip, network);
-  const address = binding && implied("address", { agent: ADDRESS_AGENT, operations: [MONITOR], ...binding });
+  const address =
+    binding && implied({ implicit: "address" }, { agent: ADDRESS_AGENT, operations: [MONITOR], ...binding });
   if (content === undefined) return { ip, address, container };
 
-  const connection = implied("connection", {
+  const connection = {
     id: host.name,
     agent: CONNECTION_AGENT,
     parameters: { addr: ip ?? HOST_ADDRESS, port: network["control-port"] ?? DEFAULT_CONTROL_PORT },
     meta: { container: container.id },
     operations: [CONNECTION_MONITOR],
-  });
-  // The content uses the capacity of the node that runs its container.
-  return { ip, address, container: { ...container, utilization: content.utilization }, connection };
+  };
+  return { ip, address, container, connection: implied({ implicit: "connection" }, connection) };
 }

@@ -56,9 +56,9 @@ export function changeOf(definitions: Definitions, primitive: Primitive, node: N
   return hosts.some((host) => compareAs(name, host) === "none") ? "none" : change;
 }
 
-/** The digests that a probe and a start would have. */
+/** The distinct digests that a probe and a start would have. */
 export function startDigests(definitions: Definitions, primitive: Primitive, node: NodeValues): string[] {
-  return firstCalls(definitions, primitive, node).map((call) => callDigest(definitions, call, undefined));
+  return [...new Set(firstCalls(definitions, primitive, node).map((call) => callDigest(definitions, call, undefined)))];
 }
 
 /**

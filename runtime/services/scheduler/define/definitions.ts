@@ -86,7 +86,7 @@ export interface Primitive extends Common {
   readonly parameters: Values;
   readonly hasParameterRules: boolean;
   /** For a bundle's container: the changes to `parameters` with which it may go on running. */
-  readonly tolerated?: () => Iterable<Values>;
+  readonly tolerated?: (() => Iterable<Values>) | undefined;
   /** The digests of `parameters`, filled on demand. Most entries of its history, on all nodes, share one. */
   readonly digests: Digest[];
   /** The configured operations, disabled ones included, without a node's rules. */

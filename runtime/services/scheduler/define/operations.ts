@@ -1,11 +1,11 @@
 // Operations with their defaults: timeout, start delay, role and failure policy.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
-import { flatMap } from "../../../kernel/objects.ts";
+import { flatMap, sortInPlace } from "../../../kernel/objects.ts";
 import { valuesOf } from "../../../model/cib/attribute-sets.ts";
 import { parseIntervalMs } from "../../../model/values/duration.ts";
 import { parseInstant } from "../../../model/values/iso8601.ts";
-import { parseBoolean } from "../../../model/values/text.ts";
+import { compareText, parseBoolean } from "../../../model/values/text.ts";
 import type { Environment, NodeValues, OnFail, Operation, Primitive } from "./definitions.ts";
 import { parametersOf } from "./parameters.ts";
 import { parseRole } from "./roles.ts";
@@ -122,7 +122,8 @@ function withDefaults(environment: Environment, primitive: Primitive, slot: Slot
 function writtenMeta(environment: Environment, primitive: Primitive, slot: Slot): Map<string, string> {
   const meta = new Map<string, string>();
   const attributes = slot.element?.attributes ?? {};
-  for (const name of Object.keys(attributes).sort()) if (name !== "id") meta.set(name, attributes[name] ?? "");
+  for (const name of sortInPlace(Object.keys(attributes), compareText))
+    if (name !== "id") meta.set(name, attributes[name] ?? "");
 
   const addSets = (owner: Element | undefined): void => {
     if (owner === undefined || owner.children.length === 0) return;

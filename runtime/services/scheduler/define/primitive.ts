@@ -17,10 +17,13 @@ import type { Agent, Environment, Operation, Primitive } from "./definitions.ts"
 import { readOperations } from "./operations.ts";
 import { settingsOf, type Traits } from "./settings.ts";
 
+type Amounts = Primitive["utilization"];
+
 const NO_VALUES: ReadonlyMap<string, never> = new Map<string, never>();
 
 /** What a primitive's place in the configuration adds to its own element. */
-export type Position = Pick<Traits, "cloned" | "promotable"> & Pick<Primitive, "implicit" | "hostedBy">;
+export type Position = Pick<Traits, "cloned" | "promotable"> &
+  Pick<Primitive, "implicit" | "hostedBy" | "tolerated"> & { readonly utilization?: Amounts | undefined };
 
 export function primitiveOf(environment: Environment, resource: ConfiguredResource, position: Position): Primitive {
   const { id, config, meta } = resource;
@@ -37,6 +40,7 @@ export function primitiveOf(environment: Environment, resource: ConfiguredResour
 
   const ancestors = ancestorsOf(resource);
   const parameters = readParameters(resource, environment.ruleInput);
+  const utilization = utilizationOf(environment, [config, ...ancestors]);
   const reconnectMs = isRemote ? parseIntervalMs(parameters.get("reconnect_interval")) : 0;
   const { cloned, promotable } = position;
   const settings = settingsOf(environment, meta, { cloned, promotable, isFenceDevice, isRemote });
@@ -53,13 +57,14 @@ export function primitiveOf(environment: Environment, resource: ConfiguredResour
     hasParameterRules: hasParameterRules(resource, environment.ruleInput.resolve),
     digests: parameters.size === 0 ? environment.shared.digests : [],
     operations: NONE,
-    utilization: utilizationOf(environment, [config, ...ancestors]),
+    utilization: position.utilization ?? utilization,
     isFenceDevice,
     unfences: isFenceDevice && sameText(meta.get("provides"), "unfencing"),
     connectsTo: isConnection ? id : undefined,
     reconnectMs,
     hostedBy,
     implicit: position.implicit,
+    tolerated: position.tolerated,
   };
   primitive.operations = readOperations(environment, primitive);
   return primitive;
@@ -70,10 +75,7 @@ function ancestorsOf({ parent }: ConfiguredResource): Element[] {
 }
 
 /** An earlier owner prevails. */
-export function utilizationOf(
-  { ruleInput }: Environment,
-  owners: readonly (Element | undefined)[],
-): Primitive["utilization"] {
+export function utilizationOf({ ruleInput }: Environment, owners: readonly (Element | undefined)[]): Amounts {
   if (owners.every((owner) => childNamed(owner, "utilization") === undefined)) return NO_VALUES;
 
   const written = new Map<string, string>();

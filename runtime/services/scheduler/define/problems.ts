@@ -23,15 +23,11 @@ export function unknownKind({ name, attributes: { id = name } }: Element): Probl
 }
 
 export function primitiveProblems(primitives: readonly Primitive[]): Problem[] {
-  let ids: ReadonlySet<string> | undefined;
-  const exists = (wanted: string): boolean => {
-    ids ??= new Set(primitives.map(({ id }) => id));
-    return ids.has(wanted);
-  };
-  return flatMap(primitives, (primitive) => problemsIn(primitive, exists));
+  const ids = new Set(primitives.some(({ hostedBy }) => hostedBy !== undefined) ? primitives.map(({ id }) => id) : []);
+  return flatMap(primitives, (primitive) => problemsIn(primitive, ids));
 }
 
-function problemsIn({ id, meta, hostedBy, operations }: Primitive, exists: (id: string) => boolean): Problem[] {
+function problemsIn({ id, meta, hostedBy, operations }: Primitive, ids: ReadonlySet<string>): Problem[] {
   const problems: Problem[] = [];
 
   const role = meta.get("target-role");
@@ -40,7 +36,7 @@ function problemsIn({ id, meta, hostedBy, operations }: Primitive, exists: (id: 
     problems.push(errorIn(id, "target-role-invalid", text));
   }
 
-  if (hostedBy !== undefined && !exists(hostedBy)) {
+  if (hostedBy !== undefined && !ids.has(hostedBy)) {
     const text = `Resource "${id}" names the container "${hostedBy}", which does not exist.`;
     problems.push(errorIn(id, "container-unknown", text));
   }

@@ -17,9 +17,10 @@ export function completionsOf(cluster: Cluster, placement: Placement, steps: Ste
   const actions = new InstanceActions(cluster, placement, steps);
   let id = firstId;
 
-  return flatMap(cluster.instances, (instance) => {
-    const [migration, another] = instance.migrations;
-    if (migration === undefined || another !== undefined || !canComplete(cluster, instance, migration)) return [];
+  const migrating = cluster.instances.filter(({ migrations }) => migrations.length === 1);
+  return flatMap(migrating, (instance) => {
+    const [migration] = instance.migrations;
+    if (migration === undefined || !canComplete(cluster, instance, migration)) return [];
 
     // What is to stay stopped gains nothing by arriving.
     const path = steps.paths[instance.index];

@@ -24,7 +24,7 @@ const ATTRIBUTE = /^(?:fail-count|last-failure)-([^#]+)#.+_\d+$/;
 export function failCountsOn({ attributes }: Node): ReadonlyMap<string, FailCount> {
   const totals = new Map<string, FailCount>();
   for (const name of attributes.keys()) {
-    const id = ATTRIBUTE.exec(name)?.[1];
+    const id = name.startsWith("#") ? undefined : ATTRIBUTE.exec(name)?.[1];
     if (id === undefined) continue;
 
     const value = attributes.get(name) ?? "";

@@ -79,10 +79,10 @@ function hasFactOn({ inventory }: Reader, home: Home, id: string, node: NodeDraf
 
 /** By id. Of two histories with one id, the first counts. Between two plans, most node states do not change. */
 const historiesIn = memoize((state: Element) => {
-  const byId = new Map<string, { readonly element: Element; readonly entries: readonly Entry[] }>();
+  const byId = new Map<string, Readonly<{ id: string; element: Element; entries: readonly Entry[] }>>();
   for (const element of historiesOf(state)) {
     const { id } = element.attributes;
-    if (id !== undefined && !byId.has(id)) byId.set(id, { element, entries: entriesOf(element) });
+    if (id !== undefined && !byId.has(id)) byId.set(id, { id, element, entries: entriesOf(element) });
   }
   return byId;
 });
@@ -99,7 +99,7 @@ function readingsOn(reader: Reader, node: NodeDraft): Reading[] {
 
   const failCounts = failCountsOn(node);
   const readings: Reading[] = [];
-  for (const [id, { element, entries }] of historiesIn(node.state)) {
+  for (const { id, element, entries } of historiesIn(node.state).values()) {
     if ((hasOnlyLocks || entries.length === 0) && !isLocked(element)) continue;
 
     const home = homeOf(inventory, id) ?? addOrphan(inventory, orphanOf(survey.definitions, element));

@@ -1,7 +1,7 @@
 // The services, rows and instances that the configuration implies, and those that only the history knows.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import { flatMap, NONE } from "../../../kernel/objects.ts";
+import { amended, flatMap, NONE } from "../../../kernel/objects.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import { configuredNodes } from "../../../model/cib/sections.ts";
 import { ORPHAN_ON_FAIL, ORPHAN_TIMEOUT } from "../../../model/history/entries.ts";
@@ -69,7 +69,7 @@ export function addOrphan(inventory: Inventory, primitive: Primitive): Home {
 }
 
 function addService(inventory: Inventory, definition: Definition, nodeCount: number, orphan: boolean): ServiceDraft {
-  const pool = "pool" in definition ? { ...definition.pool, size: sizeOf(definition, nodeCount) } : undefined;
+  const pool = "pool" in definition ? amended(definition.pool, { size: sizeOf(definition, nodeCount) }) : undefined;
   const service: ServiceDraft = { id: definition.id, definition, rows: [], orphan, pool };
   inventory.services.push(service);
 

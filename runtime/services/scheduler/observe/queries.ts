@@ -1,6 +1,6 @@
 // Questions about the observed state that several stages ask.
 
-import { flatMap, NONE } from "../../../kernel/objects.ts";
+import { flatMap, NONE, sortInPlace } from "../../../kernel/objects.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import type { Role } from "../define/definitions.ts";
 import type { Distrust, Fact, Instance, Node, Observation, Row, Service } from "./state.ts";
@@ -11,7 +11,7 @@ export function factOn<Kind extends Fact>(instance: { readonly facts: readonly K
 }
 
 export function byPriority(services: readonly Service[]): Service[] {
-  return services.toSorted((left, right) => right.definition.settings.priority - left.definition.settings.priority);
+  return sortInPlace(services.slice(), (a, b) => b.definition.settings.priority - a.definition.settings.priority);
 }
 
 export function instancesIn({ rows }: Service): Instance[] {
@@ -24,8 +24,9 @@ export function containerOf({ instances }: Row): Instance | undefined {
 
 /** For each replica that has an address: its container, and that address. */
 export function addressesOf({ instances }: Observation): [container: Instance, address: Instance][] {
-  return flatMap(instances, (address) => {
-    const container = address.primitive.implicit === "address" ? containerOf(address.row) : undefined;
+  const addresses = instances.filter(({ primitive }) => primitive.implicit === "address");
+  return flatMap(addresses, (address) => {
+    const container = containerOf(address.row);
     return container === undefined ? NONE : [[container, address]];
   });
 }

@@ -20,7 +20,7 @@ export function withoutIdleBarriers(plan: Plan): Plan {
     if (!isNeeded(task)) inputs.delete(task);
     for (const { first } of inputs.get(task) ?? NONE) if (first.kind === "barrier") awaited.add(first);
   }
-  return { ...plan, tasks: plan.tasks.filter(isNeeded), inputs };
+  return { tasks: plan.tasks.filter(isNeeded), inputs, cyclic: plan.cyclic };
 }
 
 /** One edge for each task that is waited for. */

@@ -30,7 +30,7 @@ export class Draft {
       const edges = earlier.includes(task) ? added.filter(({ first }) => first !== task) : added;
       const known = this.inputs.get(task);
       if (known !== undefined) for (const edge of edges) known.push(edge);
-      else if (edges.length > 0) this.inputs.set(task, edges.slice());
+      else if (edges.length > 0) this.inputs.set(task, later.length === 1 ? edges : edges.slice());
     }
   }
 

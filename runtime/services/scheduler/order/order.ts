@@ -1,6 +1,5 @@
 // The ordering stage: derives what each step and chore waits for. The rules are listed in rules.ts.
 
-import { flat } from "../../../kernel/objects.ts";
 import type { Chore } from "../chores/chore.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import type { Steps } from "../steps/step.ts";
@@ -24,7 +23,8 @@ import { Scopes } from "./scopes.ts";
 
 export function order(cluster: Cluster, steps: Steps, chores: readonly Chore[]): Plan {
   const agenda = new Agenda(cluster, steps, chores);
-  const draft = new Draft(flat<Task>([agenda.nodeSteps, agenda.roleSteps, chores]));
+  const nodeSteps: readonly Task[] = agenda.nodeSteps;
+  const draft = new Draft(nodeSteps.concat(agenda.roleSteps, chores));
   if (draft.tasks.length <= 1) return { tasks: draft.tasks, inputs: draft.inputs, cyclic: [] };
 
   const scopes = new Scopes(cluster);

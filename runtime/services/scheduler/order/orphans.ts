@@ -38,7 +38,7 @@ function orderTakeovers({ agenda, draft }: Context, stops: readonly RoleStep[]):
   for (const step of agenda.roleSteps) {
     if (step.operation !== "start" && step.operation !== "promote") continue;
 
-    for (const service of new Set(configuredAs(agenda.cluster, step.instance, step.node))) {
+    for (const service of configuredAs(agenda.cluster, step.instance, step.node)) {
       const stopped = barriers.get(service) ?? draft.join("service_released", released.get(service) ?? NONE);
       barriers.set(service, stopped);
       draft.link(stopped, [step], "replacement");

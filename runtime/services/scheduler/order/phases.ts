@@ -65,8 +65,8 @@ export class Phases {
     return phase;
   }
 
-  #ofInstance({ instances: [instance] }: Scope, verb: Verb): Phase {
-    const steps = instance === undefined ? NONE : this.#agenda.stepsOf(instance, verb);
+  #ofInstance({ instances }: Scope, verb: Verb): Phase {
+    const steps = instances[0] === undefined ? NONE : this.#agenda.stepsOf(instances[0], verb);
     return steps.length === 0 ? IDLE : { announcement: steps, entry: steps, completion: steps, exit: steps };
   }
 

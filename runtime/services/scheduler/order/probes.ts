@@ -31,7 +31,7 @@ function probeIndex({ agenda, draft }: Context): ProbesOf {
     const probes = flatMap(scope.instances, (instance) => agenda.choresOf(instance, "probe"));
     const waiting = probes.filter(waits);
     const immediate = waiting.length === 0 ? probes : probes.filter((probe) => !waits(probe));
-    return [...draft.join(`${scope.id}_probed`, immediate), ...waiting];
+    return draft.join(`${scope.id}_probed`, immediate).concat(waiting);
   });
 }
 
@@ -80,7 +80,7 @@ function orderBeforeStops(context: Context, probesOf: ProbesOf, precedences: rea
 
   // The stop of what a probe finds on a remote or guest node would need the connection.
   const fenceOf = agenda.byNode("fence");
-  for (const instance of agenda.cluster.instances) {
+  for (const instance of agenda.cluster.links.size === 0 ? NONE : agenda.cluster.instances) {
     for (const { node } of instance.active) {
       const link = fenceOf.has(node) ? undefined : agenda.cluster.links.get(node);
       const stops = link === undefined ? NONE : withMigration(agenda, agenda.stepsOf(link.connection, "stop"));

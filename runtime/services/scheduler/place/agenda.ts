@@ -28,7 +28,7 @@ const MAX_PRIMARIES = 32;
 export function agendaOf(board: Board): Task[] {
   const parties = flatMap(servicesByPrecedence(board), decidersOf);
   const connections = parties.filter((party) => "row" in party && party.primitive.connectsTo !== undefined);
-  const roots = [...connections, ...parties];
+  const roots = connections.concat(parties);
 
   const tasks: Task[] = [];
   const visited = new Set<Party>();

@@ -33,11 +33,12 @@ export interface Board {
   /** Why a node runs nothing, by `Node.index`. For a remote or guest node, it changes when its connection is placed. */
   readonly closures: (Unavailability | undefined)[];
   /** The bans that follow from `closures`, once they have been asked for. */
-  closureTerms?: readonly Term[] | undefined;
+  closureTerms: readonly Term[] | undefined;
 }
 
 export function openBoard(cluster: Cluster, holds: Holds, aversions: readonly Limit[]): Board {
   const { nodes, definitions } = cluster;
+  const pinned = cluster.instances.filter((instance) => isPinned(holds, instance));
   return {
     cluster,
     holds,
@@ -48,11 +49,9 @@ export function openBoard(cluster: Cluster, holds: Holds, aversions: readonly Li
     turns: new Map(),
     loads: nodes.map(({ name }) => definitions.options.elsewhere?.[name] ?? 0),
     free: nodes.map(({ capacity }) => new Map(capacity)),
-    pinned: groupBy(
-      cluster.instances.filter((instance) => isPinned(holds, instance)),
-      currentNodeOf,
-    ),
+    pinned: groupBy(pinned, currentNodeOf),
     closures: nodes.map((node) => unavailability(cluster, node)),
+    closureTerms: undefined,
   };
 }
 
@@ -71,7 +70,7 @@ export function bondsAt(index: ReadonlyMap<Party, readonly Bond[]>, party: Party
   if (!("row" in party) || party.service.pool === undefined) return direct;
   const shared = index.get(party.service);
   if (shared === undefined) return direct;
-  return leadOf(party.row) === party || groupOf(party.service)?.colocated === false ? [...direct, ...shared] : direct;
+  return leadOf(party.row) === party || groupOf(party.service)?.colocated === false ? direct.concat(shared) : direct;
 }
 
 export function nodeOf({ assignments }: Board, instance: Instance | undefined): Node | undefined {
@@ -108,17 +107,17 @@ export function closureOf({ closures }: Board, node: Node): Unavailability | und
 /** One ban for each state in which some node is unavailable. */
 export function closureTerms(board: Board): readonly Term[] {
   const { cluster, closures } = board;
-  board.closureTerms ??= [...new Set(closures)].flatMap((state) =>
-    state === undefined
-      ? []
-      : ban(cluster.nodes, { kind: "unavailable", state }, (node) => closureOf(board, node) === state),
-  );
+  board.closureTerms ??= [...new Set(closures)]
+    .filter((state) => state !== undefined)
+    .map((state) => ban(cluster.nodes, { kind: "unavailable", state }, (node) => closureOf(board, node) === state));
   return board.closureTerms;
 }
 
 /** Whether an available node keeps at least the lowest score if the term is added. */
 export function leavesNode({ closures }: Board, { totals }: Sheet, { scores }: Term, lowest = 0): boolean {
-  return totals.some((total, index) => closures[index] === undefined && addScores(total, scores[index] ?? 0) >= lowest);
+  for (let index = 0; index < totals.length; index += 1)
+    if (closures[index] === undefined && addScores(totals[index] ?? 0, scores[index] ?? 0) >= lowest) return true;
+  return false;
 }
 
 export function advise(board: Board, sheet: Sheet, term: Term): void {

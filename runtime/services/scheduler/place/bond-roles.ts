@@ -10,7 +10,7 @@ import { isMandatory } from "./terms.ts";
 export function isVoid(bond: Bond): boolean {
   const { dependentRole, primary, primaryRole, score } = bond;
   if (!isMandatory(score) && isPromotableRole(primaryRole) && !namesRole(bond)) return true;
-  return "row" in primary && !isForRole(bond) && [dependentRole, primaryRole].some(isPromotableRole);
+  return "row" in primary && !isForRole(bond) && (isPromotableRole(dependentRole) || isPromotableRole(primaryRole));
 }
 
 export function isPromotableRole(role: Role | undefined): role is "Promoted" | "Unpromoted" {

@@ -40,12 +40,11 @@ const CONNECTION_AFFINITY = 10_000;
 
 export function bondsOf(cluster: Cluster): Bonds {
   const splits = splitRows(cluster.colocations);
-  const bonds = [
-    ...flatMap(cluster.services, (service) => groupBonds(service, splits)),
-    ...addressesOf(cluster).map(([container, address]) => implicitBond("host", address, container)),
-    ...hostBonds(cluster),
-    ...flatMap(cluster.colocations, (colocation) => constraintBonds(colocation, splits)),
-  ];
+  const bonds = flatMap(cluster.services, (service) => groupBonds(service, splits)).concat(
+    addressesOf(cluster).map(([container, address]) => implicitBond("host", address, container)),
+    hostBonds(cluster),
+    flatMap(cluster.colocations, (colocation) => constraintBonds(colocation, splits)),
+  );
 
   return { byDependent: indexBy(bonds, "dependent", "primary"), byPrimary: indexBy(bonds, "primary", "dependent") };
 }
@@ -100,7 +99,7 @@ function groupBonds(service: Service, splits: ReadonlySet<Row>): Bond[] {
 /** Binds each resource to the machine or container that hosts it. */
 function hostBonds(cluster: Cluster): Bond[] {
   const machines = new Set([...cluster.links.values()].map(({ host }) => host));
-  return [...hostsOf(cluster)].flatMap(([instance, host]) => {
+  return flatMap([...hostsOf(cluster)], ([instance, host]) => {
     const inBundle = instance.service.definition.kind === "bundle";
     if (inBundle && instance.primitive.implicit !== "connection") return [];
     // What a guest's machine hosts runs on the guest node, not beside the machine.
@@ -114,8 +113,8 @@ function hostBonds(cluster: Cluster): Bond[] {
 
 function constraintBonds(colocation: Colocation, splits: ReadonlySet<Row>): Bond[] {
   const { dependentRole, primaryRole, score, attribute, influence } = colocation;
-  const { service, rows } = colocation.primary;
-  const primary = service.pool === undefined ? rows[0]?.at(-1) : service;
+  const { service, rows: primaryRows } = colocation.primary;
+  const primary = service.pool === undefined ? primaryRows[0]?.at(-1) : service;
   // The members of a group run together anyway, and a bond among them would only make a cycle.
   const isLeftApart = ({ row, active }: Instance) => splits.has(row) && active.length > 0;
   const isRedundant =
@@ -123,14 +122,15 @@ function constraintBonds(colocation: Colocation, splits: ReadonlySet<Row>): Bond
   if (primary === undefined || isRedundant) return [];
 
   const why: Attachment = { kind: "colocation", colocation };
-  const shared = { primary, primaryRows: rows, dependentRole, primaryRole, score, attribute, influence, why };
-  const bondOf = (dependent: Party, adopted: boolean): Bond => ({ dependent, adopted, ...shared });
+  const bondOf = (dependent: Party, adopted: boolean): Bond => {
+    return { dependent, primary, primaryRows, dependentRole, primaryRole, score, attribute, influence, adopted, why };
+  };
 
   const dependents = dependentsIn(colocation.dependent);
   const adopters = isWithinGroup(colocation)
     ? []
     : flatMap(dependents, (dependent) => adoptersFor(dependent, isMandatory(score)));
-  return [...dependents.map((party) => bondOf(party, false)), ...adopters.map((party) => bondOf(party, true))];
+  return dependents.map((party) => bondOf(party, false)).concat(adopters.map((party) => bondOf(party, true)));
 }
 
 function dependentsIn(subject: Subject): readonly Party[] {

@@ -30,7 +30,7 @@ export function choose(board: Board, instance: Instance, sheet: Sheet, preferred
   const roomiest = needsCapacity ? requireCapacity(board, sheet, instance) : undefined;
 
   const best = bestNodes(nodes, sheet);
-  const [first] = best;
+  const first = best[0];
   if (first === undefined) {
     // Advice is given before capacities are known, and must not stop an instance either.
     const binding = terms.filter(({ why }) =>
@@ -38,7 +38,7 @@ export function choose(board: Board, instance: Instance, sheet: Sheet, preferred
     );
     const mayRetry = needsCapacity && instance.active.length > 0 && binding.length < terms.length;
     if (mayRetry) return choose(board, instance, sheetOf(nodes, binding), preferred);
-    return { role: "Stopped", terms, scores, why: stop ?? { kind: "no-node" } };
+    return { node: undefined, role: "Stopped", terms, scores, why: stop ?? { kind: "no-node" } };
   }
 
   if (best.length === 1) return { node: first, role, terms, scores, why: { kind: "best-score" } };
@@ -81,7 +81,8 @@ function reasonToStop({ cluster }: Board, instance: Instance): Source | undefine
 }
 
 function bestNodes(nodes: readonly Node[], sheet: Sheet): Node[] {
-  const best = nodes.reduce((highest, node) => Math.max(highest, totalOn(sheet, node)), 0);
+  let best = 0;
+  for (const node of nodes) best = Math.max(best, totalOn(sheet, node));
   return nodes.filter((node) => totalOn(sheet, node) === best);
 }
 
@@ -126,14 +127,11 @@ function breakTie({ cluster }: Board, tied: readonly Node[], rules: TieRules): P
   const isBalanced = cluster.definitions.properties.placement === "balanced";
   const finalists = isBalanced ? cluster.nodes.toSorted(bestFirst).slice(0, 2) : tied;
 
-  let why: Source = { kind: "best-score" };
-  const node = finalists.reduceRight((right, left) => {
-    const rule = rules.find(({ compare }) => compare(left, right) !== 0);
-    const leftWins = (rule?.compare(left, right) ?? 1) > 0;
-    why = { kind: "tie", rule: rule?.name ?? "name", rival: leftWins ? right : left };
-    return leftWins ? left : right;
-  });
-  return { node, why };
+  const rival = finalists.slice(1).reduceRight((right, left) => (compareBy(rules, left, right) >= 0 ? left : right));
+  const [first = rival] = finalists;
+  const rule = rules.find(({ compare }) => compare(first, rival) !== 0)?.name ?? "name";
+  const wins = compareBy(rules, first, rival) >= 0;
+  return { node: wins ? first : rival, why: { kind: "tie", rule, rival: wins ? rival : first } };
 }
 
 /** The winner, and the nodes that beat it, directly or not. None of them is the best, so an instance stays as it is. */

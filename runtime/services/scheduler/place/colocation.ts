@@ -76,19 +76,19 @@ function hasRole(board: Board, instance: Instance, bond: Bond): boolean {
 
 /** One score for the nodes beside the primaries, and another for those apart from them. */
 export function bondTerm(
-  board: Board,
-  bond: Bond,
+  { cluster: { nodes } }: Board,
+  { attribute, why }: Bond,
   primaries: readonly Node[],
   [beside, apart]: readonly [number, number],
 ): Term {
-  const { attribute, why } = bond;
-  const sites = new Set(primaries.map((node) => siteOf(node, attribute)));
+  if (attribute === "#uname") return termOf(nodes, why, (node) => (primaries.includes(node) ? beside : apart));
 
-  return termOf(board.cluster.nodes, why, (node) => (sites.has(siteOf(node, attribute)) ? beside : apart));
+  const sites = new Set(primaries.map((node) => siteOf(node, attribute)));
+  return termOf(nodes, why, (node) => (sites.has(siteOf(node, attribute)) ? beside : apart));
 }
 
-export function follow(board: Board, sheet: Sheet, follower: Instance, bond: Bond): void {
-  const primaries = concernsNodes(bond) ? primaryNodes(board, bond) : undefined;
+export function follow(board: Board, sheet: Sheet, follower: Instance, bond: Bond, placed?: readonly Node[]): void {
+  const primaries = concernsNodes(bond) ? (placed ?? primaryNodes(board, bond)) : undefined;
   if (primaries === undefined) return;
 
   if (isMandatory(bond.score)) {

@@ -34,11 +34,8 @@ export function limitsOf({ nodes }: Cluster, holds: Holds): Limit[] {
       const home = isForPromotion && !isPromoted(copy) ? undefined : currentNodeOf(copy);
       const isBanned = (other: Node) =>
         other === home ? other === node && !mayStay : other === node || step.isEverywhere;
-      return {
-        instance: (isForPromotion && leadOf(copy.row)) || copy,
-        isForPromotion,
-        term: ban(nodes, why, isBanned),
-      };
+      const holder = (isForPromotion && leadOf(copy.row)) || copy;
+      return { instance: holder, isForPromotion, term: ban(nodes, why, isBanned) };
     });
   });
 }

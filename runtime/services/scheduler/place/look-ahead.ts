@@ -31,11 +31,8 @@ export function influencesOn(board: Board, primary: Party): readonly Bond[] {
 export function isUnheard({ bonds }: Board, bond: Bond): boolean {
   const { primary, why } = bond;
   if ("row" in primary || primary.definition.kind !== "bundle") return false;
-  return (
-    primary.rows.length > 0 &&
-    primary.definition.content !== undefined &&
-    bonds.byPrimary.get(primary)?.[0]?.why !== why
-  );
+  const hasContent = primary.rows.length > 0 && primary.definition.content !== undefined;
+  return hasContent && bonds.byPrimary.get(primary)?.[0]?.why !== why;
 }
 
 /** Looks ahead at the instance's mandatory dependents, or at its advisory ones. */
@@ -66,35 +63,35 @@ interface Visit {
 /** Adds the preferences of the bond's dependent, and of those that follow it in turn, unless they leave no node. */
 function lookAhead(board: Board, sheet: Sheet, first: Bond, lowest = 0): void {
   const path: Party[] = [];
-  const visits = new Map<Party, number>();
+  // Allocated late, because most dependents have no followers.
+  let visits: Map<Party, number> | undefined;
   let looseBonds = 0;
   const pending: Visit[] = [{ bond: first, weight: first.score / INFINITY, depth: 0, makesWay: yields(first) }];
 
   for (let visit = pending.pop(); visit !== undefined; visit = pending.pop()) {
     const { bond, weight, depth, makesWay } = visit;
     const { dependent } = bond;
-    path.length = depth;
-    const count = visits.get(dependent) ?? 0;
+    while (path.length > depth) path.pop();
+    const count = visits?.get(dependent) ?? 0;
     if (count >= MAX_VISITS || (count > 0 && path.includes(dependent))) continue;
 
-    visits.set(dependent, count + 1);
-    path.push(dependent);
+    visits?.set(dependent, count + 1);
     const term = preferenceTerm(board, bond, weight, weight < 0 && makesWay && mayClaimNode(board, bond));
     if (!leavesNode(board, sheet, term, lowest)) continue;
     add(sheet, term);
     if (bond.adopted) continue;
 
     const followers = influencesOn(board, dependent);
+    if (followers.length === 0) continue;
+
+    visits ??= new Map<Party, number>().set(dependent, 1);
+    path.push(dependent);
     for (const next of followers.length > 1 ? followers.toReversed() : followers) {
       if (next.score < INFINITY) looseBonds += 1;
       if (next.score < INFINITY && looseBonds > MAX_LOOSE_BONDS) continue;
 
-      pending.push({
-        bond: next,
-        weight: (weight * next.score) / INFINITY,
-        depth: depth + 1,
-        makesWay: next.why.kind === "colocation" ? yields(next) : makesWay,
-      });
+      const nextMakesWay = next.why.kind === "colocation" ? yields(next) : makesWay;
+      pending.push({ bond: next, weight: (weight * next.score) / INFINITY, depth: depth + 1, makesWay: nextMakesWay });
     }
   }
 }

@@ -1,5 +1,6 @@
 // The placement stage: gives each instance a node and a role, greedily and in the order of dependencies.
 
+import { amended } from "../../../kernel/objects.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import { isHalted } from "../observe/queries.ts";
 import type { Instance } from "../observe/state.ts";
@@ -47,8 +48,7 @@ function placeAll(cluster: Cluster, holds: Holds, aversions: readonly Limit[]): 
     for (const task of agendaOf(board)) {
       if (task.kind === "decide") decide(board, task.party);
       else if (task.kind === "consult") consult(board, sheetFor(board, task.instance), task.instance, "mandatory");
-      else if (primaryNodes(board, task.bond) === undefined) open.push(task.bond);
-      else bind(board, task.bond);
+      else if (!bind(board, task.bond)) open.push(task.bond);
     }
 
     const breaches = open.flatMap((bond) => offendersOf(board, bond, banned).map((follower) => ({ bond, follower })));
@@ -62,10 +62,8 @@ function placeAll(cluster: Cluster, holds: Holds, aversions: readonly Limit[]): 
         nodeOf(board, rival) === home && currentNodeOf(rival) !== home && !guided.has(rival);
       const intruder = newcomers.length === 0 && bond.score < 0 ? bond.primaryRows.flat().find(isIntruding) : undefined;
       if (intruder !== undefined) {
-        guided.set(
-          intruder,
-          ban(cluster.nodes, bond.why, (node) => node === home),
-        );
+        const keepOff = ban(cluster.nodes, bond.why, (node) => node === home);
+        guided.set(intruder, keepOff);
         continue;
       }
 
@@ -77,7 +75,7 @@ function placeAll(cluster: Cluster, holds: Holds, aversions: readonly Limit[]): 
 }
 
 function followersOf({ dependent }: Bond): Instance[] {
-  return "row" in dependent ? [dependent] : [...choosersOf(dependent), ...behindFrozen(dependent)];
+  return "row" in dependent ? [dependent] : choosersOf(dependent).concat(behindFrozen(dependent));
 }
 
 /** Whoever has chosen a node that breaks the bond. A banned row has its node from one that is left without. */
@@ -97,12 +95,15 @@ function breaks(board: Board, dependent: Instance, bond: Bond, node = nodeOf(boa
   return totalOn(trial, node) < 0;
 }
 
-function bind(board: Board, bond: Bond): void {
-  const { dependent } = bond;
-  // The rows of a clone weigh their advisory bonds later, when the limits of the nodes are known.
-  if (!isMandatory(bond.score) && serviceOf(dependent).pool !== undefined) return;
+/** False if the bond cannot be followed yet. */
+function bind(board: Board, bond: Bond): boolean {
+  const primaries = primaryNodes(board, bond);
+  if (primaries === undefined) return false;
 
-  for (const follower of followersOf(bond)) follow(board, sheetFor(board, follower), follower, bond);
+  // The rows of a clone weigh their advisory bonds later, when the limits of the nodes are known.
+  if (isMandatory(bond.score) || serviceOf(bond.dependent).pool === undefined)
+    for (const follower of followersOf(bond)) follow(board, sheetFor(board, follower), follower, bond, primaries);
+  return true;
 }
 
 function decide(board: Board, party: Party): void {
@@ -124,9 +125,9 @@ function withoutQuorum({ definitions }: Cluster, instance: Instance, assignment:
   if (isExempt || node === undefined || instance.active.length === 0) return assignment;
 
   const why = { kind: "no-quorum" } as const;
-  const unpromoted: Assignment = { ...assignment, role: "Unpromoted", promotion: promotion && { ...promotion, why } };
+  const unpromoted = amended(assignment, { role: "Unpromoted", promotion: promotion && { ...promotion, why } });
   if (policy === "freeze") return assignment.role === "Promoted" && !isPromoted(instance) ? unpromoted : assignment;
   if (policy === "demote" && promotion !== undefined) return unpromoted;
   if (instance.primitive.settings.requires === "nothing") return assignment;
-  return { ...assignment, node: undefined, role: "Stopped", why };
+  return amended(assignment, { node: undefined, role: "Stopped", why });
 }

@@ -37,7 +37,7 @@ interface Contender {
 export function placePool(board: Board, service: Service, size: number, perNode: number): void {
   const { nodes } = board.cluster;
   const isStuck = (member: Instance) => member.active.length > 0 && isPinned(board.holds, member);
-  const pinned = service.rows.flatMap((row) => membersOf(row).find(isStuck) ?? []);
+  const pinned = service.rows.map((row) => membersOf(row).find(isStuck)).filter((member) => member !== undefined);
   const spread: Spread = { board, service, perNode, pinned, counts: nodes.map(() => 0) };
   const leads = leadsOf(service.rows);
   addPoolTerms(board, service, leads);
@@ -81,14 +81,9 @@ function byPrecedence(
     const merits = [Number(!isUnwelcome), promotionScore, Number(home !== undefined)];
     if (home === undefined) return merits;
 
-    return [
-      ...merits,
-      Number(lead.active.length <= 1),
-      Number(open.has(home)),
-      totalOn(shared, home),
-      Number(healthy),
-      sumOn(ofPrimaries, home),
-    ];
+    const isSingle = lead.active.length <= 1;
+    merits.push(Number(isSingle), Number(open.has(home)), totalOn(shared, home), Number(healthy));
+    return [...merits, sumOn(ofPrimaries, home)];
   });
 }
 
@@ -200,7 +195,8 @@ function completeReplica(board: Board, container: Instance): void {
 
     // Without its container, a connection runs nowhere. It still counts as load, so that other resources do not shift.
     const term = ban(board.cluster.nodes, { kind: "host", primary: container });
-    record(board, instance, { role: "Stopped", terms: [...choice.terms, term], scores: term.scores, why: term.why });
+    const terms = [...choice.terms, term];
+    record(board, instance, { node: undefined, role: "Stopped", terms, scores: term.scores, why: term.why });
     board.loads[choice.node.index] = (board.loads[choice.node.index] ?? 0) + 1;
   }
 }

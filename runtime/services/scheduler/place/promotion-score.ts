@@ -21,9 +21,8 @@ export function promotionScoreOf(board: Board, lead: Instance, node: Node): numb
 /** Draws an instance to the nodes where it could be promoted. */
 export function promotionAppeal(board: Board, lead: Instance): Term {
   const sheet = sheetFor(board, lead);
-  const peers = copiesOf(lead).filter((copy) => copy !== lead);
   // Where another copy runs, the score is that copy's.
-  const taken = new Set(peers.map(currentNodeOf));
+  const taken = new Set(copiesOf(lead).map((copy) => copy !== lead && currentNodeOf(copy)));
   return termOf(board.cluster.nodes, { kind: "promotion-score", instance: lead }, (node) =>
     totalOn(sheet, node) < 0 || closureOf(board, node) !== undefined || taken.has(node)
       ? 0

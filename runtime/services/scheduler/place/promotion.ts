@@ -1,5 +1,6 @@
 // The choice of the promoted instances of a clone or bundle, once all its instances have their nodes.
 
+import { flatMap } from "../../../kernel/objects.ts";
 import { addScores, INFINITY } from "../../../model/values/score.ts";
 import type { Pool } from "../define/definitions.ts";
 import { isFrozenPartition } from "../observe/queries.ts";
@@ -29,14 +30,16 @@ interface Candidate {
 }
 
 export function promote(board: Board, service: Service, { promotedMax, promotedPerNode }: Pool): void {
-  const placed = leadsOf(service.rows).flatMap((lead) => candidateOf(board, lead) ?? []);
+  const placed = leadsOf(service.rows)
+    .map((lead) => candidateOf(board, lead))
+    .filter((candidate) => candidate !== undefined);
   const candidates = placed.some(({ isOffered }) => isOffered) ? placed.map(withoutPrematureMove) : placed;
   const contest = contestOf(board, service, candidates);
   const scoreOf = ({ fitness, host }: Candidate) => (fitness < 0 ? fitness : totalOn(contest, host));
   const shared = contest.terms.slice(1);
 
   const heldDemotion = ({ members }: Candidate) =>
-    members.flatMap((member) => holdOn(board.holds, member, "demote") ?? [])[0];
+    members.map((member) => holdOn(board.holds, member, "demote")).find(Boolean);
   const keepsRole = (candidate: Candidate) =>
     candidate.members.some(isPromoted) &&
     (heldDemotion(candidate) !== undefined || candidate.members.some(({ frozen }) => frozen !== undefined));
@@ -84,14 +87,15 @@ export function promote(board: Board, service: Service, { promotedMax, promotedP
       if (assignment?.node === undefined) continue;
       const qualifies = scoreOf(candidate) >= 0 || isPromoted(member);
       const role = isChosen && qualifies && member.frozen === undefined ? "Promoted" : assignment.role;
-      board.assignments.set(member, { promotion, ...assignment, role });
+      const { node, terms, scores } = assignment;
+      board.assignments.set(member, { node, role, terms, scores, why: assignment.why, promotion });
     }
   }
 }
 
 function candidateOf(board: Board, lead: Instance): Candidate | undefined {
   const members = coreOf(lead.row);
-  const [first] = members;
+  const first = members[0];
   const host = nodeOf(board, lead);
   const node = nodeOf(board, first);
   if (first === undefined || host === undefined || node === undefined) return undefined;
@@ -139,16 +143,14 @@ function obstacleTo(board: Board, instance: Instance): Source | undefined {
 }
 
 function bondTerms(board: Board, lead: Instance): Term[] {
-  return bondsAt(board.bonds.byDependent, lead)
-    .filter(concernsPromotion)
-    .flatMap((bond) => {
-      const primaries = primaryNodes(board, bond);
-      if (primaries === undefined) return [];
+  return flatMap(bondsAt(board.bonds.byDependent, lead).filter(concernsPromotion), (bond) => {
+    const primaries = primaryNodes(board, bond);
+    if (primaries === undefined) return [];
 
-      const score = bond.dependentRole === "Promoted" ? bond.score : -bond.score;
-      const apart = bond.dependentRole === "Promoted" && score >= INFINITY ? -INFINITY : 0;
-      return [bondTerm(board, bond, primaries, [isUnpaired(bond) ? 0 : score, apart])];
-    });
+    const score = bond.dependentRole === "Promoted" ? bond.score : -bond.score;
+    const apart = bond.dependentRole === "Promoted" && score >= INFINITY ? -INFINITY : 0;
+    return [bondTerm(board, bond, primaries, [isUnpaired(bond) ? 0 : score, apart])];
+  });
 }
 
 /** Ranks the nodes: the fitness of their candidates, and the preferences of what depends on the promoted role. */

@@ -27,7 +27,7 @@ export function leadsOf(rows: readonly Row[]): Instance[] {
 }
 
 /** The instances that choose a node: the leads, or every member of a group with collocated=false. */
-export function choosersOf(service: Service): Instance[] {
+export function choosersOf(service: Service): readonly Instance[] {
   return groupOf(service)?.colocated === false ? instancesIn(service) : leadsOf(service.rows);
 }
 

@@ -1,6 +1,6 @@
 // Standing terms: those that hold wherever the other resources are placed.
 
-import { append, groupBy } from "../../../kernel/objects.ts";
+import { append, flatMap, groupBy } from "../../../kernel/objects.ts";
 import { isProbe } from "../../../model/history/entries.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import { splitRows } from "../compile/accidents.ts";
@@ -99,8 +99,9 @@ function barsOnlyPromotion({ role, lossPolicy }: TicketDependency): boolean {
 /** Bans the nodes that no location names, in an opt-in cluster and under exclusive discovery. */
 function addAdmission(cluster: Cluster, terms: Terms): void {
   const { nodes, definitions } = cluster;
-  const byService = groupBy(cluster.locations, ({ subject }) => subject.service);
+  if (definitions.properties.symmetric && cluster.locations.every(({ discovery }) => discovery !== "exclusive")) return;
 
+  const byService = groupBy(cluster.locations, ({ subject }) => subject.service);
   for (const service of cluster.services) {
     const locations = byService.get(service) ?? [];
     const exclusive = locations.filter(({ discovery, subject }) => discovery === "exclusive" && subject.whole);
@@ -154,7 +155,7 @@ function addNodeBans(cluster: Cluster, terms: Terms): void {
   // A machine must run where its connection can, whereas a bundle's container may be reached through another node.
   const machines = new Set<Party>(machineGuests(cluster).map(({ machine }) => machine));
 
-  for (const party of services.flatMap(partiesOf).filter((party) => !isContent(party))) {
+  for (const party of flatMap(services, partiesOf).filter((party) => !isContent(party))) {
     append(terms, party, ("row" in party && needsMember(party)) || machines.has(party) ? membersOnly : bundleNodes);
   }
 
@@ -177,7 +178,7 @@ function addStandstill({ nodes, instances }: Cluster, terms: Terms, promotionTer
 /** Stickiness, failures and locks. */
 function addHistory({ nodes }: Cluster, terms: Terms, instance: Instance): void {
   const { stickiness, migrationThreshold } = instance.primitive.settings;
-  const [current] = instance.active;
+  const current = instance.active[0];
   if (current !== undefined && instance.active.length === 1 && stickiness > 0 && instance.frozen === undefined) {
     append(terms, instance, termOn(nodes, { kind: "stickiness", instance }, current.node, stickiness));
   }

@@ -16,7 +16,7 @@ export function termOf(nodes: readonly Node[], why: Source, scoreOn: (node: Node
 
 /** A term that excludes the matching nodes, by default all. */
 export function ban(nodes: readonly Node[], why: Source, matches: (node: Node) => boolean = () => true): Term {
-  return termOf(nodes, why, (node) => (matches(node) ? -INFINITY : 0));
+  return { scores: nodes.map((node) => (matches(node) ? -INFINITY : 0)), why };
 }
 
 export function termOn(nodes: readonly Node[], why: Source, node: Node, score: number): Term {

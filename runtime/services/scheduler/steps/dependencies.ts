@@ -14,17 +14,17 @@ import { ordered } from "./orderings.ts";
 import type { Situation } from "./situation.ts";
 import type { Tie } from "./step.ts";
 
-export function dependenciesOf(situation: Situation): Dependency[] {
+/** Unless an instance `mayStay` where it should go down, the orderings that only pass this on are left out. */
+export function dependenciesOf(situation: Situation, mayStay: boolean): Dependency[] {
   const { cluster, goals } = situation;
-  return [
-    ...flatMap(cluster.services, sequences),
+  return flatMap(cluster.services, sequences).concat(
     // A container needs its address, but outlives a restart of it.
-    ...addressesOf(cluster).map(([container, ip]) => between("addressed", { kind: "replica" }, [ip], [container])),
-    ...hosting(situation),
-    ...flatMap(cluster.orderings, (ordering) => ordered(situation, ordering)),
-    ...flatMap(cluster.colocations, (colocation) => colocated(colocation, goals)),
-    ...flatMap(cluster.services, (service) => succession(service, goals)),
-  ];
+    addressesOf(cluster).map(([container, ip]) => between("addressed", { kind: "replica" }, [ip], [container])),
+    hosting(situation),
+    flatMap(cluster.orderings, (ordering) => ordered(situation, ordering, mayStay)),
+    flatMap(cluster.colocations, (colocation) => colocated(colocation, goals)),
+    flatMap(cluster.services, (service) => succession(service, goals)),
+  );
 }
 
 function sequences(service: Service): Dependency[] {

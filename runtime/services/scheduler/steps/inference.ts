@@ -6,7 +6,7 @@ import type { Instance } from "../observe/state.ts";
 import type { Dependency } from "./dependency.ts";
 import type { Goals } from "./goal.ts";
 import { admits, claimOf, DEPENDENCY_RULES, type DependencyRule, INSTANCE_RULES, resists } from "./rules.ts";
-import type { Claim, Finding, Premise } from "./step.ts";
+import { type Claim, type Finding, linkCounter, type Premise } from "./step.ts";
 
 /** Why the claim holds for the instance, if it does. */
 export type Claims = (instance: Instance, claim: Claim) => Premise | undefined;
@@ -44,23 +44,26 @@ export function infer(seeds: readonly Finding[], dependencies: readonly Dependen
 
 class Inference {
   readonly #goals: Goals;
-  readonly #known = new Map<Instance, Map<Claim, Premise>>();
+  readonly #known = new Map<Claim, Map<Instance, Premise>>();
   readonly #watches = new Map<Instance, Watch[]>();
   /** First in, first out, so that each claim keeps its shortest derivation. */
   readonly #worklist: Finding[] = [];
+  readonly #losses = linkCounter(
+    (link) => link.kind === "placement" && this.#goals(link.instance).imperative.length > 0,
+  );
 
   constructor(goals: Goals) {
     this.#goals = goals;
   }
 
   claims(instance: Instance, claim: Claim): Premise | undefined {
-    return this.#known.get(instance)?.get(claim);
+    return this.#known.get(claim)?.get(instance);
   }
 
   add(instance: Instance, claim: Claim, premise: Premise): void {
     if (this.claims(instance, claim) !== undefined || !admits(this.#goals(instance), claim)) return;
 
-    this.#known.set(instance, (this.#known.get(instance) ?? new Map<Claim, Premise>()).set(claim, premise));
+    this.#known.set(claim, (this.#known.get(claim) ?? new Map<Instance, Premise>()).set(instance, premise));
     this.#worklist.push({ instance, claim, premise });
   }
 
@@ -113,9 +116,10 @@ class Inference {
 
   #fire({ rule, dependency }: Trigger, premise: Premise): void {
     const claim = claimOf(rule.gives, rule.backwards ? dependency.firstVerb : dependency.thenVerb);
+    const isLoss = () => this.#losses(premise) > 0;
     for (const instance of rule.backwards ? flat(dependency.first) : dependency.dependents) {
-      if (rule.only?.(this.#goals(instance)) === false) continue;
-      if (!resists(this.#goals, { instance, claim, premise }, dependency)) this.add(instance, claim, premise);
+      const goal = this.#goals(instance);
+      if (rule.only?.(goal) !== false && !resists(goal, claim, dependency, isLoss)) this.add(instance, claim, premise);
     }
   }
 }

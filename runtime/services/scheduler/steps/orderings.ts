@@ -8,32 +8,24 @@ import { between, type Dependency, type Rows, restrict } from "./dependency.ts";
 import { unreachable } from "./fencing.ts";
 import type { Situation } from "./situation.ts";
 
-export function ordered(situation: Situation, ordering: Ordering): Dependency[] {
-  const { first, kind, direction } = ordering;
-  if (kind !== "mandatory") return [];
+export function ordered(situation: Situation, ordering: Ordering, mayStay: boolean): Dependency[] {
+  const { first, kind, direction, minimum } = ordering;
+  if (kind !== "mandatory" || (direction === "inverse" && minimum === undefined && !mayStay)) return [];
 
   // "Stop A, then stop B" makes A start after B, but does not make it need B.
   if (direction === "inverse" && !first.every(goesDown)) return [];
 
   // What follows a bundle outlives its content, but does not start without it.
-  const awaitsContent = first.some(
-    ({ subject, verb }) => verb === "start" && subject.service.definition.kind === "bundle",
-  );
-  return [
-    ...beneath(situation, ordering),
-    ...lowered(situation, ordering, flatMap(first, awaitedRows), direction),
-    ...(awaitsContent ? lowered(situation, ordering, first.flatMap(rowsOf), "one-way") : []),
-  ];
+  const startsBundle = ({ subject, verb }: Event) => verb === "start" && subject.service.definition.kind === "bundle";
+  const found = lowered(situation, ordering, flatMap(first, awaitedRows), direction);
+  if (first.some(startsBundle)) found.push(...lowered(situation, ordering, flatMap(first, rowsOf), "one-way"));
+  return mayStay ? flat([beneath(situation, ordering), found]) : found;
 }
 
 /** Of a clone or bundle, only the copy on its own node lies beneath a dependent. */
 function beneath(situation: Situation, ordering: Ordering): Dependency[] {
-  const {
-    first: [event],
-    then,
-    direction,
-    minimum,
-  } = ordering;
+  const { first, then, direction, minimum } = ordering;
+  const event = first[0];
   if (event?.verb !== "start" || then.verb !== "start" || direction !== "as-written" || minimum !== undefined)
     return [];
 
@@ -47,7 +39,7 @@ function beneath(situation: Situation, ordering: Ordering): Dependency[] {
 
 function lowered(situation: Situation, ordering: Ordering, rows: Rows, direction: Ordering["direction"]): Dependency[] {
   const { first, then, minimum } = ordering;
-  const [event] = first;
+  const event = first[0];
   if (event === undefined) return [];
 
   const whole: Dependency = {
@@ -86,7 +78,9 @@ function lowered(situation: Situation, ordering: Ordering, rows: Rows, direction
 
   const base = event.verb === "promote" ? "underlying-role" : "underlying";
   const targets = whole.dependents.map((instance) => situation.goals(instance).migration?.target).filter(Boolean);
-  const onTargets = flat(isLocal ? whole.first : []).filter((copy) => targets.includes(currentNodeOf(copy)));
+  const onTargets = flat(isLocal && targets.length > 0 ? whole.first : []).filter((copy) =>
+    targets.includes(currentNodeOf(copy)),
+  );
   const vacating = onTargets.map((copy) => between("vacating", whole.tie, [copy], whole.dependents));
   return [whole, repeated, between(base, whole.tie, flat(whole.first), whole.dependents), ...vacating];
 }

@@ -1,5 +1,6 @@
 // Turns the claims about an instance into its steps.
 
+import { flat } from "../../../kernel/objects.ts";
 import type { Verb } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
 import { isActiveOn, runningRoleOf } from "../observe/queries.ts";
@@ -7,16 +8,15 @@ import type { Fact, Instance, Node } from "../observe/state.ts";
 import { type Fences, unreachable } from "./fencing.ts";
 import { type Goal, leftoverNode } from "./goal.ts";
 import type { Claims } from "./inference.ts";
+import { claimOf } from "./rules.ts";
 import type { Path, Premise, RoleStep } from "./step.ts";
 
 export function pathOf(goal: Goal, claims: Claims, fences: Fences): Path {
   const { instance, migration } = goal;
   const migrates = migration !== undefined && claims(instance, "no migrate") === undefined;
-  const steps = [
-    ...leftoverStops(goal, fences),
-    ...(migrates ? migrationSteps(goal, migration) : [...stepsDown(goal, claims, fences), ...stepsUp(goal, claims)]),
-    ...roleSteps(goal, claims, "promote"),
-  ];
+  const down = migrates ? migrationSteps(goal, migration) : stepsDown(goal, claims, fences);
+  const up = migrates ? [] : stepsUp(goal, claims);
+  const steps = flat([leftoverStops(goal, fences), down, up, roleSteps(goal, claims, "promote")]);
 
   // A held step is still wanted, and is shown as blocked.
   const isOvertaken = ({ operation, node }: RoleStep) =>
@@ -26,10 +26,14 @@ export function pathOf(goal: Goal, claims: Claims, fences: Fences): Path {
 }
 
 /** The step on the assigned node, if it is needed. */
-function roleSteps({ instance, node }: Goal, claims: Claims, operation: Verb): RoleStep[] {
+function roleSteps(goal: Goal, claims: Claims, operation: Verb): RoleStep[] {
+  const { instance, node } = goal;
   const why = claims(instance, operation);
   if (why === undefined || node === undefined) return [];
-  return [{ kind: "role", operation, instance, node, why, blocked: claims(instance, `no ${operation}`) }];
+
+  const implied = operation === "start" && expectedCopy(goal, claims) !== undefined ? "expected" : undefined;
+  const blocked = claims(instance, claimOf("no step", operation));
+  return [{ kind: "role", operation, instance, node, why, implied, blocked }];
 }
 
 function leftoverStops({ instance }: Goal, fences: Fences): RoleStep[] {
@@ -65,18 +69,17 @@ function stepsDown(goal: Goal, claims: Claims, fences: Fences): RoleStep[] {
     if (why === undefined) continue;
 
     // A node that is out of reach does not hold up the copies on other nodes.
-    const claim = claims(instance, `no ${operation}`);
+    const claim = claims(instance, claimOf("no step", operation));
     const isLocal = claim?.kind === "unreachable" && goal.copies.some(({ node }) => node === claim.node);
-    const blocked = isLocal || claim?.kind === "unfenceable" ? undefined : claim;
+    const denial = isLocal || claim?.kind === "unfenceable" ? undefined : claim;
 
     for (const fact of operation === "demote" ? copiesToDemote(instance) : instance.active) {
       const { node } = fact;
-      const step = { kind: "role", operation, instance, node, why } as const;
       const obstacle = unreachable(node, fences);
-      if (obstacle !== undefined) steps.push({ blocked: obstacle, ...step });
-      else if (fences.has(node)) steps.push({ implied: "fence", ...step });
-      else if (fact === expectedCopy(goal, claims)) steps.push({ implied: "expected", ...step });
-      else steps.push({ blocked, ...step });
+      const substitute = fences.has(node) ? "fence" : fact === expectedCopy(goal, claims) ? "expected" : undefined;
+      const implied = obstacle === undefined ? substitute : undefined;
+      const blocked = implied === undefined ? (obstacle ?? denial) : undefined;
+      steps.push({ kind: "role", operation, instance, node, why, implied, blocked });
     }
   }
   return steps;
@@ -93,12 +96,9 @@ function copiesToDemote({ active }: Instance): readonly Fact[] {
 function stepsUp(goal: Goal, claims: Claims): RoleStep[] {
   const { instance } = goal;
   const starts = roleSteps(goal, claims, "start");
-  if (starts.length > 0) {
-    const isExpected = expectedCopy(goal, claims) !== undefined;
-    return isExpected ? starts.map((step) => ({ implied: "expected", ...step })) : starts;
-  }
+  if (starts.length > 0) return starts;
 
-  const [fact] = goal.copies;
+  const fact = goal.copies[0];
   if (fact === undefined || instance.frozen !== undefined || claims(instance, "stop") !== undefined) return [];
 
   // A start in flight is planned again, so that what follows it waits for its result.
@@ -117,7 +117,7 @@ function expectedCopy({ instance, node }: Goal, claims: Claims): Fact | undefine
 
 /** Where the steps that can run leave the instance. */
 export function pathAlong(instance: Instance, steps: readonly RoleStep[]): Path {
-  const [fact] = instance.active;
+  const fact = instance.active[0];
   if (steps.length === 0) return { steps, node: fact?.node, role: fact?.role ?? "Stopped" };
 
   const roles = new Map<Node, Role>(instance.active.map(({ node, role }) => [node, role]));

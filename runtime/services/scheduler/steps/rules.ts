@@ -1,8 +1,8 @@
 // The rules that force and block steps. Each only adds a claim, so their order does not change the result.
 
 import type { Dependency, DependencyKind } from "./dependency.ts";
-import { type Goal, type Goals, isActive, isHeld, survives } from "./goal.ts";
-import { type Claim, chainOf, type Finding } from "./step.ts";
+import { type Goal, isActive, isHeld, survives } from "./goal.ts";
+import type { Claim } from "./step.ts";
 
 /** If an instance has all claims of `when`, it has `gives` too. The first of them is the premise. */
 export interface InstanceRule {
@@ -134,14 +134,11 @@ export function admits(goal: Goal, claim: Claim): boolean {
   }
 }
 
-/** Whether a claim that comes along a dependency leaves the instance as it is. */
-export function resists(goals: Goals, { instance, claim, premise }: Finding, { kind }: Dependency): boolean {
-  const goal = goals(instance);
+/** Whether a claim along a dependency leaves the instance as it is. `isLoss`: it stems from a lost quorum or ticket. */
+export function resists(goal: Goal, claim: Claim, { kind }: Dependency, isLoss: () => boolean): boolean {
   if (kind !== "cut-off" && goal.imperative.some((verb) => claim.endsWith(` ${verb}`))) return true;
   if (kind === "hosted" || kind === "connected" || (claim !== "no start" && claim !== "no promote")) return false;
-  if (!survives(goal, claim === "no start" ? "stop" : "demote")) return false;
 
   // The loss of a ticket reaches all dependents, also those above one that stays.
-  const root = chainOf(premise).at(-1);
-  return root?.kind !== "placement" || goals(root.instance).imperative.length === 0;
+  return survives(goal, claim === "no start" ? "stop" : "demote") && !isLoss();
 }

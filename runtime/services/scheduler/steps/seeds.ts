@@ -20,18 +20,13 @@ const SOURCES = [failures, lostNodes, multipleActive, strandedMigrations, holds,
 
 export function seedsOf(situation: Situation): Finding[] {
   const { cluster, goals } = situation;
-  const findings: Finding[] = [];
+  const findings = failedHosts(situation);
   for (const instance of cluster.instances) {
     const note: Note = (claim, premise) => findings.push({ instance, claim, premise });
-    for (const source of SOURCES) source(goals(instance), note, situation);
+    const goal = goals(instance);
+    for (const source of SOURCES) source(goal, note, situation);
   }
-  return [
-    ...failedHosts(situation),
-    ...findings,
-    ...heldSurplus(situation),
-    ...stuckOrphans(situation),
-    ...awaitedProbes(situation),
-  ];
+  return findings.concat(heldSurplus(situation), stuckOrphans(situation), awaitedProbes(situation));
 }
 
 function failures({ instance, node }: Goal, note: Note): void {

@@ -74,11 +74,24 @@ export interface Finding {
   readonly premise: Premise;
 }
 
-/** A premise and those that it follows from. The last is the root cause. */
-export function chainOf(premise: Premise): Premise[] {
+/** A premise and those that it follows from, down to the root cause or the first that `ends` the chain. */
+export function chainOf(premise: Premise, ends: (link: Extract<Premise, { kind: "derived" }>) => boolean): Premise[] {
   const chain = [premise];
-  for (const link of chain) if (link.kind === "derived") chain.push(link.premise);
+  for (const link of chain) if (link.kind === "derived" && !ends(link)) chain.push(link.premise);
   return chain;
+}
+
+/** Counts the matching links of a premise's chain. Chains share their tails, and each link is tested once. */
+export function linkCounter(matches: (link: Premise) => boolean): (premise: Premise) => number {
+  const counts = new Map<Premise, number>();
+  return (premise) => {
+    let count = 0;
+    for (const link of chainOf(premise, (known) => counts.has(known)).reverse()) {
+      count = counts.get(link) ?? count + Number(matches(link));
+      counts.set(link, count);
+    }
+    return count;
+  };
 }
 
 /** A change of one instance's role on one node. */

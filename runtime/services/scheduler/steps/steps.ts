@@ -15,7 +15,7 @@ import { infer } from "./inference.ts";
 import { pathAlong, pathOf } from "./path.ts";
 import { seedsOf } from "./seeds.ts";
 import type { Situation } from "./situation.ts";
-import type { BlockedStep, NodeStep, Path, Premise, Steps } from "./step.ts";
+import type { BlockedStep, Claim, NodeStep, Path, Premise, Steps } from "./step.ts";
 import { unfencingsOf } from "./unfencing.ts";
 
 export function deriveSteps(cluster: Cluster, placement: Placement, holds: Holds<BlockedStep> = new Map()): Steps {
@@ -34,7 +34,7 @@ export function deriveSteps(cluster: Cluster, placement: Placement, holds: Holds
 function stepsWith(known: Omit<Situation, "unfencings">, placement: Placement, before: Cluster["distrusted"]): Steps {
   const { cluster, goals, fences } = known;
   const unfencings = unfencingsOf(cluster, goals, fences);
-  const paths = pathsIn({ ...known, unfencings }, placement);
+  const paths = pathsIn({ cluster, goals, fences, unfencings }, placement);
 
   const stranded = strandedGuests(known, paths);
   if (stranded.length === 0)
@@ -58,13 +58,22 @@ function strandedGuests({ cluster, goals, fences }: Omit<Situation, "unfencings"
   });
 }
 
-/** Each further round blocks another start, so the loop ends. */
-function pathsIn(situation: Situation, placement: Placement): Path[] {
-  const { cluster, goals, fences } = situation;
-  const dependencies = dependenciesOf(situation);
+/** The claims by which an instance holds up what it depends on. Most plans have none. */
+const STAYING: readonly Claim[] = ["no stop", "no demote", "frozen"];
 
-  for (let seeds = seedsOf(situation); ; ) {
+/** Starts over with all dependencies if the rules find that an instance stays. */
+function pathsIn(situation: Situation, placement: Placement, isKnownToStay = false): Path[] {
+  const { cluster, goals, fences } = situation;
+  let seeds = seedsOf(situation);
+  const mayStay = isKnownToStay || seeds.some(({ claim }) => STAYING.includes(claim));
+  const dependencies = dependenciesOf(situation, mayStay);
+
+  // Each further round blocks another start, so the loop ends.
+  for (;;) {
     const claims = infer(seeds, dependencies, goals);
+    const isClaimed = (claim: Claim) => cluster.instances.some((instance) => claims(instance, claim));
+    if (!mayStay && STAYING.some(isClaimed)) return pathsIn(situation, placement, true);
+
     const paths = cluster.instances.map((instance) => pathOf(goals(instance), claims, fences));
 
     const added = overbookings(cluster, placement, paths).filter(({ instance, claim }) => !claims(instance, claim));

@@ -42,18 +42,18 @@ function nodeAction(cluster: Cluster, step: NodeStep): PlannedAction {
 }
 
 function instanceActions(instance: Instance, path: Path, placement: Placement, dropped: Dropped): PlannedAction[] {
+  const subject = instance.id;
   const ifBlocked = (step: RoleStep) => (runs(step, dropped) ? undefined : step);
   const stepOf = (operation: RoleStep["operation"]) => path.steps.find((step) => step.operation === operation);
   const action = (verb: string, detail: string, step?: RoleStep): PlannedAction => {
-    const planned = { verb, subject: instance.id, detail };
-    if (step === undefined) return planned;
+    if (step === undefined) return { verb, subject, detail };
     const reason = reasonOf(step, placement, dropped.has(step));
-    return runs(step, dropped) ? { ...planned, reason } : { ...planned, reason, blocked: true };
+    return runs(step, dropped) ? { verb, subject, detail, reason } : { verb, subject, detail, reason, blocked: true };
   };
 
   const [start, promote, demote, reload] = (["start", "promote", "demote", "reload-agent"] as const).map(stepOf);
   const stops = path.steps.filter(({ operation, why }) => operation === "stop" && !isLeftover(why));
-  const [stop] = stops;
+  const stop = stops[0];
   const role = roleOf(instance);
   const placeOf = ({ node }: RoleStep) => (isPromotableRole(role) ? `${role} ${node.name}` : node.name);
 

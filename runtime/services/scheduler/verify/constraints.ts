@@ -134,22 +134,23 @@ export function* strandedDependents(course: Course): Iterable<Objection> {
   const withAlternatives = new Set(orderings.map(({ minimum, origin }) => minimum !== undefined && origin.constraint));
 
   for (const { kind, direction, first, then, origin } of orderings) {
-    const [event] = first;
+    const event = first[0];
     if (kind !== "mandatory" || direction !== "inverse" || withAlternatives.has(origin.constraint)) continue;
     if (event?.verb !== "stop" || then.verb !== "stop") continue;
 
     const isLocal = event.subject.service.pool?.interleave === true && then.subject.service.pool?.unique === false;
+    const users = course.unitsIn(event.subject, false).filter((user) => isLocal || isManaged(user));
     for (const change of changesIn(course, then)) {
       const { unit, node } = change;
+      const user = users.find((candidate) => keepsRunning(candidate, node));
+      if (user === undefined) continue;
+
       const remains = ({ after }: Unit) => (isLocal ? after.has(node) : after.size > 0);
       // A node may have several histories of one anonymous clone. The stop of a surplus one leaves the other running.
       const copies = unit.instances.filter((instance) => isActiveOn(instance, node));
       if (copies.length !== 1 || course.unitsIn(then.subject, false).some(remains)) continue;
 
-      const user = course
-        .unitsIn(event.subject, false)
-        .find((user) => keepsRunning(user, node) && (isLocal || isManaged(user)));
-      if (user !== undefined) yield { change, text: `${user.id} keeps running on it (order ${origin.constraint})` };
+      yield { change, text: `${user.id} keeps running on it (order ${origin.constraint})` };
     }
   }
 }
