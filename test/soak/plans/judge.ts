@@ -1,5 +1,6 @@
 // Plans, applies the plan, and plans again, until a cluster is at rest. It reports the harm that is done on the way.
 
+import { INFINITY } from "../../../runtime/model/values/score.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
 import { type Schedule, type schedule, scheduleCluster } from "../../../runtime/services/scheduler/mod.ts";
 import { readCluster } from "../../../runtime/services/scheduler/read.ts";
@@ -126,6 +127,14 @@ function isBeneathDependent(course: Course, { unit, node }: Change): boolean {
     const copy = user.instances.find(({ active }) => active.some((fact) => fact.node === node));
     if (copy === undefined || user.changes.some((change) => change.node === node)) return false;
     if (earlierMembers(course, user).includes(unit)) return true;
+
+    // While a node is down, what is only ordered before the dependent may be failing over.
+    const isColocated = course.cluster.colocations.some(
+      ({ dependent, primary, score }) => score >= INFINITY && covers(dependent, user) && covers(primary, unit),
+    );
+    if (!isColocated && !unit.service.pool && course.cluster.nodes.some(({ presence }) => presence === "offline"))
+      return false;
+
     const counts = (copy.frozen ?? "failed") === "failed" && unit.service.pool?.promotable !== true;
     return counts && prerequisitesOf(course, user).includes(unit);
   });

@@ -78,7 +78,7 @@ function idleColocation(colocation: Colocation) {
 function ticketEffect({ subject: { id, alias, definition }, role, lossPolicy, ticket }: TicketDependency) {
   const loss = `when the site lacks the ticket "${ticket.id}"`;
   if (lossPolicy === "fence" && role === "Unpromoted") return `fences the nodes where "${id}" is unpromoted ${loss}`;
-  if (definition.kind !== "bundle") return undefined;
+  if (definition.kind !== "bundle" || lossPolicy === "freeze" || lossPolicy === "fence") return undefined;
   if (role === "Promoted" && lossPolicy !== "stop") return `leaves no replica of "${id}" promoted ${loss}`;
   return alias && `stops "${id}" ${loss}`;
 }

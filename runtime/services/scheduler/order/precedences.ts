@@ -116,5 +116,12 @@ export function orderPrecedences({ draft, phases }: Context, precedences: readon
     const { entry } = phases.of(later, laterVerb);
     if (sameNode === true) draft.linkOnSameNode(exit, entry, rule);
     else draft.link(exit, entry, rule, ordering);
+
+    if (rule !== "constraint" || firstVerb !== "start" || laterVerb !== "start" || exit.length === 0) continue;
+
+    // A prerequisite that stops first waits for its dependent already.
+    const isBase = ordering?.direction === "as-written" && first.instances[0]?.service.pool === undefined;
+    if (isBase && phases.of(first, "stop") === IDLE)
+      draft.link(phases.of(later, "stop").exit, phases.of(first, "start").entry, "dependent-stopped", ordering);
   }
 }

@@ -80,6 +80,8 @@ export const PREFERENCES = [
    * A deleted or changed service stops before a resource that may be its successor is probed there, or starts anywhere.
    */
   "replacement",
+  /** The stop of a dependent may fail, so its prerequisite starts only afterwards. */
+  "dependent-stopped",
   /** An orphan has lost its constraints. It stops after what was started after it on its node, and before the rest. */
   "start-order",
   /** A probe may find a resource active, so what would wait for its stop waits for the probe. */

@@ -39,7 +39,10 @@ function goalOf(cluster: Cluster, placement: Placement, holds: Holds<BlockedStep
   const promoted = instance.active.some((fact) => fact.role === "Promoted");
   const migration = node === undefined || isOnUnfitNode(cluster, instance) ? undefined : migrationTo(instance, node);
   const held = holds.get(instance) ?? NONE;
-  const imperative = imperativeSteps(placement.assignments[instance.index]);
+
+  // A remote node would be fenced for what is left behind its connection.
+  const isRemote = instance.primitive.connectsTo !== undefined && instance.primitive.hostedBy === undefined;
+  const imperative = isRemote ? NONE : imperativeSteps(placement.assignments[instance.index]);
   return { instance, node, role, copies: copiesThatCount(cluster, instance), promoted, held, imperative, migration };
 }
 

@@ -1,7 +1,8 @@
 // Lowers a mandatory ordering to dependencies between the instances that it concerns.
 
-import { flat, flatMap, groupBy } from "../../../kernel/objects.ts";
-import type { Event, Ordering } from "../compile/cluster.ts";
+import { flat, flatMap, groupBy, memoize } from "../../../kernel/objects.ts";
+import { INFINITY } from "../../../model/values/score.ts";
+import type { Colocation, Event, Ordering, Subject } from "../compile/cluster.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { currentNodeOf } from "../place/rows.ts";
 import { between, type Dependency, type Rows, restrict } from "./dependency.ts";
@@ -22,12 +23,27 @@ export function ordered(situation: Situation, ordering: Ordering, mayStay: boole
   return mayStay ? flat([beneath(situation, ordering), found]) : found;
 }
 
+const pairOf = (...ends: Subject[]) =>
+  ends
+    .map(({ service }) => service.id)
+    .sort()
+    .join(" ");
+
+const pairsIn = memoize((colocations: readonly Colocation[]) => {
+  return new Set(colocations.map(({ score, dependent, primary }) => score >= INFINITY && pairOf(dependent, primary)));
+});
+
 /** Of a clone or bundle, only the copy on its own node lies beneath a dependent. */
 function beneath(situation: Situation, ordering: Ordering): Dependency[] {
   const { first, then, direction, minimum } = ordering;
   const event = first[0];
   if (event?.verb !== "start" || then.verb !== "start" || direction !== "as-written" || minimum !== undefined)
     return [];
+
+  // A fence erases the history, so while a node is down, any start may be a failover that other users wait for.
+  const { nodes, colocations } = situation.cluster;
+  const mayFailOver = !isPool(event) && nodes.some(({ presence }) => presence === "offline");
+  if (mayFailOver && !pairsIn(colocations).has(pairOf(event.subject, then.subject))) return [];
 
   const users = flat(then.subject.rows).filter(({ active }) => active.length > 0);
   const byNode = isPool(event) ? groupBy(users, currentNodeOf) : undefined;

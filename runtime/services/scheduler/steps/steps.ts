@@ -13,6 +13,7 @@ import { type Fences, fencesOf } from "./fencing.ts";
 import { goalsOf, isStuck } from "./goal.ts";
 import { infer } from "./inference.ts";
 import { pathAlong, pathOf } from "./path.ts";
+import { withRetreat } from "./retreat.ts";
 import { seedsOf } from "./seeds.ts";
 import type { Situation } from "./situation.ts";
 import type { BlockedStep, Claim, NodeStep, Path, Premise, Steps } from "./step.ts";
@@ -63,10 +64,11 @@ const STAYING: readonly Claim[] = ["no stop", "no demote", "frozen"];
 
 /** Starts over with all dependencies if the rules find that an instance stays. */
 function pathsIn(situation: Situation, placement: Placement, isKnownToStay = false): Path[] {
-  const { cluster, goals, fences } = situation;
+  const { cluster, fences } = situation;
   let seeds = seedsOf(situation);
   const mayStay = isKnownToStay || seeds.some(({ claim }) => STAYING.includes(claim));
   const dependencies = dependenciesOf(situation, mayStay);
+  const goals = mayStay ? withRetreat(situation, dependencies) : situation.goals;
 
   // Each further round blocks another start, so the loop ends.
   for (;;) {

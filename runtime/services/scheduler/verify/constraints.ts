@@ -7,6 +7,7 @@ import type { Role } from "../define/definitions.ts";
 import { isActiveOn } from "../observe/queries.ts";
 import type { Node } from "../observe/state.ts";
 import { type Change, type Course, isArrival, type Objection, type Unit } from "./course.ts";
+import { ticketless } from "./permissions.ts";
 
 /** The changes by which units take a role on a node. A start in flight is only awaited, wherever it is. */
 function entries(units: readonly Unit[], role: Role | undefined): Change[] {
@@ -131,6 +132,8 @@ function testOf(course: Course, { minimum, then, direction }: Ordering, event: E
  */
 export function* strandedDependents(course: Course): Iterable<Objection> {
   const { orderings } = course.cluster;
+  // What the stop or demotion for a lost ticket waits for, goes down too.
+  const retreats = ticketless(course).flatMap(({ changes }) => changes);
   const withAlternatives = new Set(orderings.map(({ minimum, origin }) => minimum !== undefined && origin.constraint));
 
   for (const { kind, direction, first, then, origin } of orderings) {
@@ -143,7 +146,7 @@ export function* strandedDependents(course: Course): Iterable<Objection> {
     for (const change of changesIn(course, then)) {
       const { unit, node } = change;
       const user = users.find((candidate) => keepsRunning(candidate, node));
-      if (user === undefined) continue;
+      if (user === undefined || retreats.some(({ id }) => course.precedence.precedes(change.id, id))) continue;
 
       const remains = ({ after }: Unit) => (isLocal ? after.has(node) : after.size > 0);
       // A node may have several histories of one anonymous clone. The stop of a surplus one leaves the other running.

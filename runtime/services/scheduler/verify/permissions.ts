@@ -2,7 +2,7 @@
 
 import { isWithheld } from "../compile/tickets.ts";
 import { lacksQuorum } from "../observe/queries.ts";
-import { type Change, type Course, isArrival, type Objection } from "./course.ts";
+import { type Change, type Course, isArrival, type Objection, type Unit } from "./course.ts";
 
 function raisesRole(change: Change): boolean {
   return isArrival(change) || change.operation === "promote";
@@ -36,6 +36,12 @@ export function* startsWithoutQuorum({ cluster, changes }: Course): Iterable<Obj
       policy === "freeze" || (policy === "demote" && operation !== "promote" && unit.service.pool?.promotable === true);
     if (!mayRecover || held.length === 0) yield { change, text: "this partition has no quorum" };
   }
+}
+
+export function ticketless(course: Course): Unit[] {
+  return course.unitsOf(
+    course.cluster.ticketDependencies.filter(isWithheld).flatMap(({ subject }) => subject.rows.flat()),
+  );
 }
 
 export function* startsWithoutTicket(course: Course): Iterable<Objection> {

@@ -3,13 +3,18 @@
 
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
 import type { Cluster } from "../compile/cluster.ts";
-import { isWithheld } from "../compile/tickets.ts";
 import { lacksQuorum } from "../observe/queries.ts";
 import { bannedNodes, brokenColocations, brokenOrderings, overcommitments, strandedDependents } from "./constraints.ts";
 import { earlyRecoveries, excessPrimaries, secondCopies } from "./copies.ts";
 import { type Change, Course, changesRole, isFence } from "./course.ts";
 import { brokenGroups } from "./groups.ts";
-import { startsWithoutQuorum, startsWithoutTicket, touchedUnmanaged, unreachableNodes } from "./permissions.ts";
+import {
+  startsWithoutQuorum,
+  startsWithoutTicket,
+  ticketless,
+  touchedUnmanaged,
+  unreachableNodes,
+} from "./permissions.ts";
 import { Precedence } from "./precedence.ts";
 
 /** An action that fails several checks is reported for the first. */
@@ -70,10 +75,7 @@ export function verify(cluster: Cluster, graph: TransitionGraph): Verdict {
 /** The actions that always run: fences, and the stops and demotions for a lost quorum or ticket. */
 function essentialsOf(course: Course, synapses: readonly Synapse[]): ReadonlySet<number> {
   const { cluster } = course;
-  const ticketless = course.unitsOf(
-    cluster.ticketDependencies.filter(isWithheld).flatMap(({ subject }) => subject.rows.flat()),
-  );
-  const changes = lacksQuorum(cluster) ? course.changes : ticketless.flatMap((unit) => unit.changes);
+  const changes = lacksQuorum(cluster) ? course.changes : ticketless(course).flatMap((unit) => unit.changes);
 
   const retreats = changes.filter(({ operation }) => operation === "stop" || operation === "demote");
   const fences = synapses.filter(({ action }) => isFence(action)).map(({ action }) => action);

@@ -235,8 +235,9 @@ function tieReason({ decisions, instance: subject }: Conclusion, tie: Tie, { ins
 
 function relationText(tie: Tie, subject: Instance | undefined, other: Instance): string {
   if (tie.kind === "ordering") {
-    const { direction, origin } = tie.ordering;
-    return `${direction === "inverse" ? "which depends on it" : "on which it depends"} (order ${origin.constraint})`;
+    const { direction, first, origin } = tie.ordering;
+    const isUser = direction === "inverse" || first.every((event) => event.subject.service !== other.service);
+    return `${isUser ? "which depends on it" : "on which it depends"} (order ${origin.constraint})`;
   }
   if (tie.kind === "promotion" || tie.kind === "replica") return `another part of ${other.service.id}`;
 

@@ -9,6 +9,7 @@ import type { Cluster, Colocation, Location, Origin, TicketDependency } from "..
 import type { Role } from "../../define/definitions.ts";
 import type { Instance, Node } from "../../observe/state.ts";
 import { isPromotableRole } from "../../place/bond-roles.ts";
+import { holdOn } from "../../place/holds.ts";
 import type { Source } from "../../place/placement.ts";
 import type { Reason } from "../../result.ts";
 import { assignmentOf, type Decisions } from "../decisions.ts";
@@ -71,10 +72,11 @@ export function ticketReason({ ticket, role, origin: { constraint } }: TicketDep
 function whereText(decisions: Decisions, instances: readonly Instance[], role?: Role): string {
   const hasRole = (other: Role) => !isPromotableRole(role) || other === role;
   const now = flatMap(instances, ({ active }) => active.filter((fact) => hasRole(fact.role)).map(({ node }) => node));
-  const assignments = instances.map(
-    (instance) =>
-      (decisions.holds.has(instance) && decisions.steps.paths[instance.index]) || assignmentOf(decisions, instance),
-  );
+  const held = instances.length === 1 && instances[0] && holdOn(decisions.holds, instances[0], "stop");
+  if (held) return `is to stop on ${held.node.name} but cannot`;
+
+  const pathOf = (instance: Instance) => decisions.holds.has(instance) && decisions.steps.paths[instance.index];
+  const assignments = instances.map((instance) => pathOf(instance) || assignmentOf(decisions, instance));
   const next = flatMap(assignments, (one) => (one.node !== undefined && hasRole(one.role) ? [one.node] : []));
   if (next.length === 0)
     return isPromotableRole(role) ? "runs nowhere" : now.length === 0 ? "is stopped" : "is to be stopped";

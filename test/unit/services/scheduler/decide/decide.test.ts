@@ -83,9 +83,17 @@ const CASES: Record<string, [lines: string, changes: string[]]> = {
     `${PRIMARY}; ${BLOCKED}; order dbs then app first-action=promote then-action=start; needs dbs ticket site rsc-role=Promoted`,
     ["demote db n1"],
   ],
-  "a lost ticket stops what depends on it through a held resource": [
+  "a lost ticket stops all between its resource and a blocked dependent": [
     `${HELD}; ${runs("fs", "n1")}; ${runs("web", "n2")}; order fs then db; order db then web; needs fs ticket site`,
-    ["stop fs n1", "stop web n2"],
+    ["stop db n1", "stop fs n1", "stop web n2"],
+  ],
+  "a lost ticket of a primary stops the group above it": [
+    `${PRIMARY}; ${runs("fs", "n1")}; ${BLOCKED}; group g of fs app; order dbs then g first-action=promote then-action=start; needs dbs ticket site rsc-role=Promoted`,
+    ["demote db n1", "stop fs n1"],
+  ],
+  "a blocked client does not prevent a failover": [
+    `node n3 unclean; ${runs("db", "n3")}; ${BLOCKED}; order db then app; location db on n2 5`,
+    ["start db n2"],
   ],
   "a lower clone-max leaves the best copy alone": [
     `${everywhere("web", "clone-max=1")}; location webs on n2 500`,
@@ -115,6 +123,15 @@ test("a held instance is reported with the node that it cannot reach", () => {
 
   assert.equal(placements[0]?.node, "n2");
   assert.equal(summary[0]?.blocked, true);
+});
+
+test("a prerequisite starts only when its dependent has stopped", () => {
+  const world = siteWith(`primitive db; ${runs("app", "n1")}; order db then app`);
+  world.failing = "stop";
+  settle(world);
+
+  const { placements } = schedule(world.cib, { nowEpochSeconds: world.nowEpochSeconds, md5Hex });
+  assert.deepEqual(placements[0]?.activeOn, []);
 });
 
 /** A site at rest, and the monitor of one of its resources. */

@@ -1,0 +1,40 @@
+// Extends the steps that a lost quorum or ticket demands to all that they wait for. So a stack goes down in order, as
+// far as it can, and no storage is taken from a database that could have stopped.
+
+import { append, flat } from "../../../kernel/objects.ts";
+import type { Verb } from "../compile/cluster.ts";
+import type { Instance } from "../observe/state.ts";
+import type { Dependency } from "./dependency.ts";
+import { type Goal, type Goals, isActive } from "./goal.ts";
+import type { Situation } from "./situation.ts";
+
+const NESTING: readonly Dependency["kind"][] = ["sequence", "hosted", "reached", "addressed"];
+
+export function withRetreat({ cluster, goals }: Situation, dependencies: readonly Dependency[]): Goals {
+  const retreating = cluster.instances.map(goals).filter((goal) => goal.imperative.length > 0 && isActive(goal));
+  if (retreating.length === 0) return goals;
+
+  const waits = new Map<Instance, { step: Verb; users: readonly Instance[]; userStep: Verb }[]>();
+  for (const { kind, first, firstVerb, dependents, thenVerb } of dependencies) {
+    if (NESTING.includes(kind))
+      for (const base of flat(first)) append(waits, base, { step: "stop", users: dependents, userStep: "stop" });
+    else if (firstVerb === "stop" || firstVerb === "demote")
+      for (const base of dependents) append(waits, base, { step: thenVerb, users: flat(first), userStep: firstVerb });
+  }
+
+  // The iteration reaches the goals that it adds.
+  const extended = new Map<Instance, Goal>();
+  const goalOf = (instance: Instance) => extended.get(instance) ?? goals(instance);
+  for (const { instance, imperative, promoted } of retreating) {
+    for (const { step, users, userStep } of waits.get(instance) ?? []) {
+      if (!imperative.includes(step) || (step === "demote" && !promoted)) continue;
+
+      for (const user of users.map(goalOf).filter((goal) => !goal.imperative.includes(userStep))) {
+        const goal: Goal = { ...user, imperative: ["demote", userStep] };
+        extended.set(user.instance, goal);
+        if (user.instance.frozen === undefined) retreating.push(goal);
+      }
+    }
+  }
+  return goalOf;
+}
