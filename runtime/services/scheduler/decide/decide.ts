@@ -4,10 +4,11 @@
 // waits for one more plan, if its guest can be connected meanwhile.
 
 import { deriveChores } from "../chores/chores.ts";
+import { stepOf } from "../chores/outlook.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import { reportCycle } from "../explain/cycles.ts";
 import type { Decisions } from "../explain/decisions.ts";
-import type { Fact, Instance } from "../observe/state.ts";
+import type { Fact } from "../observe/state.ts";
 import { order } from "../order/order.ts";
 import type { Plan } from "../order/plan.ts";
 import { holdOn } from "../place/holds.ts";
@@ -76,15 +77,13 @@ function unconnectedGuests(decisions: Decisions): string[] {
     const isUnknown = guest.state === undefined && connection.active.length === 0;
     if (host === undefined || distrusted.has(guest) || !(isOwnerless === true || isUnknown)) return [];
     if (connection.facts.some(({ failures }) => failures.some(({ operation }) => operation === "start"))) return [];
-    return host.active.every(canWait) && hasStep(decisions, host, "stop") ? [guest.name] : [];
+    return host.active.every(canWait) && stepOf(decisions.steps, host, "stop") ? [guest.name] : [];
   });
 }
 
 function connects(decisions: Decisions, guest: string): boolean {
   const { links } = decisions.cluster;
-  return [...links].some(([{ name }, { connection }]) => name === guest && hasStep(decisions, connection, "start"));
-}
-
-function hasStep({ steps }: Decisions, { index }: Instance, wanted: "start" | "stop"): boolean {
-  return steps.paths[index]?.steps.some(({ operation, blocked }) => operation === wanted && !blocked) === true;
+  return [...links].some(
+    ([{ name }, { connection }]) => name === guest && stepOf(decisions.steps, connection, "start"),
+  );
 }

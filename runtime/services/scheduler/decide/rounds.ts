@@ -1,20 +1,22 @@
 // Decides first what cannot happen. Each round places the resources and derives their steps; those that are blocked
 // become holds for the next. So nothing yields to a step that never runs, or restarts for it.
 
-import { flatMap, groupBy } from "../../../kernel/objects.ts";
+import { amended, flatMap, groupBy } from "../../../kernel/objects.ts";
 import type { Cluster } from "../compile/cluster.ts";
-import { assignmentOf, type Decisions } from "../explain/decisions.ts";
+import { assignmentOf, type Decisions, stepsOf } from "../explain/decisions.ts";
 import { factOn } from "../observe/queries.ts";
 import { holdOn } from "../place/holds.ts";
 import { place } from "../place/place.ts";
-import type { Assignment, Holds } from "../place/placement.ts";
-import { type BlockedStep, chainOf, type HeldStep, linkCounter, type Premise, type RoleStep } from "../steps/step.ts";
+import type { Assignment } from "../place/placement.ts";
+import { type BlockedStep, chainOf, linkCounter, type Premise, type RoleStep } from "../steps/step.ts";
 import { deriveSteps } from "../steps/steps.ts";
+
+type Held = Decisions["holds"];
 
 /** Bounds the time for a large cluster in which one node after another turns out to be blocked. */
 const MAX_ROUNDS = 24;
 
-export function decideFeasible(cluster: Cluster, known: Holds<HeldStep> = new Map()): Decisions {
+export function decideFeasible(cluster: Cluster, known: Held = new Map()): Decisions {
   const first = round(cluster, known);
 
   let last = first;
@@ -28,16 +30,12 @@ export function decideFeasible(cluster: Cluster, known: Holds<HeldStep> = new Ma
   return last !== first && allSteps(first).every(isBlocked) && allSteps(last).some(interrupts) ? first : last;
 }
 
-function round(cluster: Cluster, holds: Holds<HeldStep>): Decisions {
+function round(cluster: Cluster, holds: Held): Decisions {
   const placement = place(cluster, holds);
   return { cluster, placement, holds, steps: deriveSteps(cluster, placement, holds) };
 }
 
-export function withHolds(
-  holds: Holds<HeldStep>,
-  decisions: Decisions,
-  steps: readonly BlockedStep[],
-): Holds<HeldStep> {
+export function withHolds(holds: Held, decisions: Decisions, steps: readonly BlockedStep[]): Held {
   const added = steps.map((step) => ({
     isEverywhere: isBlockedEverywhere(step),
     wanted: assignmentOf(decisions, step.instance),
@@ -47,15 +45,14 @@ export function withHolds(
 }
 
 /** For reports: an instance whose step is held has the assignment that it cannot reach. */
-export function asWanted({ cluster, placement, holds, steps }: Decisions): Decisions {
-  const assignments = placement.assignments.slice();
-  for (const [{ index }, held] of holds) {
-    const hold = held.find((step) =>
-      steps.paths[index]?.steps.some(({ operation, blocked }) => blocked && operation === step.operation),
-    );
-    if (hold !== undefined) assignments[index] = hold.wanted;
+export function asWanted(decisions: Decisions): Decisions {
+  const assignments = decisions.placement.assignments.slice();
+  for (const [instance, held] of decisions.holds) {
+    const blocked = stepsOf(decisions, instance).filter(isBlocked);
+    const hold = held.find((step) => blocked.some(({ operation }) => operation === step.operation));
+    if (hold !== undefined) assignments[instance.index] = hold.wanted;
   }
-  return { cluster, placement: { ...placement, assignments }, holds, steps };
+  return amended(decisions, { placement: { ...decisions.placement, assignments } });
 }
 
 export function allSteps({ steps }: Decisions): RoleStep[] {

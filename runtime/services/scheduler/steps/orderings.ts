@@ -1,8 +1,8 @@
 // Lowers a mandatory ordering to dependencies between the instances that it concerns.
 
-import { flat, flatMap, groupBy, memoize } from "../../../kernel/objects.ts";
+import { flat, flatMap, groupBy } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
-import type { Colocation, Event, Ordering, Subject } from "../compile/cluster.ts";
+import type { Colocation, Event, Ordering } from "../compile/cluster.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { currentNodeOf } from "../place/rows.ts";
 import { between, type Dependency, type Rows, restrict } from "./dependency.ts";
@@ -23,16 +23,6 @@ export function ordered(situation: Situation, ordering: Ordering, mayStay: boole
   return mayStay ? flat([beneath(situation, ordering), found]) : found;
 }
 
-const pairOf = (...ends: Subject[]) =>
-  ends
-    .map(({ service }) => service.id)
-    .sort()
-    .join(" ");
-
-const pairsIn = memoize((colocations: readonly Colocation[]) => {
-  return new Set(colocations.map(({ score, dependent, primary }) => score >= INFINITY && pairOf(dependent, primary)));
-});
-
 /** Of a clone or bundle, only the copy on its own node lies beneath a dependent. */
 function beneath(situation: Situation, ordering: Ordering): Dependency[] {
   const { first, then, direction, minimum } = ordering;
@@ -40,12 +30,17 @@ function beneath(situation: Situation, ordering: Ordering): Dependency[] {
   if (event?.verb !== "start" || then.verb !== "start" || direction !== "as-written" || minimum !== undefined)
     return [];
 
+  const users = flat(then.subject.rows).filter(({ active }) => active.length > 0);
+  if (users.length === 0 || (!isPool(event) && flat(event.subject.rows).every(currentNodeOf))) return [];
+
   // A fence erases the history, so while a node is down, any start may be a failover that other users wait for.
   const { nodes, colocations } = situation.cluster;
+  const ends = [event.subject.service, then.subject.service];
+  const joins = ({ score, dependent, primary }: Colocation) =>
+    score >= INFINITY && ends.includes(dependent.service) && ends.includes(primary.service);
   const mayFailOver = !isPool(event) && nodes.some(({ presence }) => presence === "offline");
-  if (mayFailOver && !pairsIn(colocations).has(pairOf(event.subject, then.subject))) return [];
+  if (mayFailOver && !colocations.some(joins)) return [];
 
-  const users = flat(then.subject.rows).filter(({ active }) => active.length > 0);
   const byNode = isPool(event) ? groupBy(users, currentNodeOf) : undefined;
   return flatMap(event.subject.rows, (row) => {
     const above = byNode === undefined ? users : byNode.get(machineOf(situation, row));
@@ -94,9 +89,7 @@ function lowered(situation: Situation, ordering: Ordering, rows: Rows, direction
 
   const base = event.verb === "promote" ? "underlying-role" : "underlying";
   const targets = whole.dependents.map((instance) => situation.goals(instance).migration?.target).filter(Boolean);
-  const onTargets = flat(isLocal && targets.length > 0 ? whole.first : []).filter((copy) =>
-    targets.includes(currentNodeOf(copy)),
-  );
+  const onTargets = flat(isLocal ? whole.first : []).filter((copy) => targets.includes(currentNodeOf(copy)));
   const vacating = onTargets.map((copy) => between("vacating", whole.tie, [copy], whole.dependents));
   return [whole, repeated, between(base, whole.tie, flat(whole.first), whole.dependents), ...vacating];
 }
