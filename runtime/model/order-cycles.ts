@@ -4,6 +4,7 @@
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { type Edge, orderGraph, type Vertex } from "./order-graph.ts";
 import { eachInSteps, ITEMS_PER_STEP, runToCompletion, type Steps } from "./steps.ts";
+import { componentsOf } from "./values/components.ts";
 
 export interface OrderCycle {
   /** The last ordering in the cycle. */
@@ -14,39 +15,18 @@ export interface OrderCycle {
 
 const MAX_NAMED = 12;
 
-/** The strongly connected component of each vertex, as one of its vertices (Tarjan). */
-function* componentsOf(edges: readonly Edge[]): Steps<ReadonlyMap<Vertex, Vertex>> {
+/** The strongly connected component of each vertex that has an edge, as one of its vertices. */
+function* componentsByVertex(edges: readonly Edge[]): Steps<ReadonlyMap<Vertex, Vertex>> {
   const components = new Map<Vertex, Vertex>();
-  const indexes = new Map<Vertex, number>();
-  const open: Vertex[] = [];
-  const path: { readonly vertex: Vertex; readonly index: number; low: number; next: number }[] = [];
-  const enter = (vertex: Vertex): void => {
-    path.push({ vertex, index: indexes.size, low: indexes.size, next: 0 });
-    indexes.set(vertex, indexes.size);
-    open.push(vertex);
-  };
-
-  for (const { from } of edges) {
-    if (!indexes.has(from)) enter(from);
-    for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
-      const to = top.vertex.edges[top.next]?.to;
-      top.next += 1;
-      if (to !== undefined) {
-        const index = indexes.get(to);
-        if (index === undefined) enter(to);
-        else if (!components.has(to)) top.low = Math.min(top.low, index);
-        continue;
-      }
-
-      path.pop();
-      const above = path.at(-1);
-      if (above !== undefined) above.low = Math.min(above.low, top.low);
-      if (top.low === top.index)
-        for (const member of open.splice(open.lastIndexOf(top.vertex))) components.set(member, top.vertex);
-      if (top.index % ITEMS_PER_STEP === 0) yield;
+  for (const members of componentsOf(
+    new Set(edges.map(({ from }) => from)),
+    (vertex, edge) => vertex.edges[edge]?.to,
+  )) {
+    for (const member of members) {
+      components.set(member, members[0] ?? member);
+      if (components.size % ITEMS_PER_STEP === 0) yield;
     }
   }
-
   return components;
 }
 
@@ -81,7 +61,7 @@ function* cyclicEdges(
   configuration: Element,
 ): Steps<{ readonly edges: readonly Edge[]; readonly components: ReadonlyMap<Vertex, Vertex> }> {
   const all = yield* orderGraph(configuration, childrenNamed(childNamed(configuration, "constraints"), "rsc_order"));
-  const components = yield* componentsOf(all);
+  const components = yield* componentsByVertex(all);
   const edges: Edge[] = [];
   yield* eachInSteps(all, (edge) => {
     if (edge.source.name === "rsc_order" && components.get(edge.from) === components.get(edge.to)) edges.push(edge);

@@ -83,7 +83,13 @@ function shortcut(direct: Decisions, later: Decisions): Decisions | undefined {
   const holds = new Map([...direct.holds].filter(([instance, steps]) => isAsBefore(instance) || steps.some(goesDown)));
   const placement = { ...direct.placement, assignments };
   const decisions = { cluster, placement, holds, steps: deriveSteps(cluster, placement, holds) };
-  return outcomeOf(cluster, decisions) === outcomeOf(cluster, later) ? decisions : undefined;
+
+  // A start may have been possible only on the way, which is no reason to take that way.
+  const arrives = ({ node, role }: Assignment, index: number) => {
+    const path = decisions.steps.paths[index];
+    return cluster.instances[index]?.active.length === 0 || (path?.node === node && path?.role === role);
+  };
+  return assignments.every(arrives) ? decisions : undefined;
 }
 
 /** The obstacles that a projection no longer has, but which hold until the plan has really run. */

@@ -4,7 +4,7 @@
 // plans have none of more than one task.
 
 import { append, groupBy, NONE } from "../../../kernel/objects.ts";
-import { componentsOf } from "./components.ts";
+import { componentsOf } from "../../../model/values/components.ts";
 import type { Edge, Inputs, Plan, Task } from "./plan.ts";
 import { PREFERENCES } from "./rules.ts";
 
@@ -32,7 +32,7 @@ export function withoutCycles(drafted: readonly Task[], draftedInputs: Inputs): 
       else tasks.push(task);
     }
 
-    for (const component of componentsOf(waiting, edges)) {
+    for (const component of componentsOf(waiting, (task, edge) => edges.get(task)?.at(edge)?.first)) {
       if (component.length > 1) onCycle(component);
       else for (const task of component) admit(task, edges.get(task) ?? NONE);
     }

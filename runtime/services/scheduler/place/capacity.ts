@@ -39,7 +39,9 @@ export function requireCapacity(board: Board, sheet: Sheet, instance: Instance):
   add(sheet, fitsTogether ? together : banFull([instance]));
 
   // The copies of dependent clones count in the choice of a new node, but drive nothing from the one that it has.
-  const withCopies = candidates.length > 1 ? companionsOf(board, instance, true) : companions;
+  // Nor do they alter a move that may be blocked, on which the places of settled resources can depend.
+  const mayBeBlocked = board.pinned.size > 0 && candidates.some((node) => node === current);
+  const withCopies = candidates.length > 1 && !mayBeBlocked ? companionsOf(board, instance, true) : companions;
   if (withCopies.length > companions.length) advise(board, sheet, banFull(withCopies, current));
 
   if (fitsTogether || candidates.length === 0) return undefined;

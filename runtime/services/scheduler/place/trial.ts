@@ -1,6 +1,7 @@
 // Trial scores for an instance of a clone or bundle, which depend on the nodes that other rows have taken.
 
 import { INFINITY } from "../../../model/values/score.ts";
+import { groupOf } from "../compile/accidents.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { advise, type Board, bondsAt, closureOf, sheetFor } from "./board.ts";
 import { isPairing } from "./bond-roles.ts";
@@ -9,8 +10,8 @@ import { favourite } from "./choice.ts";
 import { bondTerm, follow, primaryNodes } from "./colocation.ts";
 import { consult } from "./look-ahead.ts";
 import type { Term } from "./placement.ts";
-import { currentNodeOf } from "./rows.ts";
-import { add, copyOf, isMandatory, type Sheet, totalOn } from "./terms.ts";
+import { currentNodeOf, homeOf } from "./rows.ts";
+import { add, copyOf, isMandatory, type Sheet, sumOn, totalOn } from "./terms.ts";
 
 /** The instance's scores under the limits, with its advisory bonds and its dependents' preferences. */
 export function weigh(board: Board, instance: Instance, limits: readonly Term[]): Sheet {
@@ -19,14 +20,23 @@ export function weigh(board: Board, instance: Instance, limits: readonly Term[])
   for (const term of limits) add(sheet, term);
 
   for (const bond of bonds) if (bond.score >= INFINITY && isPairing(bond)) pair(board, sheet, instance, bond);
-  consult(board, sheet, instance, "mandatory");
+  const heedsDependents = !isUnwantedGroup(board, instance, limits);
+  if (heedsDependents) consult(board, sheet, instance, "mandatory");
 
   for (const bond of bonds.filter(({ score }) => !isMandatory(score))) {
     if (isPairing(bond)) pair(board, sheet, instance, bond);
     else follow(board, sheet, instance, bond);
   }
-  consult(board, sheet, instance, "advisory");
+  if (heedsDependents) consult(board, sheet, instance, "advisory");
   return sheet;
+}
+
+/** A stopped copy of a group whose scores are negative on every free node is not started for its dependents' sake. */
+function isUnwantedGroup(board: Board, instance: Instance, limits: readonly Term[]): boolean {
+  if (groupOf(instance.service) === undefined || homeOf(instance.row) !== undefined) return false;
+
+  const terms = [...(board.standing.terms.get(instance) ?? []), ...limits];
+  return board.cluster.nodes.every((node) => closureOf(board, node) !== undefined || sumOn(terms, node) < 0);
 }
 
 function pair(board: Board, sheet: Sheet, instance: Instance, bond: Bond): void {

@@ -5,7 +5,7 @@ import { append, flat, groupBy, NONE } from "../../../kernel/objects.ts";
 import type { Instance } from "../observe/state.ts";
 import type { Dependency } from "./dependency.ts";
 import type { Goals } from "./goal.ts";
-import { admits, claimOf, DEPENDENCY_RULES, type DependencyRule, INSTANCE_RULES, resists } from "./rules.ts";
+import { admits, claimOf, DEPENDENCY_RULES, type DependencyRule, INSTANCE_RULES, received } from "./rules.ts";
 import { type Claim, type Finding, linkCounter, type Premise } from "./step.ts";
 
 /** Why the claim holds for the instance, if it does. */
@@ -119,7 +119,8 @@ class Inference {
     const isLoss = () => this.#losses(premise) > 0;
     for (const instance of rule.backwards ? flat(dependency.first) : dependency.dependents) {
       const goal = this.#goals(instance);
-      if (rule.only?.(goal) !== false && !resists(goal, claim, dependency, isLoss)) this.add(instance, claim, premise);
+      const left = rule.only?.(goal) === false ? undefined : received(goal, claim, dependency, isLoss);
+      if (left !== undefined) this.add(instance, left, premise);
     }
   }
 }

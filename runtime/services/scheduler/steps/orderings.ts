@@ -7,7 +7,7 @@ import type { Instance, Node } from "../observe/state.ts";
 import { currentNodeOf } from "../place/rows.ts";
 import { between, type Dependency, type Rows, restrict } from "./dependency.ts";
 import { unreachable } from "./fencing.ts";
-import type { Situation } from "./situation.ts";
+import { outlivesFences, type Situation } from "./situation.ts";
 
 export function ordered(situation: Situation, ordering: Ordering, mayStay: boolean): Dependency[] {
   const { first, kind, direction, minimum } = ordering;
@@ -31,7 +31,8 @@ function beneath(situation: Situation, ordering: Ordering): Dependency[] {
     return [];
 
   const users = flat(then.subject.rows).filter(({ active }) => active.length > 0);
-  if (users.length === 0 || (!isPool(event) && flat(event.subject.rows).every(currentNodeOf))) return [];
+  const isUp = !isPool(event) && flat(event.subject.rows).every((base) => outlivesFences(situation, base));
+  if (users.length === 0 || isUp) return [];
 
   // A fence erases the history, so while a node is down, any start may be a failover that other users wait for.
   const { nodes, colocations } = situation.cluster;
@@ -75,7 +76,7 @@ function lowered(situation: Situation, ordering: Ordering, rows: Rows, direction
   if (goesDown(event) && goesDown(then) && direction === "inverse")
     return whole.first.map((users) => {
       const dependents = isPool(then) ? copiesBeneath(situation, users, rowsOf(then)) : whole.dependents;
-      return { ...whole, first: [users], dependents };
+      return { ...whole, first: [users], dependents: dependents.filter((base) => outlivesFences(situation, base)) };
     });
   if (direction !== "as-written") return [whole];
 
@@ -84,7 +85,7 @@ function lowered(situation: Situation, ordering: Ordering, rows: Rows, direction
   const machine = machineOf(situation, whole.dependents);
   const isLocal = isPool(event) && event.subject.definition.kind === "clone" && !isPool(then);
   const triggers = flat(whole.first.filter((row) => !isLocal || machineOf(situation, row) === machine));
-  const repeated: Dependency = repetition(whole, triggers);
+  const repeated: Dependency = { ...whole, kind: "repeated", first: [triggers] };
   if (then.verb !== "start") return [whole, repeated];
 
   const base = event.verb === "promote" ? "underlying-role" : "underlying";
@@ -92,10 +93,6 @@ function lowered(situation: Situation, ordering: Ordering, rows: Rows, direction
   const onTargets = flat(isLocal ? whole.first : []).filter((copy) => targets.includes(currentNodeOf(copy)));
   const vacating = onTargets.map((copy) => between("vacating", whole.tie, [copy], whole.dependents));
   return [whole, repeated, between(base, whole.tie, flat(whole.first), whole.dependents), ...vacating];
-}
-
-function repetition(dependency: Dependency, triggers: readonly Instance[]): Dependency {
-  return { ...dependency, kind: "repeated", first: [triggers] };
 }
 
 /** Each copy depends only on its peers on the same machine. Only a symmetrical ordering insists that there is one. */
@@ -111,7 +108,7 @@ function interleaved(situation: Situation, whole: Dependency, then: Event, isSym
 
     // Here even the start of a bundle's content is repeated.
     const triggers = flatMap(first, ([peer]) => peer?.row.instances ?? []);
-    return [local, repetition(local, triggers)];
+    return [local, { ...local, kind: "repeated", first: [triggers] }];
   });
 }
 

@@ -74,6 +74,8 @@ export const DEPENDENCY_RULES: readonly DependencyRule[] = [
   { name: "dependent-stays",      along: ["stacked"],               when: "no step",    gives: "no step" },
   { name: "dependent-frozen",     along: ["stacked"],               when: "frozen",     gives: "no step", only: isManaged },
   { name: "dependent-stays",      along: ["beneath", "sequence"],   when: "no stop",    gives: "no new start", backwards: true },
+  { name: "base-missing",         along: ["repeated", "sequence"],  when: "no restart", gives: "no new step" },
+  { name: "base-missing",         along: ["repeated", "sequence"],  when: "no restart", gives: "no restart" },
   { name: "base-stops",           along: ["vacating"],              when: "stop",       gives: "no migrate" },
   { name: "base-restarts",        along: ["underlying"],            when: "restart",    gives: "no migrate" },
   { name: "base-restarts",        along: ["underlying-role"],       when: "demote",     gives: "no migrate" },
@@ -134,11 +136,12 @@ export function admits(goal: Goal, claim: Claim): boolean {
   }
 }
 
-/** Whether a claim along a dependency leaves the instance as it is. `isLoss`: it stems from a lost quorum or ticket. */
-export function resists(goal: Goal, claim: Claim, { kind }: Dependency, isLoss: () => boolean): boolean {
-  if (kind !== "cut-off" && goal.imperative.some((verb) => claim.endsWith(` ${verb}`))) return true;
-  if (kind === "hosted" || kind === "connected" || (claim !== "no start" && claim !== "no promote")) return false;
+/** What is left of a claim that comes along a dependency. `isLoss`: it stems from a lost quorum or ticket. */
+export function received(goal: Goal, claim: Claim, { kind }: Dependency, isLoss: () => boolean): Claim | undefined {
+  if (kind !== "cut-off" && goal.imperative.some((verb) => claim.endsWith(` ${verb}`))) return undefined;
+  if (kind === "hosted" || kind === "connected" || (claim !== "no start" && claim !== "no promote")) return claim;
 
   // The loss of a ticket reaches all dependents, also those above one that stays.
-  return survives(goal, claim === "no start" ? "stop" : "demote") && !isLoss();
+  if (!survives(goal, claim === "no start" ? "stop" : "demote") || isLoss()) return claim;
+  return claim === "no start" ? "no restart" : undefined;
 }

@@ -8,7 +8,7 @@ import { ranked } from "../place/lists.ts";
 import { isPromoted } from "../place/rows.ts";
 import { unreachable } from "./fencing.ts";
 import { type Goal, isActive, isHeld, isStuck, survives } from "./goal.ts";
-import type { Situation } from "./situation.ts";
+import { outlivesFences, type Situation } from "./situation.ts";
 import type { Claim, Finding, Premise } from "./step.ts";
 import { needsUnfencing } from "./unfencing.ts";
 import { unprobedOn } from "./unprobed.ts";
@@ -111,15 +111,15 @@ function changes(goal: Goal, note: Note, { unfencings }: Situation): void {
   if (unfencing !== undefined && needsUnfencing(instance)) note("stop", unfencing.why);
 }
 
-function frozen(goal: Goal, note: Note, { fences }: Situation): void {
+function frozen(goal: Goal, note: Note, situation: Situation): void {
   const { instance } = goal;
   if (instance.frozen === undefined) return;
 
   const premise: Premise = { kind: "frozen", instance };
-  const survives = instance.active.some(({ node }) => !fences.has(node));
-  if (survives) note("frozen", premise);
-  if (!survives || isStuck(instance)) note("no start", premise);
-  if (survives && isStuck(instance)) note("no stop", premise);
+  const remains = outlivesFences(situation, instance);
+  if (remains) note("frozen", premise);
+  if (!remains || isStuck(instance)) note("no start", premise);
+  if (remains && isStuck(instance)) note("no stop", premise);
   note(goal.promoted ? "no new promote" : "no promote", premise);
 }
 

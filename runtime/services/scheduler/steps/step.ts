@@ -9,9 +9,9 @@ import type { Assignment, Hold } from "../place/placement.ts";
  * What the rules can conclude about an instance. A bare verb says that the step is needed, and "no" that it cannot run.
  * "no start" and "no promote" also hold for an instance that is not placed in that role.
  * "no new" forbids the step only if it turns out to be needed, so that a role that is held stays in force.
- * "restart" is a stop followed by a start, on any node.
+ * "restart" is a stop followed by a start, on any node. "no restart": it runs on, although it could not start.
  */
-export type Claim = Verb | "restart" | "frozen" | `no ${Verb | "migrate"}` | `no new ${Verb}`;
+export type Claim = Verb | "restart" | "frozen" | `no ${Verb | "migrate" | "restart"}` | `no new ${Verb}`;
 
 /** What ties one instance to another. */
 export type Tie =

@@ -95,6 +95,14 @@ const CASES: Record<string, [lines: string, changes: string[]]> = {
     `node n3 unclean; ${runs("db", "n3")}; ${BLOCKED}; order db then app; location db on n2 5`,
     ["start db n2"],
   ],
+  "a blocked client does not prevent the failover of a group": [
+    `node n3 offline; primitive fs; primitive db; group g of fs db; ${BLOCKED}; order g then app; location g on n2 5`,
+    ["start db n2", "start fs n2"],
+  ],
+  "nothing starts above an unmanaged member that lacks its prerequisite": [
+    `${DISABLED}; ${runs("db", "n1", "is-managed=false")}; primitive web; group g of disk db web`,
+    [],
+  ],
   "a lower clone-max leaves the best copy alone": [
     `${everywhere("web", "clone-max=1")}; location webs on n2 500`,
     ["stop web n1"],

@@ -137,6 +137,11 @@ test("a primary does not leave its node for a repelled group that has no other",
   assert.deepEqual(outcome(cib).changes, []);
 });
 
+test("a dependent's preference does not start a cloned group whose scores are all negative", () => {
+  const constraints = "location gs on n1 -100; location db on n1 1000; colocate db with gs INFINITY";
+  assert.deepEqual(outcome(cibOf(`nodes n1; ${GROUP}; clone gs of g; primitive db; ${constraints}`)).changes, []);
+});
+
 test("a replica's content that runs again after a failure that excludes its node is not stopped", () => {
   const withFailure = (element: Element): Element => {
     const children = element.children.map(withFailure);
