@@ -120,7 +120,7 @@ export function smallestChange(search: ChangeSearch): SearchResult {
 
   const parts = needed.map(({ text, command, deletes, edits }) => given({ text, command, deletes, edits }));
   const everywhere = onWhole?.(needed);
-  const change = { edits: editsOf(needed), parts, effects: everywhere ?? onExcerpt(needed) ?? [] };
+  const change = { edits: editsOf(needed), parts, effects: everywhere ?? trial(needed) ?? [] };
   return { change: excerpt.share === 1 || everywhere !== undefined ? change : { ...change, moreMayMove: true } };
 }
 
