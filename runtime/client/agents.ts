@@ -24,6 +24,7 @@ export interface Agent {
   readonly timeouts: Readonly<Record<string, string>>;
   /** Absent for agents that cannot be queried. */
   readonly parameters?: Plugin["parameters"];
+  readonly verbs?: Plugin["verbs"];
   readonly cloneMeta?: CloneMeta;
 }
 
@@ -42,10 +43,10 @@ export async function findAgent(
   const isForeign = provider !== "systole";
   const reference = `ocf:${provider}:${type}`;
   try {
-    const { timeouts, parameters, cloneMeta } = isForeign
+    const { timeouts, parameters, verbs, cloneMeta } = isForeign
       ? await findPlugin(connection, agentName, undefined)
       : await pluginNamed(connection, type, agentName, "resource-agent", candidates);
-    return { reference, attributes, timeouts, parameters, ...given({ cloneMeta }) };
+    return { reference, attributes, timeouts, parameters, verbs, ...given({ cloneMeta }) };
   } catch (error) {
     if (!force || !isLookupFailure(error)) throw error;
     return { reference, attributes, timeouts: {} };
