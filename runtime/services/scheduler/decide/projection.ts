@@ -50,7 +50,7 @@ function serviceAfter(before: Service, outcome: Outcome): Service {
   // Spelled out as in observe/inventory.ts: a spread would give placement a second shape to read.
   const service = { id: before.id, definition: before.definition, rows, orphan: before.orphan, pool: before.pool };
 
-  // Interchangeable copies are numbered anew for each plan, in the order of their nodes.
+  // Interchangeable copies are renumbered for each plan, in the order of their nodes.
   const positionOf = ({ instances }: Row) =>
     instances.reduce((lowest, { index }) => Math.min(lowest, paths[index]?.node?.index ?? lowest), nodes.length);
 
