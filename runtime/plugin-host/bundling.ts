@@ -1,8 +1,9 @@
 // Opening, bundling, checking and storing of plugin packages.
 
-export { type Bundle, bundlePackage, digestOf } from "./package/bundler.ts";
+export { type Bundle, bundlePackage } from "./package/bundler.ts";
 export { moduleProblem, refuseOpenBundle } from "./package/closed.ts";
 export { codeFrame } from "./package/code-frame.ts";
+export { digestOf } from "./package/digest.ts";
 export { buildProblem, readOwnFile } from "./package/own-file.ts";
 export { PACKED_DIRECTORY, PACKED_FILES } from "./package/packed.ts";
 export { releaseModule } from "./package/release-module.ts";

@@ -10,7 +10,7 @@ import { errorText } from "../../os/errors.ts";
 import { bundledFiles } from "../catalogue/bundled.ts";
 import type { PluginSource } from "../catalogue/loader.ts";
 import { type Manifest, strayTimeout } from "../catalogue/manifest.ts";
-import { digestOf } from "../package/bundler.ts";
+import { digestOf } from "../package/digest.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
 import type { OwnPlugins } from "../trust/own-plugins.ts";

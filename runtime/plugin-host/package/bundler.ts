@@ -1,7 +1,6 @@
 // Bundles a plugin package into one closed ES module. The output is reproducible: it contains no absolute path, and no
 // setting outside the package affects it. The standard APIs are added only if the package uses them.
 
-import { createHash } from "node:crypto";
 import { basename, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { BuildOptions, BuildResult } from "esbuild";
@@ -11,6 +10,7 @@ import { PluginError } from "../plugin-error.ts";
 import { cutSourceMap } from "../sandbox/debugging.ts";
 import { WEB_GLOBALS } from "../sandbox/guest/lockdown.ts";
 import { checkClosed } from "./closed-check.ts";
+import { digestOf } from "./digest.ts";
 import { MAX_BUNDLE_BYTES } from "./limits.ts";
 import { buildProblem } from "./own-file.ts";
 import { PROVIDED } from "./provided.ts";
@@ -67,10 +67,6 @@ const BANNER = `var systoleGlobal=globalThis,require=Object.assign((name)=>{thro
 
 /** The debugger stops here when all files are loaded: only then can it set breakpoints in them. */
 const DEBUGGER_STOP = "// The plugin is loaded. Set breakpoints in its files now, then let it go on.\ndebugger;\n";
-
-export function digestOf(bytes: Uint8Array): string {
-  return `sha512-${createHash("sha512").update(bytes).digest("base64")}`;
-}
 
 /**
  * Bundles a package. `forDebugger`: with a source map, and with a stop when it is loaded.

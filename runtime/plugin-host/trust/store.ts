@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs"
 import { join } from "node:path";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
-import { digestOf } from "../package/bundler.ts";
+import { digestOf } from "../package/digest.ts";
 import { MAX_BUNDLE_BYTES } from "../package/limits.ts";
 import { PluginError } from "../plugin-error.ts";
 

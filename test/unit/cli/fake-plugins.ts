@@ -9,8 +9,8 @@ import { API_VERSIONS } from "../../../runtime/plugin-host/catalogue/api-version
 import { describePlugin } from "../../../runtime/plugin-host/catalogue/describe.ts";
 import { checkManifest } from "../../../runtime/plugin-host/catalogue/manifest.ts";
 import { summarize } from "../../../runtime/plugin-host/catalogue/summary.ts";
-import { digestOf } from "../../../runtime/plugin-host/package/bundler.ts";
 import { refuseOpenBundle } from "../../../runtime/plugin-host/package/closed.ts";
+import { digestOf } from "../../../runtime/plugin-host/package/digest.ts";
 import { PluginError } from "../../../runtime/plugin-host/plugin-error.ts";
 import {
   type SignaturePolicy,

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { digestOf } from "../../../../runtime/plugin-host/package/bundler.ts";
+import { digestOf } from "../../../../runtime/plugin-host/package/digest.ts";
 import {
   fingerprintOf,
   readTrustedKey,

@@ -5,7 +5,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { digestOf } from "../../../../runtime/plugin-host/package/bundler.ts";
+import { digestOf } from "../../../../runtime/plugin-host/package/digest.ts";
 import { openBundleStore } from "../../../../runtime/plugin-host/trust/store.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-store-"));
