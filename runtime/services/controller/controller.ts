@@ -21,7 +21,6 @@ import { unfencingTasks } from "../fencer/storage-fencing.ts";
 import type { ClusterEvent, RequestOutcome, ServiceRequest } from "../messages.ts";
 import type { Guarded, MachineObservers } from "../observers.ts";
 import type { Operation } from "../operation.ts";
-import { admissionEdits, admittedNodes } from "../roster/admission.ts";
 import { cleanUp } from "./cleanup.ts";
 import {
   type ControllerConfig,
@@ -31,28 +30,25 @@ import {
   nodeNamed,
   type Respond,
 } from "./effects.ts";
-import { cutOffBefore, hasStaleBoot, hasUncommittedMark, lastBootEdits } from "./fencing/cut-off.ts";
+import { cutOffBefore, hasStaleBoot, hasUncommittedMark } from "./fencing/cut-off.ts";
 import { type FenceRequest, Fences, lastIncarnation } from "./fencing/fences.ts";
 import { OpenIncarnations, uncleanBefore } from "./fencing/incarnations.ts";
 import type { ControllerInput } from "./inputs.ts";
 import type { LoopDetector } from "./loops/detector.ts";
-import { restartServicesIfDue } from "./maintenance/cluster-restart.ts";
 import { recordKeptServices } from "./maintenance/kept-services.ts";
 import { recordKeptStates, restoreAttributes } from "./maintenance/returning.ts";
+import { reconcileMembers } from "./members.ts";
 import { formatChangedPath } from "./messages.ts";
 import type { Report } from "./planning/background-plan.ts";
 import { NewPlugins } from "./planning/new-plugins.ts";
 import { Planning } from "./planning/planning.ts";
 import { recordReport, recordStoppedNodes, sendOrder, sessionEpoch } from "./remote/sessions.ts";
 import { TakeoverGrace } from "./remote/takeover-grace.ts";
-import { nodeStateEvent } from "./status/node-state-events.ts";
-import { INCARNATION, isLeaving, nodeStateUpdate } from "./status/node-states.ts";
+import { isLeaving } from "./status/node-states.ts";
 import type { RecoveryLog } from "./status/recovery-log.ts";
-import { abandonedLockEdits } from "./status/shutdown-locks.ts";
 import { MANY_RESULTS, StatusWriter } from "./status/status-writer.ts";
 import { TransitionEngine } from "./transition/engine.ts";
 import type { TransitionStatus } from "./transition/moves.ts";
-import { reconcileVoters } from "./voters.ts";
 
 export type { ControllerConfig, ControllerEffect } from "./effects.ts";
 
@@ -451,44 +447,16 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const quorumState = this.#quorumState;
     if (quorumState === undefined) return;
 
-    const released = abandonedLockEdits(context.writer.working);
-    if (released.length > 0) {
-      context.writer.write(released);
-      this.#planning.atOnce("a shutdown lock has ended");
-    }
-
-    const missing = context.primary ? admissionEdits(context.writer.working, this.#config.nodes) : [];
-    if (missing.length > 0) context.writer.write(missing);
-    if (context.primary) reconcileVoters(this.#config, this.#cib, quorumState, context);
-    if (context.primary) restartServicesIfDue(context);
-    this.#fences.markCutOff(context);
-
-    const moment = momentAt(context.epochMs, this.#config.timeZoneOffsetMinutes);
-    if (context.primary)
-      context.writer.write(lastBootEdits(context.writer.working, this.#config.nodes, quorumState.view, moment));
-
-    for (const node of admittedNodes(context.writer.working, this.#config.nodes)) {
-      const fenced = this.#fences.lastOff(node.id);
-      const member = quorumState.view.members.find((candidate) => candidate.id === node.id);
-      const recorded = nodeState(context.writer.working, `${node.id}`)?.attributes[INCARNATION];
-      const unfenced = this.#unfencedIncarnation(node.id, member?.incarnation ?? Number(recorded ?? 0));
-      const update = nodeStateUpdate(context.writer.working, node, quorumState, fenced, unfenced);
-
-      const { became, edits } = update;
-      if (edits.length === 0) continue;
-
-      if (update.fencedIncarnation !== undefined) this.#fences.inherit(node, update.fencedIncarnation, context);
-      const before = context.writer.working;
-      context.writer.write(edits);
-      this.#planning.atOnce(`${node.name} is ${became ?? "different"}`);
-
-      if (became !== undefined)
-        context.report(
-          nodeStateEvent(node, became, quorumState.view, context.writer.working, this.#options.fencingEnabled),
-        );
-      if (became === "unclean" || became === "restarted" || update.fencedIncarnation !== undefined)
-        this.#recovery?.run((log) => log.nodeLost(node, before, context));
-    }
+    reconcileMembers(
+      {
+        quorumState,
+        committed: this.#cib,
+        fences: this.#fences,
+        fencingEnabled: this.#options.fencingEnabled,
+        unfencedIncarnation: (id, incarnation) => this.#unfencedIncarnation(id, incarnation),
+      },
+      context,
+    );
   }
 
   /**

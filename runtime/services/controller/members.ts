@@ -1,0 +1,65 @@
+// Reconciles the nodes of the CIB with the view: their admission, votes and states.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import type { QuorumState } from "../../kernel/messages.ts";
+import { momentAt } from "../../model/cib/moment.ts";
+import { nodeState } from "../../model/cib/status-section.ts";
+import { admissionEdits, admittedNodes } from "../roster/admission.ts";
+import type { ControllerContext } from "./effects.ts";
+import { lastBootEdits } from "./fencing/cut-off.ts";
+import type { Fences } from "./fencing/fences.ts";
+import { restartServicesIfDue } from "./maintenance/cluster-restart.ts";
+import { nodeStateEvent } from "./status/node-state-events.ts";
+import { INCARNATION, nodeStateUpdate } from "./status/node-states.ts";
+import { abandonedLockEdits } from "./status/shutdown-locks.ts";
+import { reconcileVoters } from "./voters.ts";
+
+interface Membership {
+  readonly quorumState: QuorumState;
+  readonly committed: Element;
+  readonly fences: Fences;
+  readonly fencingEnabled: boolean;
+  readonly unfencedIncarnation: (id: NodeId, incarnation: Incarnation) => Incarnation | undefined;
+}
+
+export function reconcileMembers(membership: Membership, context: ControllerContext): void {
+  const { quorumState, committed, fences, fencingEnabled, unfencedIncarnation } = membership;
+
+  const released = abandonedLockEdits(context.writer.working);
+  if (released.length > 0) {
+    context.writer.write(released);
+    context.replan("a shutdown lock has ended");
+  }
+
+  const missing = context.primary ? admissionEdits(context.writer.working, context.config.nodes) : [];
+  if (missing.length > 0) context.writer.write(missing);
+  if (context.primary) reconcileVoters(context.config, committed, quorumState, context);
+  if (context.primary) restartServicesIfDue(context);
+  fences.markCutOff(context);
+
+  const moment = momentAt(context.epochMs, context.config.timeZoneOffsetMinutes);
+  if (context.primary)
+    context.writer.write(lastBootEdits(context.writer.working, context.config.nodes, quorumState.view, moment));
+
+  for (const node of admittedNodes(context.writer.working, context.config.nodes)) {
+    const fenced = fences.lastOff(node.id);
+    const member = quorumState.view.members.find((candidate) => candidate.id === node.id);
+    const recorded = nodeState(context.writer.working, `${node.id}`)?.attributes[INCARNATION];
+    const unfenced = unfencedIncarnation(node.id, member?.incarnation ?? Number(recorded ?? 0));
+    const update = nodeStateUpdate(context.writer.working, node, quorumState, fenced, unfenced);
+
+    const { became, edits } = update;
+    if (edits.length === 0) continue;
+
+    if (update.fencedIncarnation !== undefined) fences.inherit(node, update.fencedIncarnation, context);
+    const before = context.writer.working;
+    context.writer.write(edits);
+    context.replan(`${node.name} is ${became ?? "different"}`);
+
+    if (became !== undefined)
+      context.report(nodeStateEvent(node, became, quorumState.view, context.writer.working, fencingEnabled));
+    if (became === "unclean" || became === "restarted" || update.fencedIncarnation !== undefined)
+      context.onLoss(node, before);
+  }
+}
