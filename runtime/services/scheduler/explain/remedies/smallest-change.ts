@@ -1,6 +1,7 @@
 // Searches for the smallest change that reaches a goal. Each trial edits the CIB and runs the scheduler, so the result
 // is correct by construction, and no subset of it suffices.
 
+import { assert } from "../../../../kernel/assert.ts";
 import { applyEdits } from "../../../../kernel/cib/edits.ts";
 import type { Element } from "../../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../../kernel/messages.ts";
@@ -106,7 +107,8 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   };
 
   const onExcerpt = trialOn(excerpt);
-  const trial: Trial = (parts) => (trialsLeft > 0 ? onExcerpt(parts) : undefined);
+  const tried = new Map<Combination, ReturnType<Trial>>();
+  const trial: Trial = (parts) => (trialsLeft > 0 ? tried.set(parts, onExcerpt(parts)).get(parts) : undefined);
   const found = cheapest(candidates, trial, () => trialsLeft);
   if (found === undefined)
     return { none: trialsLeft > 0 ? remainingObstacle({ ...search, cib: excerpt.cib }, candidates) : ENDED };
@@ -120,7 +122,10 @@ export function smallestChange(search: ChangeSearch): SearchResult {
 
   const parts = needed.map(({ text, command, deletes, edits }) => given({ text, command, deletes, edits }));
   const everywhere = onWhole?.(needed);
-  const change = { edits: editsOf(needed), parts, effects: everywhere ?? trial(needed) ?? [] };
+  const effects = everywhere ?? tried.get(found);
+  assert(effects !== undefined, "a change is found by a trial that succeeds");
+
+  const change = { edits: editsOf(needed), parts, effects };
   return { change: excerpt.share === 1 || everywhere !== undefined ? change : { ...change, moreMayMove: true } };
 }
 
