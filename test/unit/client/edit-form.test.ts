@@ -1,8 +1,8 @@
-// The notes of the edit form on attribute sets that it does not edit.
+// What the resource forms offer, and their notes on attribute sets that they do not edit.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { settingNotes } from "../../../runtime/client/forms/resource.ts";
+import { createForm, settingNotes } from "../../../runtime/client/forms/resource.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { metaTarget } from "../../../runtime/model/edits/meta.ts";
 import { findResource } from "../../../runtime/model/edits/plan.ts";
@@ -27,4 +27,14 @@ test("a set of another resource is reported as ignored, and one of the template 
   assert.match(notesOf("borrower"), /^The cluster ignores the set "of-other"[^\n]*$/);
   assert.match(notesOf("heir"), /^The set "of-template" also sets program[^\n]*$/);
   assert.equal(notesOf("other"), "");
+});
+
+test("the form for a new resource offers promotion only if the agent can promote", async () => {
+  const formFor = (verbs) => {
+    const connection = { call: async () => ({ plugins: [{ verbs, parameters: [], timeouts: {} }] }) };
+    return createForm(connection, "resource-agent", "database");
+  };
+
+  assert.equal((await formFor(["start", "stop", "monitor", "promote", "demote"])).isPromotable, true);
+  assert.equal((await formFor(["start", "stop", "monitor"])).isPromotable, false);
 });
