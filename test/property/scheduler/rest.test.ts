@@ -30,6 +30,8 @@ test("sites come to rest after faults", () => assertHarmless(FAMILIES.sites(SEED
 
 test("a site comes to rest whose scores swap two services in each plan", () => assertHarmless(FAMILIES.sites([604])));
 
+test("a copy stays whose peer only a blocked start would crowd out", () => assertHarmless(FAMILIES.tangles([517997])));
+
 test("an upgrade moves nothing", { skip: releaseMissing(LATEST_RELEASE) }, async () => {
   const release = await releasedScheduler();
   assertHarmless([...FAMILIES.tangles(SEEDS), ...FAMILIES.sites(SEEDS)], (story) => harmOfUpgrade(story, release));

@@ -85,8 +85,13 @@ function obstaclesIn(decisions: Decisions): BlockedStep[] {
   const arrivals = fresh.filter((step) => !goesDown(step));
   if (arrivals.length === 0 || !mayCostOthers(decisions)) return [];
 
+  // The missing peer of a running copy may only have been crowded out by one of the other arrivals.
+  const isCrowded = decisions.placement.assignments.some(isCrowdedOut);
+  const missingIn = linkCounter(({ kind }) => isCrowded && kind === "missing");
+  const surer = arrivals.filter(({ instance, blocked }) => instance.active.length === 0 || missingIn(blocked) === 0);
+
   const doubtsIn = linkCounter((link) => mayChange(decisions, link));
-  const byDoubts = groupBy(arrivals, ({ blocked }) => doubtsIn(blocked));
+  const byDoubts = groupBy(surer.length > 0 ? surer : arrivals, ({ blocked }) => doubtsIn(blocked));
   return byDoubts.get(Math.min(...byDoubts.keys())) ?? [];
 }
 
