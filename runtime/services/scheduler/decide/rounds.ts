@@ -99,7 +99,7 @@ function obstaclesIn(decisions: Decisions): BlockedStep[] {
 function mayCostOthers(decisions: Decisions): boolean {
   const avoidableIn = linkCounter((link) => {
     if (link.kind === "placement") return assignmentOf(decisions, link.instance).node !== undefined;
-    return link.kind === "changed" || (link.kind === "derived" && link.rule === "repeat-after");
+    return link.kind === "derived" ? ["repeat-after", "cold-move"].includes(link.rule) : link.kind === "changed";
   });
   const costs = (step: RoleStep) =>
     isBlocked(step) ? step.operation === "promote" : interrupts(step) && avoidableIn(step.why) > 0;
