@@ -32,8 +32,6 @@ test("a site comes to rest whose scores swap two services in each plan", () => a
 
 test("a copy stays whose peer only a blocked start would crowd out", () => assertHarmless(FAMILIES.tangles([517997])));
 
-test("a service stays whose live migration is blocked", () => assertHarmless(FAMILIES.tangles([704740])));
-
 test("an upgrade moves nothing", { skip: releaseMissing(LATEST_RELEASE) }, async () => {
   const release = await releasedScheduler();
   assertHarmless([...FAMILIES.tangles(SEEDS), ...FAMILIES.sites(SEEDS)], (story) => harmOfUpgrade(story, release));

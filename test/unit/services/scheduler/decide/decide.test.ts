@@ -56,6 +56,10 @@ const CASES: Record<string, [lines: string, changes: string[]]> = {
     `${DISABLED}; ${runs("db", "n1")}; order disk then db symmetrical=false; location db on n2 500`,
     [],
   ],
+  "nothing stops for a live migration whose start is blocked": [
+    `${DISABLED}; ${runs("db", "n1", "allow-migrate=true")}; order disk then db symmetrical=false; location db on n2 500`,
+    [],
+  ],
   "a blocked restart restarts no other dependent": [
     `${everywhere("fs")}; ran fs monitor n1 7 10; ${BLOCKED}; ${everywhere("web")}; order fss then app; order fss then webs`,
     [],
