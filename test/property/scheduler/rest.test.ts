@@ -30,7 +30,7 @@ test("sites come to rest after faults", () => assertHarmless(FAMILIES.sites(SEED
 
 test("a site comes to rest whose scores swap two services in each plan", () => assertHarmless(FAMILIES.sites([604])));
 
-test("a copy stays whose peer only a blocked start would crowd out", () => assertHarmless(FAMILIES.tangles([517997])));
+test("a copy stays that only a blocked start would disturb", () => assertHarmless(FAMILIES.tangles([517997, 900599])));
 
 test("an upgrade moves nothing", { skip: releaseMissing(LATEST_RELEASE) }, async () => {
   const release = await releasedScheduler();

@@ -85,14 +85,19 @@ function obstaclesIn(decisions: Decisions): BlockedStep[] {
   const arrivals = fresh.filter((step) => !goesDown(step));
   if (arrivals.length === 0 || !mayCostOthers(decisions)) return [];
 
-  // The missing peer of a running copy may only have been crowded out by one of the other arrivals.
+  // A second hold stops a running copy, whose restart or missing peer may be due only to one of the other arrivals.
   const isCrowded = decisions.placement.assignments.some(isCrowdedOut);
   const missingIn = linkCounter(({ kind }) => isCrowded && kind === "missing");
-  const surer = arrivals.filter(({ instance, blocked }) => instance.active.length === 0 || missingIn(blocked) === 0);
+  const patienceFor = ({ instance, blocked }: BlockedStep) =>
+    instance.active.length === 0 ? 0 : 2 * missingIn(blocked) + Number(holdOn(holds, instance, "start") !== undefined);
 
   const doubtsIn = linkCounter((link) => mayChange(decisions, link));
-  const byDoubts = groupBy(surer.length > 0 ? surer : arrivals, ({ blocked }) => doubtsIn(blocked));
-  return byDoubts.get(Math.min(...byDoubts.keys())) ?? [];
+  return lowest(lowest(arrivals, patienceFor), ({ blocked }) => doubtsIn(blocked));
+}
+
+function lowest(steps: readonly BlockedStep[], rankOf: (step: BlockedStep) => number): BlockedStep[] {
+  const byRank = groupBy(steps, rankOf);
+  return byRank.get(Math.min(...byRank.keys())) ?? [];
 }
 
 /** Whether a blocked start or promotion may be the cause of an interruption, or keep a rival from its turn. */
