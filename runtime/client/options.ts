@@ -4,7 +4,7 @@ import { clusterProperties, propertiesEdits, propertyEdits } from "../model/edit
 import { configuredDefaults, type DefaultsOf, defaultEdits } from "../model/edits/meta.ts";
 import { didYouMean } from "../model/nearest.ts";
 import { KEY_PROPERTY, ROSTER_PROPERTY } from "../model/records/roster.ts";
-import { ACTIVATION, CLUSTER_SECRET, RECORD_PREFIX, WEB_PREFIX } from "../model/records/safety-state.ts";
+import { ACTIVATION, CLUSTER_SECRET, NEVER_RUN, RECORD_PREFIX, WEB_PREFIX } from "../model/records/safety-state.ts";
 import {
   OPERATION_META_DESCRIPTIONS,
   type OptionDescription,
@@ -28,7 +28,9 @@ export async function getProperties(
   const isRecord = (name: string) =>
     name === ROSTER_PROPERTY ||
     name === KEY_PROPERTY ||
-    [RECORD_PREFIX, WEB_PREFIX, CLUSTER_SECRET.name, ACTIVATION.name].some((prefix) => name.startsWith(prefix));
+    [RECORD_PREFIX, WEB_PREFIX, CLUSTER_SECRET.name, ACTIVATION.name, NEVER_RUN.name].some((prefix) =>
+      name.startsWith(prefix),
+    );
   return Object.fromEntries(Object.entries(all).filter(([name]) => withRecords || !isRecord(name)));
 }
 

@@ -176,6 +176,7 @@ export const EVENT_CODES = [
   "plugin-updated",
   "plugins-run-as-root",
   "secret-missing",
+  "agent-uncallable",
   // Only in the log
   "access",
   "audit",

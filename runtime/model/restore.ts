@@ -8,6 +8,7 @@ import { versionOf, withVersion } from "../kernel/cib/version.ts";
 import type { LogEntry, LogSnapshot } from "../kernel/messages.ts";
 import { isSameList, type NodeList } from "./node-list.ts";
 import { keepDrbdFences } from "./records/drbd-fences.ts";
+import { withoutNeverRun } from "./records/never-run.ts";
 import { ROSTER_PROPERTY, rosterOf } from "./records/roster.ts";
 import {
   ACTIVATION,
@@ -36,7 +37,7 @@ export function restoredSnapshot(
   const ranked = { ...backup, position: { ...position, adoptedPrimary, promisedPrimary } };
   // The settings are the backup's, so they are as active as they were then.
   const kept = keepSafetyState(backup.cib, present.cib, ({ kind }) => kind === ACTIVATION).cib;
-  return withChange(ranked, keepDrbdFences(kept, present.cib).cib);
+  return withChange(ranked, keepDrbdFences(withoutNeverRun(kept), present.cib).cib);
 }
 
 /**

@@ -13,8 +13,10 @@ import { baseId } from "./cib/resources.ts";
 import { type CloneMeta, cloneMetaProblems, promotionProblems } from "./clone-requirements.ts";
 import { historiesOf } from "./history/entries.ts";
 import { cycleWarnings } from "./order-cycles.ts";
+import { neverRun } from "./records/never-run.ts";
 import { pendingRosterChanges } from "./records/roster.ts";
 import { shutdownLockTexts } from "./records/shutdown-lock.ts";
+import type { ReadingContext } from "./status/configured.ts";
 import { Configured } from "./status/configured.ts";
 import { diskFreeBelowMiB } from "./status/disk.ts";
 import type { ResourceOnNode } from "./status/history.ts";
@@ -90,7 +92,11 @@ export function* statusSteps(
 
   const found = readNodes(cib, extras.nodes ?? [], { quorumState, configuration });
   const configured = yield* Configured.of(configuration);
-  const read = yield* readHistories(found, configured, { epochMs: extras.epochMs ?? 0, fencing });
+  const read = yield* readHistories(found, configured, {
+    epochMs: extras.epochMs ?? 0,
+    fencing,
+    neverRun: neverRun(cib),
+  });
   const left = found.map((node) => withLeftRunning(node, read, configured, properties.maintenance));
   const members = markUncleanNodes(left, read, fencing);
 
@@ -109,7 +115,7 @@ export function* statusSteps(
   // The watchdogs are the device of a cluster that has only the property.
   const devices = configured.devices || Number(properties.watchdogsFence);
   const { localNode, unfenceable } = extras;
-  const statuses = nodeStatuses(nodes, histories, configured, { coordinator, localNode, fencing, unfenceable });
+  const statuses = nodeStatuses(nodes, histories, { coordinator, localNode, fencing, unfenceable });
   const shown = withReports(withUncleanMarks(histories, statuses), nodes);
   const tree = (yield* resourceTree(configured.tree, shown, remotes)).filter(
     ({ orphan }) => !(orphan && remoteContext.isPartial),
@@ -184,7 +190,7 @@ function count(text: string | undefined): number {
 function* readHistories(
   nodes: readonly NodeFacts[],
   configured: Configured,
-  context: { readonly epochMs: number; readonly fencing: boolean },
+  context: ReadingContext,
 ): Steps<ResourceOnNode[]> {
   const histories: ResourceOnNode[] = [];
   for (const node of nodes) {
@@ -297,14 +303,13 @@ interface NodeStatusContext {
 function nodeStatuses(
   nodes: readonly NodeFacts[],
   histories: readonly ResourceOnNode[],
-  configured: Configured,
   context: NodeStatusContext,
 ): NodeStatus[] {
   const running = new Map<string, number>();
   const stopFailed = new Map<string, string>();
   for (const history of histories) {
     if (history.activity.role !== "Stopped") running.set(history.node, (running.get(history.node) ?? 0) + 1);
-    if (history.stopFailed && configured.fencesOnFailedStop(history)) stopFailed.set(history.node, history.id);
+    if (history.needsFence) stopFailed.set(history.node, history.id);
   }
 
   return nodes.map((node): NodeStatus => {

@@ -14,6 +14,7 @@ import { nodeState } from "../model/cib/status-section.ts";
 import { withActivations } from "../model/records/activation.ts";
 import { remoteKeyRecords, SECRET_REQUEST } from "../model/records/cluster-secrets.ts";
 import { cleanlyStoppedIncarnation, holdOf } from "../model/records/cluster-stop.ts";
+import { withNewResources } from "../model/records/never-run.ts";
 import { WATCHDOG_PROMISE } from "../model/records/node-records.ts";
 import { rosterOf } from "../model/records/roster.ts";
 import {
@@ -73,7 +74,7 @@ function guardConfiguration(
     node !== undefined && !isListed(wanted, node.attributes["id"] ?? "");
   const isUndone = ({ kind }: SafetyRecord) => kind === PLUGIN_LOCK && UNDO_OF_OLDER_CLIENT.test(request.why);
   const mayChange = (record: SafetyRecord) => targeted.has(record.name) || isOfRemovedNode(record) || isUndone(record);
-  return withActivations(previous, keepSafetyState(wanted, previous, mayChange).cib);
+  return withNewResources(previous, withActivations(previous, keepSafetyState(wanted, previous, mayChange).cib));
 }
 
 /**

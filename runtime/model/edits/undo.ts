@@ -7,6 +7,7 @@ import { merge, mergeAttributes } from "../../kernel/cib/merge.ts";
 import { stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { keepDrbdFences } from "../records/drbd-fences.ts";
+import { withoutNeverRun } from "../records/never-run.ts";
 import { isOfLock, keepSafetyState, recordEdits, safetyChanges } from "../records/safety-state.ts";
 import { type EditResult, plan, resourcePlaces } from "./plan.ts";
 import { isStopped } from "./resource.ts";
@@ -34,7 +35,9 @@ export interface UndoTrees {
 export function undoEdits(number: number, { before, after, now }: UndoTrees): EditResult {
   const conflicts: string[] = [];
   const attributes = mergeAttributes([without(after), without(before), without(now)], [], conflicts);
-  const [was, created, runs] = [before, after, now].map((tree) => childNamed(tree, "configuration"));
+  const [was, created, runs] = [withoutNeverRun(before), withoutNeverRun(after), now].map((tree) =>
+    childNamed(tree, "configuration"),
+  );
   if (was === undefined || created === undefined || runs === undefined) {
     return {
       refused: `One of the documents around change ${number} has no configuration, so it cannot be undone.`,

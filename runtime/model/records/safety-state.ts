@@ -71,6 +71,9 @@ export const REMOTE_INVITATION: SafetyKind = { of: "cluster", name: "systole-inv
  */
 export const ACTIVATION: SafetyKind = { of: "cluster", name: ACTIVATION_PREFIX, fromBackup: true };
 
+/** Resources that have never run (never-run.ts). They may have run since an old copy was made. */
+export const NEVER_RUN: SafetyKind = { of: "cluster", name: "systole-never-run-" };
+
 export const SAFETY_STATE: readonly SafetyKind[] = [
   {
     of: "node",
@@ -106,6 +109,7 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   CLUSTER_SECRET,
   REMOTE_INVITATION,
   ACTIVATION,
+  NEVER_RUN,
   // An old copy would let `cluster start` take an unclean node for one that has stopped cleanly.
   { of: "cluster", name: NOTES.ending, mayVanish: true },
   { of: "cluster", name: NOTES.empty, mayVanish: true },
@@ -229,7 +233,8 @@ export function keepSafetyState(
   const edited = applyEdits(wanted, recordEdits(wanted, unwanted, restored));
   // The records were in a CIB, so they fit into one; if they do not, nothing of `wanted` is taken.
   const cib = edited.ok ? edited.cib : running;
-  return { cib, kept: [...new Set([...unwanted, ...restored].map(recordName))].sort() };
+  const notable = [...unwanted, ...restored].filter(({ kind }) => kind !== NEVER_RUN);
+  return { cib, kept: [...new Set(notable.map(recordName))].sort() };
 }
 
 /** True if two configurations differ only in records that the cluster maintains. */

@@ -21,17 +21,20 @@ import { type HistoryContext, type ResourceOnNode, readHistory } from "./history
 import { isKeptUnpromoted, isPromotable, stoppedStatus, topOf } from "./resources.ts";
 import type { ResourceStatus } from "./schema.ts";
 
-interface Primitive extends Pick<HistoryContext, "promotable" | "failureTimeoutMs"> {
+interface Primitive extends Pick<HistoryContext, "promotable" | "failureTimeoutMs" | "onFail"> {
   readonly id: string;
   readonly agent: string;
   readonly isDisabled: boolean;
   readonly migrationThreshold: string | undefined;
-  readonly fencesOnFailedStop: boolean;
   readonly isManaged: boolean;
   /** False inside a bundle, and in a clone without instances. */
   readonly isProbed: boolean;
   /** It is promotable, and no option keeps all its instances unpromoted. */
   readonly wantsPromotion: boolean;
+}
+
+export interface ReadingContext extends Pick<HistoryContext, "epochMs" | "fencing"> {
+  readonly neverRun?: ReadonlySet<string>;
 }
 
 interface CachedResource {
@@ -51,15 +54,9 @@ const resourceCache = new WeakMap<Element, CachedResource>();
 /** Only histories without failures are cached: a failure's meaning depends on the time and on fencing. */
 const historyCache = new WeakMap<Element, CachedHistory | "stopped">();
 
-/** Whether a failed stop with this on-fail causes fencing. */
-function isFencingPolicy(onFail: string | undefined): boolean {
-  return onFail !== "block" && onFail !== "ignore";
-}
-
-function fencesOnFailedStop({ config }: ConfiguredResource, { input }: Configuration): boolean {
+function stopPolicyOf({ config }: ConfiguredResource, { input }: Configuration): string | undefined {
   const stop = writtenOperations(config).find((op) => op.attributes["name"] === "stop");
-  const onFail = stop && (stop.attributes["on-fail"] ?? valuesOf(stop, "meta_attributes", input).get("on-fail"));
-  return isFencingPolicy(onFail);
+  return stop && (stop.attributes["on-fail"] ?? valuesOf(stop, "meta_attributes", input).get("on-fail"));
 }
 
 function primitiveOf(resource: ConfiguredResource, configuration: Configuration): Primitive {
@@ -72,7 +69,7 @@ function primitiveOf(resource: ConfiguredResource, configuration: Configuration)
     promotable: isPromotable(top),
     failureTimeoutMs: parseIntervalMs(meta.get("failure-timeout")),
     migrationThreshold: meta.get("migration-threshold"),
-    fencesOnFailedStop: fencesOnFailedStop(resource, configuration),
+    onFail: stopPolicyOf(resource, configuration),
     isManaged: parseBoolean(meta.get("is-managed")) !== false && parseBoolean(meta.get("maintenance")) !== true,
     isProbed: top.config.name !== "bundle" && top.meta.get("clone-max") !== "0",
     wantsPromotion: isPromotable(top) && !isKeptUnpromoted(resource),
@@ -126,22 +123,15 @@ export class Configured {
     }
   }
 
-  fencesOnFailedStop({ base, orphanOnFail }: ResourceOnNode): boolean {
-    return this.primitives.get(base)?.fencesOnFailedStop ?? isFencingPolicy(orphanOnFail);
-  }
-
   /** Reads one <lrm_resource>. Undefined if the resource is simply stopped there, as most are. */
-  history(
-    element: Element,
-    node: string,
-    { epochMs, fencing }: Pick<HistoryContext, "epochMs" | "fencing">,
-  ): ResourceOnNode | undefined {
+  history(element: Element, node: string, { epochMs, fencing, neverRun }: ReadingContext): ResourceOnNode | undefined {
     const before = historyCache.get(element);
     if (before === "stopped") return undefined;
     const base = before?.history.base ?? baseId(element.attributes["id"] ?? "");
-    const { promotable = false, failureTimeoutMs = 0 } = this.primitives.get(base) ?? {};
+    const { promotable = false, failureTimeoutMs = 0, onFail } = this.primitives.get(base) ?? {};
     if (before?.history.node === node && before.promotable === promotable) return before.history;
-    const history = readHistory(element, node, { epochMs, fencing, promotable, failureTimeoutMs });
+    const isNew = neverRun?.has(base) === true;
+    const history = readHistory(element, node, { epochMs, fencing, promotable, failureTimeoutMs, isNew, onFail });
     if (history.hasFailures) return history;
     const { role, pending } = history.activity;
     const isStopped = role === "Stopped" && pending === undefined;

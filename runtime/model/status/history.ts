@@ -6,6 +6,7 @@ import { OCF, ocfResultText } from "../cib/ocf-codes.ts";
 import { agentOf, baseId } from "../cib/resources.ts";
 import { type Entry, entriesOf, isProbe, ORPHAN_ON_FAIL, STATUS } from "../history/entries.ts";
 import { type Replay, replay } from "../history/replay.ts";
+import { sparedProgress } from "../history/stop-rules.ts";
 import type { Activity, FailedOperation } from "./schema.ts";
 
 export interface ResourceOnNode {
@@ -19,10 +20,8 @@ export interface ResourceOnNode {
   readonly failedOperations: readonly FailedOperation[];
   /** Includes expired failures. */
   readonly hasFailures: boolean;
-  /** Recovery then needs fencing or an operator. */
-  readonly stopFailed: boolean;
-  /** The on-fail of its stop, if it is deleted. */
-  readonly orphanOnFail: string | undefined;
+  /** Its stop has failed, and the policy for that is a fence. */
+  readonly needsFence: boolean;
 }
 
 export const PENDING: Readonly<Record<string, string>> = {
@@ -41,6 +40,10 @@ export interface HistoryContext {
   readonly failureTimeoutMs: number;
   readonly epochMs: number;
   readonly fencing: boolean;
+  /** It is recorded as never having run. */
+  readonly isNew?: boolean;
+  /** As configured for its stop. */
+  readonly onFail?: string | undefined;
 }
 
 export function readHistory(resource: Element, node: string, context: HistoryContext): ResourceOnNode {
@@ -61,15 +64,20 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
     recoveryOf: ({ operation }) => (operation === "stop" || operation === "demote" ? "block" : "demote"),
   });
   const stopFailed = state.failed?.entry.operation === "stop";
+  const { isNew = false, onFail = resource.attributes[ORPHAN_ON_FAIL] } = context;
+  const spared = state.failed && sparedProgress({ entry: state.failed.entry.element, isNew, onFail });
+  const isBlocked = stopFailed && (!context.fencing || onFail === "block" || spared !== undefined);
+
+  const seenRole = spared === "probe" ? "Stopped" : evidentRole(state, finished, context);
   const isStarting = pending?.operation === "start" || pending?.operation === "migrate_from";
   const activity: Activity = {
     node,
-    role: isStarting ? running(context) : evidentRole(state, finished, context),
+    role: isStarting ? running(context) : seenRole,
     ...(id === base ? {} : { instance: id }),
     ...given({ pending: pending && PENDING[pending.operation] }),
     failed: state.failed !== undefined,
     ...given({ degraded: state.degraded && (state.degraded.element.attributes["exit-reason"] ?? "") }),
-    blocked: stopFailed && !context.fencing,
+    blocked: isBlocked,
   };
 
   // The last failure is recorded twice.
@@ -78,8 +86,8 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
   const failedOperations = [...distinct.values()].map((entry) => failedOperation(entry, id, node));
   const agent = agentOf({ config: resource });
   const hasFailures = state.failures.length > 0;
-  const orphanOnFail = resource.attributes[ORPHAN_ON_FAIL];
-  return { id, base, agent, node, activity, failedOperations, hasFailures, stopFailed, orphanOnFail };
+  const needsFence = stopFailed && !isBlocked && onFail !== "ignore";
+  return { id, base, agent, node, activity, failedOperations, hasFailures, needsFence };
 }
 
 function running(context: HistoryContext): Activity["role"] {

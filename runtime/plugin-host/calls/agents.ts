@@ -1,7 +1,7 @@
 // Performs the calls of resource agents. The dispatcher (services/start-records/) decides what to invoke; this file
 // resolves the secrets of each invocation, and hands it to a plugin or a script.
 
-import { AgentError } from "../../../sdk/mod.ts";
+import { AgentError, isAgentError } from "../../../sdk/mod.ts";
 import { parseWatches, type Watch } from "../../../sdk/watch.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { errorText } from "../../os/errors.ts";
@@ -9,7 +9,7 @@ import { resourceStarts } from "../../os/programs/spawner/start-queue.ts";
 import type { AgentCall, AgentOutcome, StillStarting } from "../../services/calls.ts";
 import { isNative } from "../../services/executor/ocf.ts";
 import { type Dispatch, Dispatcher } from "../../services/start-records/dispatcher.ts";
-import type { Attempt, Invocation } from "../../services/start-records/invocation.ts";
+import type { Attempt, Invocation, Obstacle } from "../../services/start-records/invocation.ts";
 import { readingOf } from "../../services/start-records/readings.ts";
 import { agentName, type StartRecords } from "../../services/start-records/records.ts";
 import { type ResolvedParameters, ResourceSecrets } from "../catalogue/secret-references.ts";
@@ -17,6 +17,7 @@ import type { CallPlan, PlanOptions } from "./calls.ts";
 import { type DescribeService, TimeoutDiagnosis, withCause } from "./failure-cause.ts";
 import type { InstanceDeps } from "./instance.ts";
 import { type ConfiguredValue, followMovedSecrets } from "./moved-secrets.ts";
+import { isNodeBroken } from "./obstacles.ts";
 import { type AgentSource, failureOutcome, PluginAgents } from "./plugin-agents.ts";
 import { openStartRecords } from "./started.ts";
 import type { Watched, Watches } from "./watches.ts";
@@ -150,7 +151,32 @@ export class AgentCalls {
       : outcome;
   }
 
+  /** Whatever fails before the agent begins is an obstacle. */
   async #attempt(invocation: Invocation, signal: AbortSignal, endsMs: number): Promise<Attempt> {
+    let hasBegun = false;
+    const begin: Invocation["begin"] = (...terms) => {
+      invocation.begin(...terms);
+      hasBegun = true;
+    };
+
+    const attempt = await this.#run({ ...invocation, begin }, signal, endsMs);
+    const { outcome } = attempt;
+    const isError = outcome.outcome === "unknown" || (outcome.outcome === "error" && outcome.code !== "unimplemented");
+    if (!isError || (hasBegun && attempt.obstacle === undefined)) return attempt;
+    return { ...attempt, obstacle: await this.#obstacleTo(invocation.call, outcome.reason, signal) };
+  }
+
+  async #obstacleTo({ verb, resource: { id } }: AgentCall, reason: string, signal: AbortSignal): Promise<Obstacle> {
+    if (verb !== "monitor" || !this.mayRun(id)) return "agent";
+
+    const { daemons } = this.#deps;
+    const daemon = daemons.has(id) ? await daemons.of(id, signal).adopt() : undefined;
+    const hasDied = daemon === undefined ? this.#watches?.hasLost(id) : daemon.identity === undefined;
+    if (hasDied) return "dead-service";
+    return (await isNodeBroken(reason, signal)) ? "broken-node" : "agent";
+  }
+
+  async #run(invocation: Invocation, signal: AbortSignal, endsMs: number): Promise<Attempt> {
     const { resource, parameters } = invocation.call;
     if (isNative(resource)) this.#invoked.set(resource.id, resource.type);
     try {
@@ -170,7 +196,9 @@ export class AgentCalls {
       const isSecretOmitted = Object.keys(parameters).some((name) => !Object.hasOwn(resolved.given, name));
       return { ...attempt, missingSecret: missing, isSecretOmitted };
     } catch (error) {
-      return { outcome: failureOutcome(error) };
+      // The system has refused to start the script.
+      const isUnstarted = isAgentError(error) && error.systemCode !== undefined;
+      return { outcome: failureOutcome(error), ...(isUnstarted && { obstacle: "agent" }) };
     }
   }
 

@@ -38,10 +38,6 @@ function isDenial({ code }: PluginError): boolean {
   return code === "permission-denied" || code === "permission-withheld";
 }
 
-function isMissing(error: unknown): error is PluginError {
-  return error instanceof PluginError && (error.code === "plugin-missing" || error.code === "plugin-fetching");
-}
-
 /** Maps an error to an outcome. If the plugin's process has exited, its progress is unknown. */
 export function failureOutcome(error: unknown): AgentOutcome {
   if (error instanceof GuestGone) return { outcome: "unknown", reason: oneLine(error.message) };
@@ -170,14 +166,13 @@ export class PluginAgents {
         }),
       };
     } catch (error) {
-      attempt = { outcome: failureOutcome(error), ...(isMissing(error) && { missingPlugin: error.message }) };
+      attempt = { outcome: failureOutcome(error) };
     }
 
     return {
       ...attempt,
       outcome: withNotes(redactOutcome(attempt.outcome, bound?.instance), restart),
       isHarmless: (bound?.instance.sideEffects() ?? 0) === 0,
-      ...given({ invalidParameters: bound?.problem }),
     };
   }
 

@@ -33,6 +33,8 @@ interface Subscription {
   readonly cancels: readonly (Cancel | undefined)[];
   /** The list of watches, as text. */
   readonly list: string;
+  /** The parts of the service that are gone. */
+  readonly lost: Set<Watch>;
   readonly hasDaemon: boolean;
   isOutdated: boolean;
 }
@@ -99,9 +101,23 @@ export class Watches {
     const before = this.#subscriptions.get(resource);
     const list = JSON.stringify(watches);
 
-    const cancels = before?.list === list ? before.cancels : watches.map((watch) => subscribe(watch, onEvent));
+    // The events of a condition alternate between its loss and its return.
+    const lost = before?.list === list ? before.lost : new Set<Watch>();
+    const subscribeTo = (watch: Watch) =>
+      subscribe(watch, () => {
+        if (!lost.delete(watch) && !("link" in watch)) lost.add(watch);
+        onEvent();
+      });
+
+    const cancels = before?.list === list ? before.cancels : watches.map(subscribeTo);
     if (cancels !== before?.cancels) for (const cancel of before?.cancels ?? []) cancel?.();
-    this.#subscriptions.set(resource, { cancels, list, hasDaemon: typeof daemon === "object", isOutdated: false });
+    this.#subscriptions.set(resource, {
+      cancels,
+      list,
+      lost,
+      hasDaemon: typeof daemon === "object",
+      isOutdated: false,
+    });
 
     this.#daemons.get(resource)?.();
     this.#daemons.delete(resource);
@@ -112,6 +128,11 @@ export class Watches {
       );
     // It has exited since the monitor saw it. Later, an agent may well call a service running whose daemon has ended.
     else if (daemon === "ended" && before === undefined) onEvent();
+  }
+
+  /** A process, unit, address or mount of the service is gone. That counts only while its agent cannot be called. */
+  hasLost(resource: string): boolean {
+    return (this.#subscriptions.get(resource)?.lost.size ?? 0) > 0;
   }
 
   /** After an operation that may have changed what there is to watch. */

@@ -2,6 +2,7 @@
 
 import type { CibPath } from "../../kernel/messages.ts";
 import { OCF, ocfResultText, withoutDegradation } from "../../model/cib/ocf-codes.ts";
+import { isUncallable } from "../../model/history/stop-rules.ts";
 import { counted, listed, plural } from "../../model/values/wording.ts";
 import { isFoundActive } from "../executor/history.ts";
 import { isSurvivedReload } from "../executor/run.ts";
@@ -35,6 +36,8 @@ export function formatResult(result: OperationResult, node: string, failed: bool
   const subject = operation.resource.id;
   const tookMs = Math.round(result.execTimeMs);
   if (isSurvivedReload(result)) return `reload of ${subject} on ${node} failed, and it keeps running${detail(result)}`;
+  if (operation.action === "monitor" && isUncallable(result.reason))
+    return `${subject} is not monitored on ${node}. ${result.reason}`;
   if (!failed) {
     const done = VERBS[operation.action]?.done;
     return done === undefined ? undefined : `${subject} ${done} on ${node} (${operation.action} took ${tookMs} ms)`;

@@ -20,6 +20,7 @@ import { endsRecurring, expectedRc, forgetOperation, isRecorded, recordResult, w
 import type { ExitStatus } from "./ocf.ts";
 import { probeAsStarted } from "./outdated.ts";
 import { lrmOf } from "./own-state.ts";
+import { ServiceProgress } from "./progress.ts";
 import { Requests } from "./requests.ts";
 import {
   ABORT_GRACE_MS,
@@ -65,11 +66,13 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   #effects: ExecutorEffect[] = [];
   readonly #timetable: Timetable;
   readonly #requests: Requests;
+  readonly #progress: ServiceProgress;
 
   constructor(config: ExecutorConfig) {
     this.#config = config;
     this.#resultCount = config.lastResultId ?? 0;
     this.#unobserved = new Map(config.recorded?.map((resource) => [resource.id, resource]));
+    this.#progress = new ServiceProgress(config.recorded);
     this.#timetable = new Timetable(config.gatherMonitors === true);
     this.#requests = new Requests({
       nodeName: config.name,
@@ -299,6 +302,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     if (resource === undefined || (managed?.running && endsRecurring(managed.running.run.operation))) return;
 
     this.#unobserved.delete(id);
+    this.#progress.forget(id);
     if (managed !== undefined) managed.active = false;
     const call = releaseCall(this.#config.nextCallId(), resource);
     this.#effects.push({ type: "plugin-call", kind: "resource-agent", call });
@@ -473,7 +477,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   ): void {
     this.#resultCount += 1;
     const result: OperationResult = {
-      operation: withNotes(operation, managed.notes),
+      operation: withNotes(this.#progress.follow(operation, exit), managed.notes),
       node: this.#config.self,
       incarnation: this.#config.incarnation,
       callId: this.#resultCount,

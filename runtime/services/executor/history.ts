@@ -16,6 +16,7 @@ import {
 import { type Author, entryElement, type NewEntry } from "../../model/history/entry-element.ts";
 import { isReload } from "../../model/history/failed-reload.ts";
 import { recordedReload } from "../../model/history/reload.ts";
+import { PROGRESS } from "../../model/history/stop-rules.ts";
 import type { ParameterNotes } from "../calls.ts";
 import { isProbeOperation, type Operation, type OperationResult, type OperationStatus } from "../operation.ts";
 import { isSurvivedReload } from "./run.ts";
@@ -71,6 +72,7 @@ export type OperationDigest = (operation: Operation) => string;
 /** Carried as meta attributes, so that every release can decode the message. */
 const RESTART_NOTE = "restart_parameters";
 const SECRET_NOTE = "secret_parameters";
+export const PROGRESS_NOTE = "systole_progress";
 
 /** Attaches the agent's parameter metadata, because only the executing node may have the agent. */
 export function withNotes(operation: Operation, notes: ParameterNotes | undefined): Operation {
@@ -86,12 +88,12 @@ export function withNotes(operation: Operation, notes: ParameterNotes | undefine
  * enclosed in spaces.
  */
 function noteAttributes(operation: Operation, digest: OperationDigest): Element["attributes"] {
-  const { [RESTART_NOTE]: restart, [SECRET_NOTE]: secret } = operation.meta;
+  const { [RESTART_NOTE]: restart, [SECRET_NOTE]: secret, [PROGRESS_NOTE]: progress } = operation.meta;
   const digestOf = (isMeant: (name: string) => boolean): string => {
     const parameters = Object.entries(operation.parameters).filter(([name]) => isMeant(name));
     return digest({ ...operation, parameters: Object.fromEntries(parameters) });
   };
-  const attributes: Record<string, string> = {};
+  const attributes: Record<string, string> = progress === undefined ? {} : { [PROGRESS]: progress };
   if (restart !== undefined && operation.intervalMs === 0) {
     const names = restart.split(" ");
     attributes["op-force-restart"] = ` ${restart} `;

@@ -7,8 +7,8 @@
 // during failover; the read-back and idempotent agents cover a manual start in between.
 //
 // A failed stop gets the node fenced, so the monitor decides rather than the stop's own result. An agent that gave no
-// response is called again while there is time. The sandbox's startup time extends the deadline, because a slow machine
-// is no service failure.
+// response, or could not be called, is tried again while there is time. The sandbox's startup time extends the deadline,
+// because a slow machine is no service failure.
 //
 // If the service still runs after a failed reload, recovery would only stop it and fail to start it with the same
 // configuration. So the operation counts as done, and keeps the error as its reason (model/failed-reload.ts).
@@ -16,6 +16,7 @@
 import { backoff } from "../../kernel/backoff.ts";
 import { isPlainState, OCF } from "../../model/cib/ocf-codes.ts";
 import { isReload } from "../../model/history/failed-reload.ts";
+import { isUncallable } from "../../model/history/stop-rules.ts";
 import type { AgentCall, AgentOutcome, AgentVerb, Outdated, ResourceIdentity } from "../calls.ts";
 import { isProbeOperation, type Operation, type OperationResult } from "../operation.ts";
 import { type ExitStatus, exitStatusOf, isNative, isPermanentError, stateAfter, stateCode, verbOf } from "./ocf.ts";
@@ -73,6 +74,8 @@ export class OperationRun {
   /** The last action had no response, and is repeated unless the read-back shows it done. */
   #isUnanswered = false;
   #unansweredActs = 0;
+  /** False as long as the agent could not be called for the action. */
+  #hasActed = false;
 
   constructor(operation: Operation, wasPromoted: boolean, nowMs: number) {
     this.operation = operation;
@@ -104,6 +107,9 @@ export class OperationRun {
   outcome(outcome: AgentOutcome, nowMs: number): Next {
     this.#diagnosis = "";
     if ("isStarting" in outcome) return this.#repeatAfterStartup(outcome.reason, nowMs);
+    if (outcome.outcome === "error" && isUncallable(outcome.reason)) return this.#retry(outcome.reason, nowMs);
+
+    if (this.#phase !== "look") this.#hasActed = true;
     if (this.#phase === "act" && outcome.servedBy !== undefined) this.#native = isNative(outcome.servedBy);
     if (this.#phase === "act") return this.#afterAction(outcome, nowMs);
     if (this.#phase === "look") return this.#afterPrecheck(outcome, nowMs);
@@ -147,6 +153,19 @@ export class OperationRun {
   #call(verb: AgentVerb, nowMs: number, reserveMs = 0): Next {
     this.#calledMs = nowMs;
     return { next: "call", verb, timeoutMs: Math.max(1, this.#deadlineMs - nowMs - reserveMs) };
+  }
+
+  /**
+   * The agent could not be called. The last attempt ends the operation itself: at the deadline, nothing would tell
+   * whether a call has reached the agent.
+   */
+  #retry(reason: string, nowMs: number): Next {
+    if (this.#phase === "look") return this.#act(nowMs);
+
+    this.#lastRead = reason;
+    const neededMs = this.#pauseMs + 2 * (nowMs - this.#calledMs) + READ_BACK_MAX_MS / 2;
+    const isLast = !this.#hasActed && nowMs + neededMs >= this.#deadlineMs;
+    return isLast ? { next: "end", exit: { rc: OCF.genericError, status: "error", reason } } : this.#pause(nowMs);
   }
 
   #repeatAfterStartup(reason: string, nowMs: number): Next {

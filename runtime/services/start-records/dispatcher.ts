@@ -14,6 +14,7 @@ import { isNative, isPermanentError } from "../executor/ocf.ts";
 import { parametersAsStarted } from "../executor/outdated.ts";
 import { sameParameters } from "../operation.ts";
 import type { Attempt, Invocation, Steps } from "./invocation.ts";
+import { asRetried, asUnmonitored, stateAfter } from "./obstacles.ts";
 import { hasFound, readingOf, withOutcome, withoutBlindStop, withoutRefusal } from "./readings.ts";
 import { cloneMetaOf, identityOf, metaFor, recordedType, type StartRecord, type StartRecords } from "./records.ts";
 
@@ -80,14 +81,30 @@ export class Dispatcher {
   }
 
   #interrupted({ call, isInvoked }: Job, outcome: AgentOutcome & { readonly reason: string }): AgentOutcome {
-    if (!isNative(call.resource)) return outcome;
-
-    if (call.verb === "reload" && outcome.outcome === "timeout") this.#recordFailedReload(call, outcome.reason);
+    if (isInvoked) this.#recordState(call, outcome);
+    if (isNative(call.resource) && call.verb === "reload" && outcome.outcome === "timeout")
+      this.#recordFailedReload(call, outcome.reason);
     const isUntriedStop = call.verb === "stop" && !isInvoked && !this.#records.mayRun(call.resource.id);
     return isUntriedStop ? this.#nothingToStop(call, outcome.reason) : outcome;
   }
 
   *#perform(job: Job): Steps {
+    const attempt = yield* this.#performVerb(job);
+    if (attempt.obstacle === undefined || attempt.obstacle === "dead-service")
+      this.#recordState(job.call, attempt.outcome);
+    return attempt;
+  }
+
+  #recordState(call: AgentCall, outcome: AgentOutcome): void {
+    const record = this.#records.of(call.resource.id);
+    if (record === undefined) return;
+
+    const { state: before, ...rest } = record;
+    const state = stateAfter(call, outcome, record);
+    if (state !== before) this.#records.update(call.resource.id, { ...rest, ...given({ state }) });
+  }
+
+  *#performVerb(job: Job): Steps {
     const { call } = job;
     if (isStarting(call.verb)) return yield* this.#start(job);
 
@@ -210,7 +227,8 @@ export class Dispatcher {
     });
 
     // A failed start without a side effect has started nothing.
-    if (!mayHaveRun && !hasSucceeded(attempt) && attempt.isHarmless === true) this.#forget(call);
+    const isHarmless = attempt.isHarmless === true || attempt.obstacle !== undefined;
+    if (!mayHaveRun && !hasSucceeded(attempt) && isHarmless) this.#forget(call);
     return attempt;
   }
 
@@ -221,7 +239,10 @@ export class Dispatcher {
     const attempt = withoutUnappliedChange(invoked, call, this.#asStarted(call));
 
     const { outcome } = attempt;
-    if (hasSucceeded(attempt)) this.#records.update(call.resource.id, { ...configured, ...terms });
+    if (attempt.obstacle !== undefined) return asRetried(attempt);
+
+    const state = given({ state: this.#records.of(call.resource.id)?.state });
+    if (hasSucceeded(attempt)) this.#records.update(call.resource.id, { ...configured, ...terms, ...state });
     else if (isNative(call.resource)) this.#recordFailedReload(call, outcome.reason ?? "");
     return attempt;
   }
@@ -246,11 +267,11 @@ export class Dispatcher {
       if (isReadBack) this.#endings.set(resource.id, { verb, as, hasSucceeded: isDone });
     };
 
-    const attempt = yield* this.#invoke(job, as, { isLenient: true, onBegin: () => note(false) });
+    const mayRun = this.#records.mayRun(resource.id);
+    const attempt = yield* this.#invoke(job, as, { isLenient: mayRun, onBegin: () => note(false) });
     if (hasSucceeded(attempt)) note(true);
 
-    const isRefused = attempt.terms === undefined && this.#records.mayRun(resource.id);
-    return isRefused ? withoutRefusal(attempt) : attempt;
+    return mayRun && attempt.obstacle !== undefined ? asRetried(attempt) : attempt;
   }
 
   *#stop(job: Job): Steps {
@@ -261,12 +282,9 @@ export class Dispatcher {
     const attempt = yield* this.#end(job, as);
     const { outcome, missingSecret } = attempt;
 
-    // An agent that lacks a parameter can fail in any way. That must not get the node fenced for a service that never
-    // started.
-    const refusal = isPermanentError(outcome) ? outcome.reason : attempt.missingPlugin;
-    const obstacle = missingSecret ?? attempt.invalidParameters ?? refusal;
-    if (obstacle !== undefined && !this.#records.mayRun(id))
-      return withOutcome(attempt, this.#nothingToStop(call, obstacle));
+    // An agent that cannot work here has started nothing here.
+    const isRefused = attempt.obstacle !== undefined || isPermanentError(outcome);
+    if (isRefused && !this.#records.mayRun(id)) return withOutcome(attempt, this.#nothingToStop(call, outcome.reason));
 
     // The executor reads a plugin's stop back. A script verifies its own, but only with its secrets.
     if (outcome.outcome !== "exit" || outcome.code !== OCF.ok) return attempt;
@@ -274,12 +292,7 @@ export class Dispatcher {
       const check = yield* this.#invoke(job, as, { verb: "monitor", isLenient: true });
       if (!this.#confirmsStop(id, check)) {
         const reason = `Its monitor does not confirm the stop: ${missingSecret}`;
-        return withOutcome(attempt, {
-          outcome: "error",
-          code: "generic",
-          reason,
-          ...given({ servedBy: outcome.servedBy }),
-        });
+        return withOutcome(attempt, { outcome: "error", code: "generic", reason });
       }
     }
 
@@ -287,7 +300,7 @@ export class Dispatcher {
     return attempt;
   }
 
-  #nothingToStop(call: AgentCall, why: string): AgentOutcome {
+  #nothingToStop(call: AgentCall, why = ""): AgentOutcome {
     this.#forget(call);
     const reason = `It was never started here, so nothing had to be stopped. ${why}`;
     return { outcome: "state", state: "stopped", reason };
@@ -321,6 +334,8 @@ export class Dispatcher {
   *#readBack(job: Job, ending: Ending): Steps {
     const { call } = job;
     const attempt = yield* this.#invoke(job, ending.as, { isLenient: true });
+    if (attempt.obstacle !== undefined) return asRetried(attempt);
+
     const { outcome, missingSecret } = attempt;
     const isStopped = readingOf(outcome) === "stopped";
 
@@ -361,6 +376,11 @@ export class Dispatcher {
 
     const compared = mayDiffer && isSameAgent ? { configured: call.parameters } : {};
     const answer = yield* this.#invoke(job, as, { isLenient: true, ...compared });
+    if (answer.obstacle !== undefined) {
+      const assumed = call.isPartOfStart ? answer : asUnmonitored(answer, call, as);
+      return isProbe && !isSame(as, configured) ? withStartParameters(assumed, as) : assumed;
+    }
+
     const attempt = withoutBlindStop(answer);
     const reading = readingOf(attempt.outcome);
     const differs = mayDiffer && attempt.changed?.length !== 0;
@@ -388,7 +408,7 @@ export class Dispatcher {
   /** Adds to a monitor's result what the operator has to repair. */
   #withProblems({ resource: { id } }: AgentCall, attempt: Attempt): Attempt {
     const { outcome, missingSecret } = attempt;
-    if (readingOf(outcome) !== "active") return attempt;
+    if (readingOf(outcome) !== "active" || attempt.obstacle !== undefined) return attempt;
 
     const failedReload = this.#records.of(id)?.failedReload;
     const report = failedReload === undefined ? attempt.report : withFailedReload(attempt.report, failedReload.reason);

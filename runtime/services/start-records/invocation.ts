@@ -26,6 +26,9 @@ export interface Invocation {
   begin(permissions: StartRecord["permissions"], defaults?: StartRecord["defaults"]): void;
 }
 
+/** What the host knows without the agent: that the node is broken, that the service has died, or neither. */
+export type Obstacle = "agent" | "broken-node" | "dead-service";
+
 /** The result of an invocation. */
 export interface Attempt {
   readonly outcome: AgentOutcome;
@@ -33,10 +36,8 @@ export interface Attempt {
   readonly report?: Report;
   /** The agent is known to have had no side effect. */
   readonly isHarmless?: boolean;
-  /** Why invalid parameters were left out. */
-  readonly invalidParameters?: string;
-  /** Why the agent did not run: its code is not on this node. It may still arrive. */
-  readonly missingPlugin?: string;
+  /** The agent could not be called. The outcome has the reason. */
+  readonly obstacle?: Obstacle;
   /** Why a secret was left out, or replaced by its last value. */
   readonly missingSecret?: string;
   /** That secret had no last value. */

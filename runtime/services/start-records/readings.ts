@@ -1,5 +1,6 @@
 // Interpretation of a monitor's outcome, alike for plugins and scripts.
 
+import { given } from "../../kernel/objects.ts";
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import type { AgentOutcome } from "../calls.ts";
 import { exitStatusOf } from "../executor/ocf.ts";
@@ -29,8 +30,8 @@ export function hasFound(outcome: AgentOutcome): boolean {
 }
 
 export function withOutcome(attempt: Attempt, outcome: AgentOutcome): Attempt {
-  const { notes } = attempt.outcome;
-  return { ...attempt, outcome: notes === undefined ? outcome : { ...outcome, notes } };
+  const { notes, servedBy } = attempt.outcome;
+  return { ...attempt, outcome: { ...outcome, ...given({ notes, servedBy }) } };
 }
 
 /** Many agents answer "stopped" when they cannot log in to their service, so that answer needs all secrets. */

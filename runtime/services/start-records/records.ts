@@ -33,6 +33,11 @@ const recordSchema = Type.Object({
   cloneMeta: Type.Optional(parametersSchema),
   /** `found`: it was already running at the first probe. */
   by: Type.Enum(["start", "found"]),
+  /**
+   * As it was last known, for when its agent cannot be called. Absent for a healthy service without roles. Earlier
+   * releases do not write it.
+   */
+  state: Type.Optional(Type.Enum(["promoted", "unpromoted", "failed"])),
   /** The last reload, if it failed: its parameters and error. */
   failedReload: Type.Optional(Type.Object({ parameters: parametersSchema, reason: Type.String() })),
 });

@@ -151,7 +151,7 @@ export class SimulatedHost implements AgentHost {
     if (isUninstalled || (secret.missingSecret !== undefined && !isLenient)) {
       if (this.#memory.records.mayRun(id)) this.#noteFault(call, isUninstalled && "its agent is not installed");
       const outcome = { outcome: "error", code: "not-installed", reason: `${id} cannot be run here` } as const;
-      this.#resume(running, { outcome });
+      this.#resume(running, { outcome, obstacle: "agent" });
       return;
     }
 

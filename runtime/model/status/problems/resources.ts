@@ -2,6 +2,7 @@
 
 import { groupBy } from "../../../kernel/objects.ts";
 import { baseId } from "../../cib/resources.ts";
+import { isUncallable } from "../../history/stop-rules.ts";
 import { INFINITY } from "../../values/score.ts";
 import { isConnection, isLeaf, promotablePrimitives } from "../kinds.ts";
 import { needsFence } from "../nodes.ts";
@@ -52,7 +53,9 @@ export function resourceProblems(status: ClusterStatus): Problem[] {
     ...stoppedProblems(status, stopped),
     ...unpromoted.map(({ id }) => problem("no-primary", id)),
     ...roleChanges(status),
-    ...degradations(status.resources).map((facts) => problem("resource-degraded", baseId(facts.resource), facts)),
+    ...degradations(status.resources).map((facts) =>
+      problem(isUncallable(facts.reason) ? "agent-uncallable" : "resource-degraded", baseId(facts.resource), facts),
+    ),
   ];
 }
 

@@ -256,6 +256,14 @@ const PROBLEMS = {
     resource: id,
     node,
   }),
+  "agent-uncallable": (id: string, { resource, node, reason }: Degradation) => ({
+    ...critical(`${resource} is not monitored on ${node}, and cannot be stopped there`),
+    message: `${resource} is not monitored on ${node}. ${reason}`,
+    cause: sentence(reason),
+    fix: `Repair that. The service is left alone meanwhile, but if it dies or has to leave ${node}, that counts as a failed stop.`,
+    resource: id,
+    node,
+  }),
 
   // The configuration
   "setting-ineffective": quoting("A setting cannot take effect"),

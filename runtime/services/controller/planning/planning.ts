@@ -26,6 +26,7 @@ import { progressOf, type TransitionStatus } from "../transition/moves.ts";
 import { isProbe } from "../transition/operations.ts";
 import { BackgroundPlan, type PendingPlan, type Report } from "./background-plan.ts";
 import { withMigrationsCompleted } from "./migrations.ts";
+import { NewResources } from "./new-resources.ts";
 import { PlanThrottle } from "./plan-throttle.ts";
 
 /** Further plans wait for the next step, so that plans which fail at once cannot block the node. */
@@ -54,6 +55,7 @@ export class Planning {
   readonly #deps: PlanningDeps;
   readonly #throttle = new PlanThrottle();
   readonly #background = new BackgroundPlan();
+  readonly #newResources = new NewResources();
   #tookMs = 0;
   #count = 0;
   #followUps = 0;
@@ -89,7 +91,8 @@ export class Planning {
 
   deadlineMs(nowMs: number): number | undefined {
     const planAt = this.#throttle.reason === undefined ? undefined : (this.#againMs ?? this.#deps.startupUntilMs());
-    return this.#background.deadlineMs ?? earliest(this.#deps.engine.deadlineMs(nowMs), this.#recheckAtMs, planAt);
+    const deadlines = [this.#deps.engine.deadlineMs(nowMs), this.#recheckAtMs, this.#newResources.deadlineMs, planAt];
+    return this.#background.deadlineMs ?? earliest(...deadlines);
   }
 
   atOnce(reason: string): void {
@@ -132,6 +135,7 @@ export class Planning {
   clear(): void {
     this.#throttle.clear();
     this.#background.settled();
+    this.#newResources.clear();
     this.#recheckAtMs = undefined;
     this.#waitsForNodes = false;
   }
@@ -176,6 +180,7 @@ export class Planning {
     if (this.#background.pending !== undefined) return;
     engine.dropLate(context);
     engine.recordPseudoActions(context);
+    if (this.#newResources.isDue(context, this.isIdle)) this.#newResources.reconcile(context, engine.pendingOperations);
     this.#againMs = undefined;
     for (let plans = 0; plans < MAX_PLANS_PER_STEP; plans++) {
       if (this.#throttle.pausesUntilMs !== undefined && (!isTick || this.#throttle.pausesUntilMs > context.nowMs)) {
@@ -227,6 +232,7 @@ export class Planning {
     if (this.#waitsForNodes) return;
 
     context.writer.write(staleLockEdits(context.writer.working, configurationOf(context)));
+    this.#newResources.reconcile(context, this.#deps.engine.pendingOperations);
     describeOrphans(context);
     recordFailedConnections(context);
     const { schedule, plansInBackground, md5Hex, timeZoneOffsetMinutes } = context.config;

@@ -12,6 +12,7 @@ import { keepsServicesWithoutQuorum } from "../../../model/standstill.ts";
 import { isFailure } from "../../executor/history.ts";
 import { isProbeOperation, type Operation, type OperationResult } from "../../operation.ts";
 import type { GraphAction, TransitionGraph } from "../../transition.ts";
+import { cleanUp } from "../cleanup.ts";
 import { type ControllerContext, configurationOf, type ExecutorNode, executorNamed, nodeName } from "../effects.ts";
 import type { ControllerInput } from "../inputs.ts";
 import { isConfigured } from "../maintenance/kept-services.ts";
@@ -34,6 +35,7 @@ import { inheritedOperation, lateResult, type PendingOperation, PendingOperation
 import { PlannedFences } from "./planned-fences.ts";
 import { hasUnreachedNode, isFirstConnection, Probes } from "./probes.ts";
 import { TransitionRun } from "./run.ts";
+import { isUntriedRestart } from "./uncallable-restart.ts";
 import { writeResult } from "./write-result.ts";
 
 /** Allowed only in a primary view. */
@@ -332,11 +334,14 @@ export class TransitionEngine {
       return;
     }
 
+    const isUntried = isUntriedRestart(result, this.run?.graph, context);
+    if (isUntried) cleanUp({ resource: operation.resource.id, node: nodeName(context.config, node) }, context);
+
     // A cleanup has crossed the first result of a monitor, and ended it. Recording that result would leave the service
     // unmonitored.
     const isCleanedUp =
       operation.intervalMs > 0 && historyOf(context.writer.working, `${node}`, operation.resource.id) === undefined;
-    if (result.status === "cancelled" || isCleanedUp) {
+    if (result.status === "cancelled" || isCleanedUp || isUntried) {
       // A replayed operation may have run before it was cancelled.
       if (typeof node === "string") probeAbandoned(node, this.pendingOperations, context);
       const { working } = context.writer;

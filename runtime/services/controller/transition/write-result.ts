@@ -1,6 +1,7 @@
 // Writes an operation result to the status section and the log.
 
 import { parseTransitionKey } from "../../../model/cib/operation-key.ts";
+import { isUncallable } from "../../../model/history/stop-rules.ts";
 import { isFailure, isFoundActive } from "../../executor/history.ts";
 import { isSurvivedReload } from "../../executor/run.ts";
 import { isProbeOperation, type OperationResult } from "../../operation.ts";
@@ -41,7 +42,10 @@ export function writeResult(
   const code = isBad ? `${action}-failed` : `${action}-done`;
   const severity = isBad && !isProbeOperation(result.operation) ? "warning" : "info";
   const about = { node: node.name, resource: resource.id, durationMs: result.execTimeMs };
-  if (text !== undefined) context.reportOperation({ code, text, severity, ...about });
+  const isUnmonitored = !isBad && isUncallable(result.reason);
+  if (text !== undefined && isUnmonitored)
+    context.report({ kind: "plugin", code: "agent-uncallable", text, severity: "error", ...about });
+  else if (text !== undefined) context.reportOperation({ code, text, severity, ...about });
 
   context.onResult(result, severity === "warning", before);
   if (isConnection(resource)) recordConnectionResult(result, before, context);

@@ -10,6 +10,7 @@ import type { Observation } from "../observe/state.ts";
 import { accidentsIn } from "./accidents.ts";
 import type { Cluster } from "./cluster.ts";
 import { colocationsOf } from "./colocations.ts";
+import { withEscalations } from "./escalations.ts";
 import { locationsOf } from "./locations.ts";
 import { orderingsOf } from "./orderings.ts";
 import { ConstraintFault, type Scope } from "./reading.ts";
@@ -68,7 +69,7 @@ export function withRelations(observation: Observation): Cluster {
     (soonest, { changesAtEpochSeconds }) => earliest(soonest, changesAtEpochSeconds),
     earliest(observation.recheckAtEpochSeconds, definitions.changesAtEpochSeconds),
   );
-  const distrusted = withTicketLosses(observation.distrusted, written.ticketDependencies);
+  const distrusted = withTicketLosses(withEscalations(observation, written), written.ticketDependencies);
   for (const accident of accidentsIn(written)) problems.push(accident);
 
   // A leading spread would give each cluster a shape of its own (kernel/objects.ts), and every stage reads it.

@@ -10,6 +10,7 @@ import { place } from "../place/place.ts";
 import type { Assignment } from "../place/placement.ts";
 import { type BlockedStep, chainOf, linkCounter, type Premise, type RoleStep } from "../steps/step.ts";
 import { deriveSteps } from "../steps/steps.ts";
+import { deferredSteps } from "./uncallable.ts";
 
 type Held = Decisions["holds"];
 
@@ -76,7 +77,11 @@ export function interrupts(step: RoleStep): boolean {
 /** The blocked steps that are to be held next. The surest come first, since holding them may free the others. */
 function obstaclesIn(decisions: Decisions): BlockedStep[] {
   const { holds } = decisions;
-  const fresh = allSteps(decisions).filter((step): step is BlockedStep => isBlocked(step) && !("wanted" in step));
+  const steps = allSteps(decisions);
+  const deferred = deferredSteps(decisions, steps).filter((step) => !holdOn(holds, step.instance, step.operation));
+  if (deferred.length > 0) return deferred;
+
+  const fresh = steps.filter((step): step is BlockedStep => isBlocked(step) && !("wanted" in step));
 
   const stays = (step: BlockedStep) => goesDown(step) && !holdOn(holds, step.instance, step.operation);
   const stuck = new Set(fresh.filter(stays).map(({ instance }) => instance));

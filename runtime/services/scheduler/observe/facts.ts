@@ -1,9 +1,12 @@
 // Turns a resource's history on one node into a fact, under the resource's failure policy.
 
 import { NONE } from "../../../kernel/objects.ts";
+import { baseId } from "../../../model/cib/resources.ts";
 import { type Entry, isProbe } from "../../../model/history/entries.ts";
 import { type Recovery, type Replay, replay } from "../../../model/history/replay.ts";
+import { isUncallable, type Progress, sparedProgress } from "../../../model/history/stop-rules.ts";
 import { verdictOf } from "../../../model/history/verdict.ts";
+import { neverRun } from "../../../model/records/never-run.ts";
 import { sameText } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { operationOf } from "../define/operations.ts";
@@ -43,7 +46,11 @@ export function readFact(
     hasExpired: expiry.hasExpired,
     recoveryOf: (failure) => recoveryOf(definitions, primitive, node, failure),
   });
-  const { role, pending } = state;
+  const { pending } = state;
+  const spared = state.failed && sparedAt(definitions, primitive, state.failed.entry);
+  // What was only probed blocks itself and its dependents, but neither its prerequisites nor a shutdown.
+  const role = spared === "probe" ? "Stopped" : state.role;
+  const uncallable = state.failed === undefined && isUncallable(state.degraded?.element.attributes["exit-reason"]);
   // The fence of a lost node recovers from all that has failed there. Without fencing, a remote node comes back as it
   // was.
   const isGone = node.presence === "offline" && (node.kind !== "remote" || definitions.properties.fencingEnabled);
@@ -55,6 +62,8 @@ export function readFact(
   const isComparable = node.presence === "online" && !service.orphan;
   const agentChanged = isComparable && history.element !== undefined && hasOtherAgent(primitive, history.element);
   const drift = driftOf(definitions, primitive, history, state.expired);
+  // Unlike a reload, a restart can be held until the agent is back.
+  const changed = agentChanged || (uncallable && drift.changed !== undefined) ? "restart" : drift.changed;
   const unusable = state.failures.findLast((entry) => verdictOf(entry, true) === "unusable");
 
   const fact: FactDraft = {
@@ -63,13 +72,15 @@ export function readFact(
     historyId: history.id,
     known: state.known,
     failed: failed && needsRecovery ? { failure: failureOf(failed.entry), recovery: failed.recovery } : undefined,
+    spared: spared !== undefined,
+    uncallable,
     failures: state.failures.length === 0 ? NONE : state.failures.map(failureOf),
     ignored: state.ignored && failureOf(state.ignored),
     unusable: unusable && failureOf(unusable),
     excludes: exclusionOf(state, isAnonymous(home)),
     pending: pending === undefined || isProbe(pending) ? undefined : pending.operation,
     probing: pending !== undefined && isProbe(pending),
-    changed: active && isComparable ? (agentChanged ? "restart" : drift.changed) : undefined,
+    changed: active && isComparable ? changed : undefined,
     agentChanged,
     monitors: drift.monitors,
     history: history.element,
@@ -91,7 +102,16 @@ function forgivenessOf(orphan: boolean, node: Node, { due, failCount }: Expiry, 
   return isOutdated && node.presence === "online" ? "parameters-changed" : undefined;
 }
 
+function sparedAt(definitions: Definitions, primitive: Primitive, { operation, element }: Entry): Progress | undefined {
+  if (operation !== "stop" || primitive.connectsTo !== undefined) return undefined;
+
+  const onFail = operationOf(definitions, primitive, "stop", 0).meta.get("on-fail");
+  return sparedProgress({ entry: element, isNew: neverRun(definitions.cib).has(baseId(primitive.id)), onFail });
+}
+
 function recoveryOf(definitions: Definitions, primitive: Primitive, node: Node, failure: Entry): Recovery {
+  if (sparedAt(definitions, primitive, failure) !== undefined) return "block";
+
   const { onFail, meta } = operationOf(definitions, primitive, failure.operation, failure.intervalMs, node);
   // A connection that fails to close is the remote node's fault, so this node is neither fenced nor blocked.
   const isRemote = primitive.connectsTo !== undefined && primitive.hostedBy === undefined;

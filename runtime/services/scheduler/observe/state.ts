@@ -92,6 +92,10 @@ export interface Fact {
   readonly known: boolean;
   /** The failure that still needs recovery. */
   readonly failed?: { readonly failure: Failure; readonly recovery: Recovery } | undefined;
+  /** That failure is the stop of a resource that has never run, and only blocks it. */
+  readonly spared?: boolean | undefined;
+  /** It is taken to run on, but its agent cannot be called. */
+  readonly uncallable?: boolean | undefined;
   /** The failures that have not expired, recovered from or not. */
   readonly failures: readonly Failure[];
   /** A failure that on-fail=ignore disregards. */

@@ -187,6 +187,10 @@ function addHistory({ nodes }: Cluster, terms: Terms, instance: Instance): void 
     append(terms, instance, termOn(nodes, { kind: "frozen", instance }, current.node, INFINITY));
   }
 
+  // A mere preference is not worth the fence that a move would take.
+  if (current?.uncallable)
+    append(terms, instance, termOn(nodes, { kind: "uncallable", instance }, current.node, INFINITY));
+
   for (const fact of instance.facts) {
     if (hasReachedThreshold(fact, migrationThreshold)) {
       addTo(terms, sharersOf(instance), termOn(nodes, { kind: "failures", instance, fact }, fact.node, -INFINITY));

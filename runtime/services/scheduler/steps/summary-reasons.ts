@@ -29,6 +29,8 @@ function causeText(premise: Premise, placement: Placement, node: Node): string {
       return `failure of ${premise.instance.id}`;
     case "frozen":
       return frozenText(premise.instance);
+    case "uncallable":
+      return `the unusable agent of ${premise.instance.id}`;
     case "stuck-orphan":
       return `${premise.instance.frozen === "failed" ? "failed" : "impossible"} stop of ${premise.instance.id}`;
     case "distrust":

@@ -64,9 +64,11 @@ export class Machine {
   }
 
   #run({ call, begin }: Invocation): Attempt {
-    begin({});
-    this.invoked.push(call);
     const overridden = this.override(call);
+    if (overridden?.obstacle === undefined) {
+      begin({});
+      this.invoked.push(call);
+    }
     return { ...overridden, outcome: overridden?.outcome ?? this.#answer(call) };
   }
 

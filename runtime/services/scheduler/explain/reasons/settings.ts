@@ -90,7 +90,8 @@ function blockedReasons(cluster: Cluster, instance: Instance): Reason[] {
   const failure = instance.frozen === "failed" ? openFailure(instance) : undefined;
   if (failure === undefined) return [];
   const cleanup = commandLine("resource", "cleanup", instance.primitive.id);
-  const text = phrase`${phraseOf(failure)}, and it is blocked until a cleanup (on-fail=block; ${cleanup})`;
+  const rule = instance.facts.some(({ spared }) => spared) ? "it has never run, so no node is fenced" : "on-fail=block";
+  const text = phrase`${phraseOf(failure)}, and it is blocked until a cleanup (${rule}; ${cleanup})`;
   return [worded(failure, text)];
 }
 

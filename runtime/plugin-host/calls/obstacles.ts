@@ -1,0 +1,21 @@
+// Tells an agent that cannot be called from a node that is broken.
+
+import { withDeadline } from "../../os/deadline.ts";
+import { systemCode } from "../../os/errors.ts";
+import { runCommand } from "../../os/programs/run.ts";
+
+/** Disk errors, a file system that hangs, and the lack of processes, memory or descriptors. */
+const FAULTS_OF_NODE = /\b(EIO|EROFS|EUCLEAN|ESTALE|EAGAIN|ENOMEM|EMFILE|ENFILE)\b|file system does not respond/;
+const TRIAL_TIMEOUT_MS = 5_000;
+
+/** `reason`: why the agent did not run. A sandbox that cannot fork gives no such code, so a process is tried too. */
+export async function isNodeBroken(reason: string, callSignal: AbortSignal): Promise<boolean> {
+  if (FAULTS_OF_NODE.test(reason)) return true;
+
+  const trial = (signal: AbortSignal) => runCommand("/bin/sh", ["-c", ": | :"], {}, { signal, childEnvironment: {} });
+  return await withDeadline(TRIAL_TIMEOUT_MS, trial, callSignal).then(
+    () => false,
+    // A container may have no shell.
+    (error: unknown) => !(error instanceof Error && systemCode(error.cause) === "ENOENT"),
+  );
+}

@@ -1,0 +1,147 @@
+// Follows the resources that have never run (model/records/never-run.ts): takes them off the record when they do, and
+// probes those that are blocked again after a correction.
+
+import { childrenNamed, type Element, element, sameElement } from "../../../kernel/cib/element.ts";
+import { groupBy, memoize } from "../../../kernel/objects.ts";
+import { idOf } from "../../../model/cib/elements.ts";
+import { baseId } from "../../../model/cib/resources.ts";
+import { configSection } from "../../../model/cib/sections.ts";
+import { nodeStates } from "../../../model/cib/status-section.ts";
+import { entriesOf, historiesOf } from "../../../model/history/entries.ts";
+import { verdictOf } from "../../../model/history/verdict.ts";
+import { configuredServices, delistingEdits, neverRun } from "../../../model/records/never-run.ts";
+import { CLUSTER_SECRET, PLUGIN_LOCK, safetyRecords } from "../../../model/records/safety-state.ts";
+import { transientAttribute } from "../../attributes/edits.ts";
+import { unobservedOn } from "../../start-records/reported.ts";
+import { cleanUp } from "../cleanup.ts";
+import type { ControllerContext } from "../effects.ts";
+import { isActive } from "../status/history.ts";
+import type { PendingOperations } from "../transition/pending-operations.ts";
+
+/**
+ * The record is part of the configuration, so the first starts of this period share one change. A failed stop or a
+ * shutdown does not wait for its end.
+ */
+export const DELISTING_DELAY_MS = 60_000;
+
+/** A history by which the service may be running. */
+interface Copy {
+  readonly id: string;
+  readonly state: "seen" | "doubtful" | "blocked";
+}
+
+export class NewResources {
+  /** Seen running, and still on the record. */
+  readonly #proven = new Set<string>();
+  /** The definition with which each was last tried. */
+  readonly #tried = new Map<string, Definition>();
+  #properties: Element | undefined;
+  deadlineMs: number | undefined;
+
+  clear(): void {
+    this.#proven.clear();
+    this.#tried.clear();
+    this.deadlineMs = undefined;
+  }
+
+  /** A new secret or plugin leads to no plan by itself. */
+  isDue({ writer, nowMs }: ControllerContext, isIdle: boolean): boolean {
+    const hasChanged = configSection(writer.working, "crm_config") !== this.#properties;
+    return (isIdle && hasChanged) || nowMs >= (this.deadlineMs ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** Call before each plan, and when it is due. */
+  reconcile(context: ControllerContext, { all }: PendingOperations): void {
+    const cib = context.writer.working;
+    const listed = neverRun(cib);
+    this.#properties = configSection(cib, "crm_config");
+    if (listed.size === 0) {
+      this.clear();
+      return;
+    }
+
+    const nodeIds = nodeStates(cib).map(idOf);
+    const copies = groupBy(nodeStates(cib).flatMap(copiesOn), ({ id }) => id);
+    const underWay = [
+      ...all.map(({ operation }) => operation.resource),
+      ...nodeIds.flatMap((id) => unobservedOn(cib, id)),
+    ];
+    const unsettled = new Set(underWay.map(({ id }) => baseId(id)));
+    const [services, shared] = [configuredServices(cib), sharedDefinitions(cib)];
+
+    const obsolete = new Set<string>();
+    let isUrgent = nodeIds.some((id) => Number(transientAttribute(cib, id, "shutdown")) > 0);
+    for (const id of listed) {
+      const states = new Set(copies.get(id)?.map(({ state }) => state));
+      const isSettled = !unsettled.has(id);
+      const isGone = isSettled && states.size === 0 && !services.has(id);
+
+      // A failure of the first attempt on another node is still that of a new resource.
+      if (isSettled && states.size === 1 && states.has("seen")) this.#proven.add(id);
+      if (isGone) this.#forget(id);
+
+      if (isGone || this.#proven.has(id)) {
+        obsolete.add(id);
+        isUrgent ||= states.has("blocked");
+      } else {
+        this.#probeIfCorrected(id, { resource: services.get(id), shared }, isSettled && states.has("blocked"), context);
+      }
+    }
+    this.#delist(obsolete, isUrgent, context);
+  }
+
+  #probeIfCorrected(id: string, definition: Definition, isBlocked: boolean, context: ControllerContext): void {
+    const tried = this.#tried.get(id);
+    if (tried !== undefined && (!isBlocked || isSameDefinition(tried, definition))) return;
+
+    this.#tried.set(id, definition);
+    if (tried !== undefined) cleanUp({ resource: id }, context);
+  }
+
+  #delist(ids: ReadonlySet<string>, isUrgent: boolean, { writer, primary, nowMs }: ControllerContext): void {
+    this.deadlineMs = ids.size > 0 && primary ? (this.deadlineMs ?? nowMs + DELISTING_DELAY_MS) : undefined;
+    if (this.deadlineMs === undefined || (nowMs < this.deadlineMs && !isUrgent)) return;
+
+    writer.write(delistingEdits(writer.working, ids));
+    for (const id of ids) this.#forget(id);
+    this.deadlineMs = undefined;
+  }
+
+  #forget(id: string): void {
+    this.#proven.delete(id);
+    this.#tried.delete(id);
+  }
+}
+
+const copiesOn = memoize((state: Element): Copy[] =>
+  historiesOf(state)
+    .filter(isActive)
+    .map((history) => ({ id: baseId(idOf(history)), state: stateOf(history) })),
+);
+
+function stateOf(history: Element): Copy["state"] {
+  const entries = entriesOf(history);
+  const last = entries.at(-1);
+  if (last?.operation === "stop") return "blocked";
+
+  const telling = entries.filter((entry) => entry === last || entry.intervalMs > 0);
+  return telling.some((entry) => verdictOf(entry, true) === "succeeded") ? "seen" : "doubtful";
+}
+
+/** What a correction may change. */
+interface Definition {
+  /** Undefined if it is deleted. */
+  readonly resource: Element | undefined;
+  /** The templates, and the records of secrets and plugins. */
+  readonly shared: readonly Element[];
+}
+
+function sharedDefinitions(cib: Element): Element[] {
+  const records = safetyRecords(cib).filter(({ kind }) => kind === CLUSTER_SECRET || kind === PLUGIN_LOCK);
+  return [...childrenNamed(configSection(cib, "resources"), "template"), ...records.map(({ pair }) => pair)];
+}
+
+function isSameDefinition(left: Definition, right: Definition): boolean {
+  const asElement = ({ resource, shared }: Definition) => element("definition", {}, shared.concat(resource ?? []));
+  return sameElement(asElement(left), asElement(right));
+}

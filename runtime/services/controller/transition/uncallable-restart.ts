@@ -1,0 +1,27 @@
+// Takes back a restart whose plan did not know that the agent cannot be called. The service has not been touched, and
+// the next plan decides whether it has to stop.
+
+import { isReload } from "../../../model/history/failed-reload.ts";
+import { isUncallable } from "../../../model/history/stop-rules.ts";
+import type { OperationResult } from "../../operation.ts";
+import type { TransitionGraph } from "../../transition.ts";
+import type { ControllerContext } from "../effects.ts";
+import { historyOf, isHealthyOn } from "../status/history.ts";
+
+export function isUntriedRestart(
+  { node, operation, reason }: OperationResult,
+  graph: TransitionGraph | undefined,
+  { writer: { working } }: ControllerContext,
+): boolean {
+  const { action, resource, meta } = operation;
+  const goesDown = action === "stop" || action === "demote";
+  if (!isUncallable(reason) || !(goesDown || isReload(action)) || meta["on_fail"] === "fence") return false;
+
+  const entries = historyOf(working, `${node}`, resource.id)?.children ?? [];
+  const wasKnown = entries.some(({ attributes }) => isUncallable(attributes["exit-reason"]));
+  const planned = graph?.synapses.map((synapse) => synapse.action) ?? [];
+  const here = planned.filter(({ primitive, nodeId }) => primitive?.id === resource.id && nodeId === `${node}`);
+  const leaves =
+    goesDown && here.some((step) => step.operation === action) && !here.some((step) => step.operation === "start");
+  return !wasKnown && !leaves && isHealthyOn(working, `${node}`, resource.id);
+}

@@ -1,0 +1,55 @@
+// Fences for the failed stop of a resource that has never run, once a lost quorum or ticket requires that stop: another
+// partition or site may be about to start it.
+
+import { INFINITY } from "../../../model/values/score.ts";
+import { lacksQuorum } from "../observe/queries.ts";
+import type { Instance, Observation, Service } from "../observe/state.ts";
+import { activates, type Cluster } from "./cluster.ts";
+import { isWithheld } from "./tickets.ts";
+
+type Relations = Pick<Cluster, "orderings" | "colocations" | "ticketDependencies">;
+
+export function withEscalations(observation: Observation, relations: Relations): Observation["distrusted"] {
+  const blocked = observation.instances.filter(({ frozen }) => frozen === "failed");
+  if (blocked.length === 0 || !observation.definitions.properties.fencingEnabled) return observation.distrusted;
+
+  const distrusted = new Map(observation.distrusted);
+  const ticketless = withoutTicket(relations);
+  for (const instance of blocked) {
+    if (!ticketless.has(instance.service) && !hasLostQuorum(observation, instance)) continue;
+
+    for (const { node, failed, spared } of instance.active)
+      if (failed && spared) distrusted.set(node, { kind: "failed-operation", instance, failure: failed.failure });
+  }
+  return distrusted;
+}
+
+function hasLostQuorum(observation: Observation, { primitive }: Instance): boolean {
+  const mayStay =
+    observation.definitions.properties.noQuorumPolicy === "freeze" || primitive.settings.requires === "nothing";
+  return lacksQuorum(observation) && !mayStay;
+}
+
+/** The services that a withheld ticket stops, and all that need them. */
+function withoutTicket({ ticketDependencies, orderings, colocations }: Relations): Set<Service> {
+  const stopping = ticketDependencies.filter(
+    (dependency) => isWithheld(dependency) && dependency.lossPolicy !== "freeze",
+  );
+  const services = new Set(stopping.map(({ subject }) => subject.service));
+
+  // The iteration reaches the services that it adds.
+  for (const service of services) {
+    for (const { first, then, kind } of orderings)
+      if (kind === "mandatory" && activates(then.verb) && first.some(({ subject }) => subject.service === service))
+        services.add(then.subject.service);
+    for (const { primary, dependent, score } of colocations)
+      if (score >= INFINITY && primary.service === service) services.add(dependent.service);
+  }
+
+  // What needs the ticket only as a primary may run without it.
+  for (const { subject, role } of stopping) {
+    const isPromoted = subject.rows.flat().some(({ active }) => active.some((fact) => fact.role === "Promoted"));
+    if (role === "Promoted" && !isPromoted) services.delete(subject.service);
+  }
+  return services;
+}

@@ -1,0 +1,58 @@
+// The decision table for a call that has not reached its agent, whatever was in the way.
+//
+//   record  call                       the service and its node         answer
+//   none    stop                                                        stopped (dispatcher.ts)
+//   none    any other                                                   the error
+//   yes     monitor                    not known to have failed         runs on in its role, degraded
+//   yes     monitor                    the node is broken               retried; fails at its timeout
+//   yes     monitor                    has failed, or its role is open  failed
+//   yes     stop, demote, reload, read-back                             retried; fails at its timeout
+//   yes     any other                                                   the error
+
+import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
+import { UNCALLABLE } from "../../model/history/stop-rules.ts";
+import type { AgentCall, AgentOutcome } from "../calls.ts";
+import { exitStatusOf } from "../executor/ocf.ts";
+import type { Attempt } from "./invocation.ts";
+import { withOutcome } from "./readings.ts";
+import type { StartRecord } from "./records.ts";
+
+/** The executor repeats such a call. */
+export function asRetried(attempt: Attempt): Attempt {
+  return withOutcome(attempt, { outcome: "error", code: "generic", reason: reasonOf(attempt) });
+}
+
+export function asUnmonitored(attempt: Attempt, call: AgentCall, record: StartRecord): Attempt {
+  const { state } = record;
+  const reason = reasonOf(attempt);
+  if (attempt.obstacle === "dead-service" || state === "failed")
+    return withOutcome(attempt, { outcome: "state", state: "failed", reason: `It has failed. ${reason}` });
+
+  const isRoleOpen = state === undefined && hasRoles(call, record);
+  if (attempt.obstacle === "broken-node" || isRoleOpen) return asRetried(attempt);
+
+  const code = state === "promoted" ? OCF.degradedPromoted : OCF.degraded;
+  return withOutcome(attempt, { outcome: "exit", code, reason });
+}
+
+function reasonOf({ outcome }: Attempt): string {
+  return `${UNCALLABLE} ${outcome.reason ?? "no reason given"}`;
+}
+
+function hasRoles({ meta }: AgentCall, { cloneMeta = meta }: StartRecord): boolean {
+  return Number(cloneMeta["promoted_max"] ?? cloneMeta["master_max"]) > 0;
+}
+
+/** The `state` of a record after a call that has reached the agent. */
+export function stateAfter(call: AgentCall, outcome: AgentOutcome, record: StartRecord): StartRecord["state"] {
+  const { verb, isPartOfStart } = call;
+  if (verb === "notify" || verb === "action" || verb === "veto" || verb === "reload") return record.state;
+  if (verb === "stop" || verb === "migrateTo") return "failed";
+
+  const seen = outcome.outdated?.state;
+  const rc = withoutDegradation(exitStatusOf(seen ? { outcome: "state", state: seen } : outcome, false).rc);
+  if (rc === OCF.promoted || (rc === OCF.ok && verb === "promote")) return "promoted";
+  if (rc === OCF.ok) return hasRoles(call, record) ? "unpromoted" : undefined;
+  // A service that is starting may not be visible yet.
+  return isPartOfStart ? record.state : "failed";
+}
