@@ -21,6 +21,7 @@ const COSTLY = [
   "conformance/virtual-machine.test.ts",
   "golden/cli/commands.test.ts",
   "property/scheduler/rest.test.ts",
+  "property/stops/table.test.ts",
   "unit/api/server.test.ts",
   "unit/cli/apply-records.test.ts",
   "unit/cli/cib-file.test.ts",

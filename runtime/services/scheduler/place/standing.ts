@@ -191,6 +191,9 @@ function addHistory({ nodes }: Cluster, terms: Terms, instance: Instance): void 
   if (current?.uncallable)
     append(terms, instance, termOn(nodes, { kind: "uncallable", instance }, current.node, INFINITY));
 
+  // It starts nowhere, so its failures must not drive its prerequisites away.
+  if (instance.frozen === "failed" && instance.facts.some(({ spared }) => spared)) return;
+
   for (const fact of instance.facts) {
     if (hasReachedThreshold(fact, migrationThreshold)) {
       addTo(terms, sharersOf(instance), termOn(nodes, { kind: "failures", instance, fact }, fact.node, -INFINITY));

@@ -1,0 +1,137 @@
+// The life of a resource that has never run, and an obstacle that no monitor has noticed yet.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseXml } from "../../../runtime/formats/xml.ts";
+import { neverRun, withNewResources } from "../../../runtime/model/records/never-run.ts";
+import { resourceProblems } from "../../../runtime/model/status/problems/resources.ts";
+import { DELISTING_DELAY_MS } from "../../../runtime/services/controller/planning/new-resources.ts";
+import { Site } from "./site.ts";
+
+const FAILURE = { outcome: { outcome: "exit", code: 1, reason: "" } };
+const OBSTACLE = { outcome: { outcome: "error", code: "privileges", reason: "wrong mode" }, obstacle: "agent" };
+
+const listed = (site: Site) => [...neverRun(site.node(1).machine.cib)];
+const problemsOfDb = (site: Site) =>
+  resourceProblems(site.status).flatMap(({ resource, code, level }) => (resource === "db" ? `${code} ${level}` : []));
+
+/** Those calls of db fail on every node, as long as its size is 1. */
+function mistyped(verbs = ["monitor", "start", "stop"], site = new Site({ agent: "script" })): Site {
+  for (const machine of site.machines)
+    machine.override = ({ verb, parameters }) =>
+      parameters["size"] === "1" && verbs.includes(verb) ? FAILURE : undefined;
+  site.configure({ hasDb: true, isDisabled: false });
+  site.settle();
+  return site;
+}
+
+for (const verbs of [
+  ["monitor", "stop"],
+  ["start", "stop"],
+])
+  test(`after a failed ${verbs[0]} and stop, a correction starts the resource`, () => {
+    const site = mistyped(verbs);
+    assert.deepEqual(problemsOfDb(site), ["resource-blocked 2"]);
+    assert.ok(site.status.nodes.every(({ state }) => state === "online"));
+
+    site.configure({ size: "2" });
+    site.settle();
+    assert.deepEqual([site.hosts("app"), site.fenced, problemsOfDb(site)], [[3], [], []]);
+    assert.ok(!site.done.includes("stop disk n3"));
+  });
+
+test("a failed start with a successful stop moves on", () => {
+  const starts = mistyped(["start"]).done.filter((call) => call.startsWith("start db"));
+  assert.equal(new Set(starts).size, 3);
+});
+
+test("the prerequisite of a resource that no probe can read still fails over", () => {
+  const site = mistyped();
+  site.powerOff(3);
+  site.settle();
+  assert.deepEqual([site.hosts("disk").length, site.fenced], [1, []]);
+});
+
+test("such a resource holds up no shutdown", () => {
+  const site = mistyped();
+  site.input(3, { type: "shutdown" });
+  site.settle();
+  assert.notEqual(site.whenDone({ action: "leave", node: "n3" }), undefined);
+
+  site.silence(3);
+  site.view([1, 2], "left");
+  site.settle();
+  assert.equal(site.whenDone({ action: "power-off" }), undefined);
+});
+
+test("its deletion leaves nothing behind", () => {
+  const site = mistyped();
+  site.configure({ hasDb: false });
+  site.run(2 * DELISTING_DELAY_MS);
+  assert.deepEqual([site.fenced, listed(site), resourceProblems(site.status)], [[], [], []]);
+});
+
+function blackOut(site: Site): void {
+  for (const id of [1, 2, 3]) site.powerOff(id);
+  site.powerOn();
+  site.ticket("grant");
+  site.settle();
+}
+
+test("it fences nobody after a restart of all nodes", () => {
+  const site = mistyped();
+  blackOut(site);
+  assert.deepEqual([site.fenced, problemsOfDb(site)], [[], ["resource-blocked 2"]]);
+});
+
+for (const [when, wait] of Object.entries({
+  "moments ago": () => {},
+  "before a restart of all nodes": (site) => [site.run(DELISTING_DELAY_MS), blackOut(site)],
+}))
+  test(`a resource that has run ${when} is no longer spared`, () => {
+    const site = new Site({ agent: "script" });
+    for (const settings of [{ hasDb: true }, { isDisabled: true }]) {
+      site.configure(settings);
+      site.run(1_000);
+    }
+    wait(site);
+    assert.equal(mistyped(["start", "stop"], site).fenced[0], 3);
+  });
+
+test("a resource of the first configuration counts as having run, as after an upgrade", () => {
+  const site = new Site({ agent: "script", hasDb: true, isDisabled: true });
+  assert.equal(mistyped(["start", "stop"], site).fenced[0], 3);
+});
+
+test("so does one from Pacemaker", () => {
+  const cib = (pairs: string, resources: string) =>
+    parseXml(`<cib><configuration><crm_config><cluster_property_set id="o">${pairs}</cluster_property_set></crm_config>
+      <resources>${resources}</resources></configuration></cib>`);
+  const added = (pairs: string) => [...neverRun(withNewResources(cib("", ""), cib(pairs, '<primitive id="db"/>')))];
+
+  assert.deepEqual([added(""), added('<nvpair id="v" name="dc-version" value="2.1.5"/>')], [["db"], []]);
+});
+
+test("a restart that meets an unnoticed obstacle is taken back, and made up for later", () => {
+  const site = new Site({ agent: "script", hasDb: true });
+  site.machines[2].override = ({ resource }) => (resource.id === "db" ? OBSTACLE : undefined);
+  site.configure({ size: "2" });
+  site.settle();
+  assert.deepEqual([site.fenced, site.hosts("app"), problemsOfDb(site)], [[], [3], ["agent-uncallable 2"]]);
+  assert.notEqual(site.whenEvent({ code: "agent-uncallable", severity: "error" }), undefined);
+
+  site.machines[2].override = () => undefined;
+  site.settle();
+  assert.deepEqual(
+    [site.done.filter((call) => call.includes("db")), problemsOfDb(site)],
+    [["stop db n3", "start db n3"], []],
+  );
+});
+
+test("a service that dies while its agent cannot be called fails over", () => {
+  const site = new Site({ agent: "script", hasDb: true });
+  site.machines[2].override = ({ resource }) =>
+    resource.id === "db" ? { ...OBSTACLE, obstacle: "dead-service" } : undefined;
+  site.settle();
+  assert.deepEqual([site.fenced, site.hosts("app").length], [[3], 1]);
+});
