@@ -1,4 +1,4 @@
-// Performs fence device calls for a coordinator that may not use the device itself.
+// Performs fence device calls for the coordinator (fencer/callers.ts).
 //
 // An outcome goes only to the incarnation that requested it: a later one may reuse the id, and would take an old "off"
 // for a new fence. The calls of an earlier incarnation are aborted when the next one joins.
@@ -13,8 +13,8 @@ interface Requester {
   readonly from: NodeId;
   readonly incarnation: Incarnation;
   readonly id: number;
-  /** A power-on or unfencing, which is aborted when its requester leaves. */
-  readonly isOn?: boolean;
+  /** A command is aborted when its requester leaves: nobody would expect its effect, and the target may rejoin. */
+  readonly isCommand?: boolean;
 }
 
 export interface RemoteCallsConfig {
@@ -39,7 +39,7 @@ export class RemoteCalls {
       return;
     }
     const id = this.#config.nextCallId();
-    this.#requesters.set(id, { from, incarnation, id: call.id, isOn: call.want === "on" });
+    this.#requesters.set(id, { from, incarnation, id: call.id, isCommand: call.verb === "setPower" });
     this.#config.emit({ type: "plugin-call", kind: "fence-device", call: { ...call, id } });
   }
 
@@ -61,10 +61,12 @@ export class RemoteCalls {
 
   viewChanged(view: View): void {
     this.#members = new Map(view.members.map((member) => [member.id, member]));
-    for (const [id, { from, incarnation, isOn }] of this.#requesters) {
+    for (const [id, { from, incarnation, isCommand }] of this.#requesters) {
       const current = this.#members.get(from)?.incarnation;
-      if (current === incarnation || (current === undefined && isOn !== true)) continue;
-      this.#requesters.delete(id);
+      if (current === incarnation || (current === undefined && isCommand !== true)) continue;
+
+      // A requester that returns may not have noticed the separation, and still waits for the outcome.
+      if (current !== undefined) this.#requesters.delete(id);
       const why = `the node that asked for it ${current === undefined ? "is gone" : "has restarted"}`;
       this.#config.emit({ type: "plugin-abort", kind: "fence-device", id, why });
     }

@@ -26,6 +26,8 @@ export class Devices {
   readonly #ridingThrough = new Map<Outlet, number>();
   /** A fault makes every call fail. */
   failing = false;
+  /** The computers that have no route to the device, and how their calls end. */
+  readonly unreachableFrom = new Map<Computer, "error" | "timeout">();
   /** Set after the faults. */
   honest = false;
 
@@ -46,6 +48,13 @@ export class Devices {
   /** Performs one call; exactly one answer follows. A power switch completes it even if the calling node has died. */
   perform(by: Computer, call: DeviceCall, answer: (outcome: DeviceOutcome) => void): void {
     const duration = this.#random.exponential(this.#dials.durationMs);
+    const failure = this.unreachableFrom.get(by);
+    if (failure !== undefined) {
+      const outcome = { outcome: failure, reason: `no route to ${call.device.id}` };
+      this.#queue.after(failure === "timeout" ? call.timeoutMs : duration, () => answer(outcome));
+      return;
+    }
+
     const troubled = !this.honest;
     const work = this.#work(by, call);
     if (troubled && this.#random.chance(this.#dials.lateRate)) {

@@ -366,7 +366,6 @@ export class Faults {
     kind: "resource-dies" | "agents-fail" | "agent-missing" | "device-fails",
     node: Computer,
   ): string | undefined {
-    const { devices } = this.#world;
     switch (kind) {
       case "resource-dies": {
         const active = node.active();
@@ -388,11 +387,24 @@ export class Faults {
         return `${service} on ${node.name}`;
       }
       case "device-fails":
-        devices.failing = true;
-        this.#lasting(8_000, () => {
-          devices.failing = false;
-        });
-        return "";
+        return this.#failDevice(node);
     }
+  }
+
+  /** The device fails for all nodes, or is unreachable from one. */
+  #failDevice(node: Computer): string {
+    const { devices, nowMs } = this.#world;
+    const random = this.#random.fork(`device-${nowMs}`);
+    if (random.chance(0.5)) {
+      devices.unreachableFrom.set(node, random.chance(0.3) ? "timeout" : "error");
+      this.#lasting(30_000, () => devices.unreachableFrom.delete(node));
+      return `unreachable from ${node.name}`;
+    }
+
+    devices.failing = true;
+    this.#lasting(8_000, () => {
+      devices.failing = false;
+    });
+    return "";
   }
 }

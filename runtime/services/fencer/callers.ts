@@ -1,7 +1,10 @@
 // Selects the member that calls a fence device, and routes calls to it.
 
+import type { Element } from "../../kernel/cib/element.ts";
 import type { Departure, Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { NodeIncarnation } from "../../kernel/messages.ts";
+import { WATCHDOG } from "../../model/watchdog.ts";
+import { transientPairs } from "../attributes/edits.ts";
 import type { DeviceCall } from "../calls.ts";
 import type { FencerConfig, FencerEffect } from "./contract.ts";
 import type { FenceDevice } from "./device.ts";
@@ -21,6 +24,10 @@ export function mayCall(name: string, device: FenceDevice, target: string, want:
   return isResponsible(name, own, target, want) && !device.bannedFrom.includes(name);
 }
 
+function keyOf(device: FenceDevice, target: string): string {
+  return `${device.id} ${target}`;
+}
+
 export class Callers {
   readonly #config: FencerConfig;
   readonly #emit: (effect: FencerEffect) => void;
@@ -28,8 +35,12 @@ export class Callers {
   #members: ReadonlyMap<NodeId, NodeIncarnation> = new Map();
   readonly #lastIncarnations = new Map<NodeId, Incarnation>();
   #departures: readonly Departure[] = [];
+  /** By device and target: the nodes whose last try has failed, the latest last. */
+  readonly #failedCallers = new Map<string, readonly NodeId[]>();
+  readonly #cib: () => Element | undefined;
 
-  constructor(config: FencerConfig, emit: (effect: FencerEffect) => void) {
+  constructor(config: FencerConfig, emit: (effect: FencerEffect) => void, cib: () => Element | undefined) {
+    this.#cib = cib;
     this.#config = config;
     this.#emit = emit;
   }
@@ -66,11 +77,43 @@ export class Callers {
     return this.#lastIncarnations.get(this.idOf(name) ?? 0) ?? 0;
   }
 
-  /** This node if it may call the device, otherwise the first member that may. */
+  /**
+   * The member whose turn it is: one that has not failed, or else the one whose failure is oldest. Among equals, those
+   * on which the device has no fail count come first, and then this node.
+   */
   callerFor(device: FenceDevice, target: string, want: "off" | "on"): NodeId | undefined {
-    const may = (id: NodeId) => mayCall(this.nameOf(id), device, target, want);
     const { self } = this.#config;
-    return this.#members.has(self) && may(self) ? self : [...this.#members.keys()].find(may);
+    // The wait for a remote node's lease involves no hardware that another node could reach better.
+    const isLocal = device.type === WATCHDOG && this.idOf(target) === undefined;
+    const candidates = [...this.#members.keys()].filter(
+      (id) => (id === self || !isLocal) && mayCall(this.nameOf(id), device, target, want),
+    );
+
+    const failed = this.#failedCallers.get(keyOf(device, target)) ?? [];
+    return candidates.sort(
+      (a, b) =>
+        failed.indexOf(a) - failed.indexOf(b) ||
+        Number(this.#hasFailCount(a, device)) - Number(this.#hasFailCount(b, device)) ||
+        Number(b === self) - Number(a === self),
+    )[0];
+  }
+
+  noteResult(caller: NodeId, device: FenceDevice, target: string, ok: boolean): void {
+    const key = keyOf(device, target);
+    const others = this.#failedCallers.get(key)?.filter((id) => id !== caller) ?? [];
+    this.#failedCallers.set(key, ok ? others : [...others, caller]);
+  }
+
+  #hasFailCount(node: NodeId, device: FenceDevice): boolean {
+    const cib = this.#cib();
+    const pairs = cib === undefined ? [] : transientPairs(cib, `${node}`);
+    return pairs.some(
+      ({ attributes: { name, value } }) => name?.startsWith(`fail-count-${device.id}#`) && value !== "0",
+    );
+  }
+
+  isMember(node: NodeId | undefined): boolean {
+    return node !== undefined && this.#members.has(node);
   }
 
   call(node: NodeId, call: Omit<DeviceCall, "id">, nowMs: number): PendingCall {

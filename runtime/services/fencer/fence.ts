@@ -10,6 +10,13 @@ import { type FenceAction, type FenceDevice, readDevices, readLevels, serves } f
 import type { Switching } from "./switching.ts";
 import { type AnnouncedFence, deviceIds, type FenceOrder, type FenceRecord, type Task } from "./types.ts";
 
+export interface DeviceFailure {
+  readonly device: string;
+  /** Undefined if no member may use the device. */
+  readonly by: string | undefined;
+  readonly reason: string;
+}
+
 /** Ends when it is confirmed; the power-on of a reboot is separate (power-ons.ts). */
 export interface Fence {
   readonly target: string;
@@ -19,13 +26,15 @@ export interface Fence {
   readonly cause: Cause;
   /** The incarnation that the cause refers to. */
   readonly causeIncarnation: Incarnation;
+  /** The target's incarnation when the fence began, if it was a member. */
+  readonly memberIncarnation: Incarnation | undefined;
   /** The action that an operator requested, from this coordinator or an earlier one. */
   requested: AnnouncedFence["requested"];
   /** An operator waits for its outcome. */
   isAwaited: boolean;
   readonly startedMs: number;
   readonly epochMs: number;
-  /** The fencing levels to try. The first whose devices all succeed is enough. */
+  /** The fencing levels to try, of all rounds so far. The first whose devices all succeed is enough. */
   levels: readonly (readonly Task[])[];
   levelIndex: number;
   taskIndex: number;
@@ -51,8 +60,9 @@ export interface Fence {
   /** Its incarnation at the last power reading. A later one has ended too if it is silent. */
   incarnationAtReading: Incarnation;
   by: string | undefined;
-  /** One reason per failed device. */
-  readonly failures: string[];
+  readonly failures: DeviceFailure[];
+  /** The levels of the current round in which a device has failed, as `deviceIds`. */
+  readonly failedLevels: Set<string>;
   /**
    * Devices that read "off" in a level that then failed, by id, with the end of their minimum off time (left-off.ts).
    */
@@ -109,7 +119,17 @@ export function announcementOf({ target, causeIncarnation: incarnation, cause, r
 
 export function newFence(
   { target, action, timeoutMs, byHand }: FenceOrder,
-  known: Pick<Fence, "levels" | "cause" | "causeIncarnation" | "requested" | "isForAbsence" | "startedMs" | "epochMs">,
+  known: Pick<
+    Fence,
+    | "levels"
+    | "cause"
+    | "causeIncarnation"
+    | "memberIncarnation"
+    | "requested"
+    | "isForAbsence"
+    | "startedMs"
+    | "epochMs"
+  >,
 ): Fence {
   return {
     ...known,
@@ -130,6 +150,7 @@ export function newFence(
     incarnationAtReading: 0,
     by: undefined,
     failures: [],
+    failedLevels: new Set(),
     leftOff: new Map(),
     endsByMs: undefined,
   };

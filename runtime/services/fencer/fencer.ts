@@ -2,7 +2,7 @@
 //
 // There is one fence per target; further requests join it. It tries the fencing levels in order. Each device is
 // switched off and polled until it reads "off" (switching.ts), and read again after any settle time. A reboot adds a
-// power-on that nobody waits for (power-ons.ts).
+// power-on that nobody waits for (power-ons.ts). If all levels fail, other nodes try them (rounds.ts).
 //
 // A device may lie or control the wrong machine, so "off" does not count while the target still sends heartbeats. Then
 // the next level is tried and the device is distrusted (trust.ts). If the target turns up alive later, all members and
@@ -28,11 +28,12 @@ import { tryMergeRequest, type UsableLevels, usableLevels } from "./levels.ts";
 import { FencerPeers } from "./peers.ts";
 import { asPowerOn, formatPowerOn, PowerOns } from "./power-ons.ts";
 import { FenceRecords } from "./records.ts";
+import { allowsRound, formatFailures, levelsToRepeat } from "./rounds.ts";
 import { isStorageLevel } from "./storage-fencing.ts";
 import { POLL_FIRST_MS, Switching, type SwitchResult } from "./switching.ts";
 import { requestTermination } from "./termination.ts";
 import { DeviceTrust } from "./trust.ts";
-import type { FenceOrder, FenceRecord } from "./types.ts";
+import { deviceIds, type FenceOrder, type FenceRecord, type Task } from "./types.ts";
 
 export type { FencerConfig, FencerEffect, FencerInput } from "./contract.ts";
 export type { FenceAction, FenceRecord } from "./types.ts";
@@ -60,7 +61,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   constructor(config: FencerConfig) {
     const emit = (effect: FencerEffect) => this.#effects.push(effect);
     this.#config = config;
-    this.#callers = new Callers(config, emit);
+    this.#callers = new Callers(config, emit, () => this.#cib);
     this.#causes = new FenceCauses(this.#callers);
     this.#powerOns = new PowerOns(this.#callers, (target, text) => this.#note(target, text, "warning"));
     this.#peers = new FencerPeers(config.self, this.#callers, emit, () =>
@@ -214,6 +215,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       levels,
       cause: this.#causes.of(order),
       causeIncarnation: order.life ?? this.#callers.lastIncarnationOf(target),
+      memberIncarnation: this.#callers.memberNamed(target)?.incarnation,
       requested,
       isForAbsence: order.byHand !== true && this.#callers.memberNamed(target) === undefined,
       startedMs: nowMs,
@@ -342,25 +344,27 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     fence.by = fence.switching.by ?? fence.by;
   }
 
-  #deviceEnded(
-    fence: Fence,
-    { incarnation, incarnationAtReading: lifeAtReading, by }: Switching,
-    result: SwitchResult,
-  ): void {
+  #deviceEnded(fence: Fence, switching: Switching, result: SwitchResult): void {
+    const { order, caller, by } = switching;
     fence.switching = undefined;
     fence.by = by ?? fence.by;
+    if (caller !== undefined) this.#callers.noteResult(caller, order.device, fence.target, result.ok);
+
     if (!result.ok) {
-      fence.failures.push(result.reason);
+      const failure = { device: order.device.id, by, reason: result.reason };
+      fence.failures.push(failure);
+      fence.failedLevels.add(deviceIds(levelOf(fence)));
       noteLeftOff(fence, this.#nowMs);
-      this.#nextLevel(fence, result.reason);
+      if (!this.#tryNextLevel(fence, formatFailures([failure]))) this.#fail(fence, formatFailures(fence.failures));
       return;
     }
     if (fence.offSinceMs !== undefined) {
       this.#readAgain(fence, fence.taskIndex + 1);
       return;
     }
-    fence.incarnation = incarnation;
-    fence.incarnationAtReading = lifeAtReading;
+
+    fence.incarnation = switching.incarnation;
+    fence.incarnationAtReading = switching.incarnationAtReading;
     fence.timings.push(result.timing);
     fence.taskIndex += 1;
     if (taskOf(fence) !== undefined) fence.phase = "queue";
@@ -436,7 +440,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     if (ending !== undefined) return;
     const text = this.trust.contradicted(levelOf(fence), fence.target);
     this.#note(fence.target, text, "error");
-    this.#nextLevel(fence, text);
+    if (!this.#tryNextLevel(fence, text)) this.#fail(fence, text);
   }
 
   #confirm(fence: Fence): void {
@@ -449,7 +453,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     if (fence.want === "off") this.#fenced.note(this.#callers.idOf(target), fence);
     const powerOns = powerOnsAfter(fence, this.#nowMs);
     if (isKeptOff(fence)) fence.action = "off";
-    const before = fence.failures.length === 0 ? "" : `. Earlier attempts failed: ${fence.failures.join("; ")}`;
+    const before = fence.failures.length === 0 ? "" : `. Earlier attempts failed: ${formatFailures(fence.failures)}`;
     const text = `${fence.cause.text}${before}${formatLeftOff(fence, [...levelOf(fence), ...powerOns])}`;
     const record = { ...recordOf(fence, "done", this.#nowMs - fence.startedMs), text };
     this.#effects.push({ type: "fence-outcome", record, ok: true, life: fence.want === "off" ? fence.incarnation : 0 });
@@ -457,20 +461,33 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     for (const powerOn of powerOns) this.#powerOns.add(powerOn);
   }
 
-  #nextLevel(fence: Fence, failure: string): void {
-    const next = fence.levels.findIndex(
-      (level, at) => at > fence.levelIndex && this.trust.objection(level) === undefined,
-    );
-    if (next < 0) {
-      this.#fail(fence, failure);
-      return;
-    }
+  /** Returns false if nothing is left to try. */
+  #tryNextLevel(fence: Fence, failure: string): boolean {
+    const isNext = (level: readonly Task[], at: number) =>
+      at > fence.levelIndex && this.trust.objection(level) === undefined;
+    if (!fence.levels.some(isNext)) this.#addRound(fence);
+    const next = fence.levels.findIndex(isNext);
+    const device = fence.levels[next]?.[0]?.device;
+    if (device === undefined) return false;
+
     fence.levelIndex = next;
     fence.taskIndex = 0;
     fence.timings = [];
     fence.offSinceMs = undefined;
     fence.phase = "queue";
-    this.#note(fence.target, `${failure}; trying ${taskOf(fence)?.device.id ?? ""} next`, "warning");
+
+    const caller = this.#callers.callerFor(device, fence.target, fence.want);
+    const from = caller === undefined ? "" : `, from ${this.#callers.nameOf(caller)}`;
+    this.#note(fence.target, `${failure}; trying ${device.id} next${from}`, "warning");
+    return true;
+  }
+
+  /** Members call devices only for the coordinator. */
+  #addRound(fence: Fence): void {
+    if (!this.#peers.isCoordinator || !allowsRound(fence, this.#callers, this.#isPrimary, this.#nowMs)) return;
+
+    fence.levels = [...fence.levels, ...levelsToRepeat(fence, this.#levelsFor(fence).levels, this.#callers)];
+    fence.failedLevels.clear();
   }
 
   #fail(fence: Fence, failure: string): void {

@@ -48,6 +48,10 @@ export class FencerPeers {
     this.#devices = devices;
   }
 
+  get isCoordinator(): boolean {
+    return this.#isCoordinator;
+  }
+
   /**
    * Returns the power-ons inherited from the last coordinator. None without quorum: the other partition may have fenced
    * the node again.

@@ -42,8 +42,8 @@ export class Switching {
   readonly order: SwitchOrder;
   /** Undefined while in progress. */
   result: SwitchResult | undefined;
-  /** The node that made the last call. */
-  by: string | undefined;
+  /** The node that made the last call. It makes all of them, unless it leaves. */
+  caller: NodeId | undefined;
   /** The target's latest incarnation at the last command, and at the last reading. */
   incarnation: Incarnation = 0;
   incarnationAtReading: Incarnation = 0;
@@ -70,6 +70,10 @@ export class Switching {
     this.endsMs = nowMs + order.timeoutMs;
     this.#readUntilMs = this.endsMs;
     this.#start(order.attempts === 0 ? "power" : "setPower", nowMs);
+  }
+
+  get by(): string | undefined {
+    return this.caller === undefined ? undefined : this.#callers.nameOf(this.caller);
   }
 
   deadlineMs(): number | undefined {
@@ -126,14 +130,14 @@ export class Switching {
     assert(this.#call === undefined, `two calls to ${device.id} for ${target} at once`);
     this.#wakeMs = undefined;
 
-    const node = this.#callers.callerFor(device, target, want);
+    const node = this.#callers.isMember(this.caller) ? this.caller : this.#callers.callerFor(device, target, want);
     if (node === undefined) {
       this.#fail(`no online node may use ${device.id} against ${target}`);
       return;
     }
 
     this.#verb = verb;
-    this.by = this.#callers.nameOf(node);
+    this.caller = node;
     if (verb === "setPower") {
       this.#attempt += 1;
       this.#pauseMs = POLL_FIRST_MS;
@@ -142,11 +146,12 @@ export class Switching {
       this.incarnationAtReading = this.#callers.lastIncarnationOf(target);
     }
 
+    const asCalled = deviceOn(device, this.#callers.nameOf(node));
     const call = {
-      device: { id: device.id, type: device.type, parameters: deviceOn(device, this.by).parameters },
+      device: { id: device.id, type: device.type, parameters: asCalled.parameters },
       verb,
       ...(verb === "setPower" ? { want } : {}),
-      target: targetName(deviceOn(device, this.by), target),
+      target: targetName(asCalled, target),
       timeoutMs: Math.max(this.endsMs - nowMs, verb === "setPower" ? 1 : LAST_READ_MS),
     };
     this.#call = this.#callers.call(node, call, nowMs);

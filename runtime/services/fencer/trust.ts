@@ -48,6 +48,7 @@ export function formatFalseOff(devices: string, target: string): string {
   return `${devices} reported ${target} as off, but ${target} was still sending heartbeats, so ${devices} is not used any more. Check which outlet or machine it switches for ${target} (pcmk_host_map), then run ${cleanup}`;
 }
 
-function setupOf({ type, settings }: FenceDevice): string {
-  return JSON.stringify([type, settings]);
+function setupOf({ type, settings, byNode }: FenceDevice): string {
+  // With rules, `settings` are those of the current caller.
+  return JSON.stringify([type, byNode === undefined ? settings : [...byNode]]);
 }

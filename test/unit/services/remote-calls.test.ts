@@ -116,3 +116,13 @@ test("the requester gets the whole outcome", () => {
     assert.deepEqual(harness.sent, [{ to: 1, message: { type: "device-outcome", id: 7, outcome } }]);
   }
 });
+
+test("a command is aborted when its requester leaves", () => {
+  for (const want of ["off", "on"] as const) {
+    const harness = new Harness();
+    harness.view(1);
+    harness.calls.begin(1, 1, { ...CALL, verb: "setPower", want });
+    harness.view();
+    assert.equal(harness.effects.at(-1)?.type, "plugin-abort");
+  }
+});

@@ -220,7 +220,7 @@ test("the progress of a fence and its earlier failures are reported", () => {
   assert.deepEqual(harness.under, ["fencing of n3 by b (try 1 of 2, 60 s left)"]);
   harness.done();
   harness.power("off");
-  assert.equal(harness.outcomes[0]?.record.text, "it is lost. Earlier attempts failed: a: no route");
+  assert.equal(harness.outcomes[0]?.record.text, "it is lost. Earlier attempts failed: a: no route (tried from n1)");
 });
 
 test("by default a third-party agent switches one node at a time, and our own devices all at once", () => {

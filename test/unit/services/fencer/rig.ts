@@ -35,7 +35,7 @@ export class Rig {
   /** How long a call takes. */
   callMs: (call: DeviceCall) => number = () => 0;
   /** Answers in place of the device, which then does nothing. */
-  instead: (call: DeviceCall) => DeviceOutcome | "hang" | undefined = () => undefined;
+  instead: (call: DeviceCall, by: number) => DeviceOutcome | "hang" | undefined = () => undefined;
   readonly #log: { readonly atMs: number; readonly effect: FencerEffect }[] = [];
   #due: { readonly atMs: number; readonly id?: number; readonly act: () => void }[] = [];
 
@@ -109,7 +109,7 @@ export class Rig {
   }
 
   #call({ node: by, call }: Effect<"plugin-call">): void {
-    const overridden = this.instead(call);
+    const overridden = this.instead(call, by);
     if (overridden === "hang") return;
     const act = () =>
       this.give({

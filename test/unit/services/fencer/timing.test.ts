@@ -57,6 +57,7 @@ test("with two supplies both times count from the last one that went off", () =>
 
 test("power that comes back within the settle time is no fence", () => {
   const rig = rebooted(outlet(), 1_000);
+  rig.members([1]);
   rig.power.set("pdu", "on");
   rig.runTo(LATER_MS);
   assert.deepEqual([rig.outcomes, rig.switches], [["2000 failed"], ["0 pdu off"]]);
