@@ -17,6 +17,7 @@ import type { ArbiterStatus } from "./arbiter/monitor.ts";
 import { agentWrite } from "./attributes/attributes.ts";
 import type { PluginOutcome } from "./calls.ts";
 import { formatRebootNeeded } from "./controller/fencing/cut-off.ts";
+import { ExitProbes } from "./controller/maintenance/exit-probes.ts";
 import type { TransitionStatus } from "./controller/transition/moves.ts";
 import { endsRecurring } from "./executor/history.ts";
 import { FenceReaction } from "./fence-reaction.ts";
@@ -56,6 +57,7 @@ class ClusterNode implements NodeMachine {
   readonly #requests: NodeRequests;
   readonly #records: SharedRecords;
   readonly #shutdown: Shutdown;
+  readonly #exitProbes: ExitProbes;
   readonly #survivor: FenceReaction;
   #isStopped = false;
 
@@ -103,6 +105,13 @@ class ClusterNode implements NodeMachine {
     this.#shutdown = new Shutdown(config, this.#name, this.#router, options);
     const { runId, schedule } = config;
     this.#survivor = new FenceReaction({ name: this.#name, runId, schedule, options, emit }, this.#router);
+    this.#exitProbes = new ExitProbes({
+      nodeId: `${config.self}`,
+      runId,
+      kernel: this.#router.kernel,
+      plan: (cib) => schedule(cib, options()).graph,
+      execute: (operation) => this.#router.post({ part: "executor", input: { type: "operation", operation } }),
+    });
 
     this.#messages = new ServiceMessages(config, this.#router, {
       survivor: this.#survivor,
@@ -182,7 +191,11 @@ class ClusterNode implements NodeMachine {
 
   deadlineMs(): number | undefined {
     if (this.#isStopped) return undefined;
-    const endingMs = earliest(this.#shutdown.deadlineMs(this.#nowMs), this.#survivor.deadlineMs());
+    const endingMs = earliest(
+      this.#shutdown.deadlineMs(this.#nowMs),
+      this.#exitProbes.deadlineMs(this.#nowMs),
+      this.#survivor.deadlineMs(),
+    );
     return earliest(this.#router.deadlineMs(), this.#records.deadlineMs(), this.#requests.deadlineMs(), endingMs);
   }
 
@@ -396,6 +409,13 @@ class ClusterNode implements NodeMachine {
     if (this.#isStopped) return;
     const departure = this.#survivor.isEnding ? this.#survivor.decide(this.#nowMs) : this.#shutdown.decide(this.#nowMs);
     if (departure === undefined) return;
+
+    const mayProbe = departure.code === 0 && departure.leavesCleanly && !this.#shutdown.isOverdue(this.#nowMs);
+    if (mayProbe && this.#exitProbes.advance(this.#nowMs)) {
+      this.#router.settle(this.#nowMs);
+      return;
+    }
+
     // If services keep running, the watchdog promise must be withdrawn first.
     if (departure.leavesCleanly && this.#router.withdrawPromise()) this.#router.settle(this.#nowMs);
     else this.#stop(departure);

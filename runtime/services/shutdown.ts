@@ -115,6 +115,11 @@ export class Shutdown {
     return this.isDue ? nowMs : earliest(this.#escalationMs(), this.#lastAlertsMs(nowMs));
   }
 
+  /** True once shutdown-escalation has passed. */
+  isOverdue(nowMs: number): boolean {
+    return (this.#escalationMs() ?? Number.POSITIVE_INFINITY) <= nowMs;
+  }
+
   decide(nowMs: number): NodeExit | undefined {
     const exit = this.#departure(nowMs);
     return exit === undefined || this.#dismissal === undefined ? exit : this.#dismissed(this.#dismissal);
@@ -151,7 +156,7 @@ export class Shutdown {
       const text = `${this.#name} has no quorum, and no other node depends on it, so it stops at once`;
       return { code: 0, text, leavesCleanly: false };
     }
-    return (this.#escalationMs() ?? Number.POSITIVE_INFINITY) > nowMs ? undefined : this.#escalate(active);
+    return this.isOverdue(nowMs) ? this.#escalate(active) : undefined;
   }
 
   /** In maintenance, services may keep running, provided that the status lists them for the others. */

@@ -240,12 +240,8 @@ for (const [what, path, edited] of [
   test(`${what} keeps no node, and nothing is started elsewhere`, () => {
     for (const fencing of [true, false]) {
       const cluster = started(fencing);
-      const steps = ["configuration", ...path].map((step) => {
-        const [name = "", id] = step.split(" ");
-        return id === undefined ? { name } : { name, id };
-      });
       const [name = "", value = ""] = edited.split("=");
-      const edits = [{ edit: "set", path: steps, attributes: { name, value } }] as const;
+      const edits = [{ edit: "set", path: stepsOf(path), attributes: { name, value } }] as const;
       cluster.input(1, { type: "change", request: { id: "x", who: "test", why: "test", edits } });
       cluster.run(1000);
       assert.equal(cluster.answers.get("x")?.outcome, "done");
@@ -260,3 +256,64 @@ for (const [what, path, edited] of [
     }
   });
 }
+
+const WEB_META = ["resources", "primitive web", "meta_attributes m", "nvpair m-m"];
+
+function setPair(cluster: Cluster, path: readonly string[], name: string, value: boolean): void {
+  const edits = [{ edit: "set", path: stepsOf(path), attributes: { name, value: `${value}` } }] as const;
+  const id = `${name} at ${cluster.nowMs}`;
+  cluster.input(1, { type: "change", request: { id, who: "test", why: "test", edits } });
+  cluster.run(1000);
+  assert.equal(cluster.answers.get(id)?.outcome, "done");
+}
+
+function stepsOf(path: readonly string[]) {
+  return ["configuration", ...path].map((step) => {
+    const [name = "", id] = step.split(" ");
+    return id === undefined ? { name } : { name, id };
+  });
+}
+
+const MAINTENANCES: Readonly<Record<string, (cluster: Cluster, isOn: boolean) => void>> = {
+  "cluster maintenance": (cluster, isOn) => property(cluster, "maintenance-mode", `${isOn}`),
+  "node maintenance": (cluster, isOn) =>
+    setPair(cluster, ["nodes", "node 2", "instance_attributes i", "nvpair i-m"], "maintenance", isOn),
+  "resource maintenance": (cluster, isOn) => setPair(cluster, WEB_META, "maintenance", isOn),
+  "is-managed=false": (cluster, isOn) => setPair(cluster, WEB_META, "is-managed", !isOn),
+};
+
+for (const [kind, setMaintenance] of Object.entries(MAINTENANCES)) {
+  test(`the end of ${kind} fences a stopped node only if its service was not seen stopped`, () => {
+    for (const state of ["stopped", "running", "unknown"]) {
+      const cluster = started(true);
+      setMaintenance(cluster, true);
+      if (state === "stopped") cluster.node(2).services.delete("web");
+      if (state === "unknown") cluster.onAgentCall = (node) => (node === "n2" ? "hang" : undefined);
+      stop(cluster, 2, 30_000);
+      cluster.view([1, 3], "left");
+      cluster.run(1000);
+      assert.equal(cluster.whenEvent({ code: "fence-begins" }), undefined, state);
+
+      setMaintenance(cluster, false);
+      assert.equal(cluster.whenDone({ action: "power-off", node: "n2" }) === undefined, state === "stopped", state);
+      assert.deepEqual([cluster.where("web").length, cluster.doubles], [1, []], state);
+    }
+  });
+}
+
+test("a stopped node is not fenced for its fence device", () => {
+  const cluster = started(true);
+  const attributes = { rsc: "power", node: "n2", score: "INFINITY" };
+  const edits = [{ edit: "set", path: stepsOf(["constraints", "rsc_location p"]), attributes }] as const;
+  cluster.input(1, { type: "change", request: { id: "x", who: "test", why: "test", edits } });
+  setPair(cluster, WEB_META, "is-managed", false);
+  property(cluster, "maintenance-mode", "true");
+  stop(cluster, 2);
+  cluster.view([1, 3], "left");
+  cluster.run(1000);
+
+  const sinceMs = cluster.nowMs;
+  property(cluster, "maintenance-mode", "false");
+  assert.deepEqual(actionsSince(cluster, sinceMs), []);
+  assert.notEqual(cluster.whenEvent({ code: "start", resource: "power" }, sinceMs), undefined);
+});

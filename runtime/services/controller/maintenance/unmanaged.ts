@@ -2,11 +2,14 @@
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { type Configuration, cachedPerConfiguration } from "../../../model/cib/configuration.ts";
+import { idOf } from "../../../model/cib/elements.ts";
 import { nodeAttributes } from "../../../model/cib/node-attributes.ts";
 import { propertiesIn } from "../../../model/cib/properties.ts";
 import { remoteNodesIn } from "../../../model/cib/remote-nodes.ts";
 import { baseId, isResource, primitivesOf, readResource } from "../../../model/cib/resources.ts";
 import { nodeState } from "../../../model/cib/status-section.ts";
+import { historiesOf } from "../../../model/history/entries.ts";
+import { isLocked } from "../../../model/records/shutdown-lock.ts";
 import { isTrue, parseBoolean } from "../../../model/values/text.ts";
 import { activeResources } from "../status/history.ts";
 
@@ -39,6 +42,20 @@ export function unmanagedServices(cib: Element, configuration: Configuration, no
   const isBusy = (guest: string | undefined): boolean =>
     guest !== undefined && isInMaintenance(cib, configuration, guest) && activeResources(cib, guest).length > 0;
   return activeResources(cib, nodeId).filter((resource) => ids.has(baseId(resource)) || isBusy(guests.get(resource)));
+}
+
+/**
+ * The histories of fence devices and remote connections on a node that has left, once they are managed again. They
+ * have ended with its process, so they are no reason to fence it.
+ */
+export function endedWithNode(cib: Element, configuration: Configuration, nodeId: string): Element[] {
+  if (propertiesIn(configuration).maintenance || isInMaintenance(cib, configuration, nodeId)) return [];
+
+  const isManagedRemote = (name: string): boolean =>
+    remoteNodesIn(configuration).get(name)?.kind === "remote" && !isInMaintenance(cib, configuration, name);
+  return historiesOf(nodeState(cib, nodeId))
+    .filter((history) => history.attributes["class"] === "stonith" || isManagedRemote(idOf(history)))
+    .filter((history) => !isLocked(history) && !unmanagedIds(configuration).has(baseId(idOf(history))));
 }
 
 function isInMaintenance(cib: Element, configuration: Configuration, nodeId: string): boolean {

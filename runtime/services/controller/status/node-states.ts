@@ -18,6 +18,7 @@ import { INCARNATION } from "../../../model/status/nodes.ts";
 import { sameText } from "../../../model/values/text.ts";
 import { attributeEdit, transientAttribute, transientPairs } from "../../attributes/edits.ts";
 import type { TransitionGraph } from "../../transition.ts";
+import { endedWithNode } from "../maintenance/unmanaged.ts";
 import { metaOf } from "../transition/operations.ts";
 import { activeResources, historyPath } from "./history.ts";
 import { keepLockEdits } from "./shutdown-locks.ts";
@@ -64,7 +65,7 @@ export function nodeStateUpdate(
   if (state === undefined) return { edits: [] };
   if (member !== undefined && !isFenced) return uncleanUpdate(cib, state, node, unfenced);
   const incarnation = unfenced ?? Number(state.attributes[INCARNATION] ?? 0);
-  if (isDown(state)) return { edits: [] };
+  if (isDown(state)) return { edits: endedEdits(cib, state, `${node.id}`) };
   if (isOff(quorumState, node.id, incarnation) || (fenced !== undefined && fenced >= incarnation)) {
     return { edits: downEdits(cib, node), became: "down", fencedIncarnation: incarnation };
   }
@@ -201,6 +202,13 @@ function leftEdits(cib: Element, node: ConfiguredNode): CibEdit[] {
   const transient = transientPairs(cib, id).filter((pair) => pair.attributes["name"] !== "maintenance");
   const edits = transient.flatMap((pair) => attributeEdit(cib, id, pair.attributes["name"] ?? "", null) ?? []);
   return [...edits, { edit: "set", path: nodeStatePath(id), attributes: { uname: node.name, ...DOWN } }];
+}
+
+function endedEdits(cib: Element, state: Element, id: string): CibEdit[] {
+  if (historiesOf(state).length === 0) return [];
+
+  const ended = endedWithNode(cib, configurationAt(cib, lastWritten(cib)), id);
+  return ended.map((history) => ({ edit: "delete", path: [...historyPath(id), stepOf(history)] }));
 }
 
 export const DOWN = { in_ccm: "false", crmd: "offline", join: "down", expected: "down" } as const;

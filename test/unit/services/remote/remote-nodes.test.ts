@@ -399,3 +399,16 @@ test("a guest is fenced by a restart of its machine, without a fence device", ()
   assert.equal(cluster.whenEvent({ code: "restless" }), undefined);
   assert.deepEqual(cluster.doubles, []);
 });
+
+test("a member that has left in maintenance is not fenced for the connection that it held", () => {
+  const cluster = running();
+  setMaintenance(cluster, true);
+  cluster.input(2, { type: "shutdown" });
+  cluster.run(SETTLE_MS, () => cluster.node(2).exit !== undefined);
+  cluster.view([1, 3], "left");
+  cluster.run(SETTLE_MS);
+
+  setMaintenance(cluster, false);
+  assertUndisturbed(cluster);
+  assert.equal(cluster.whenEvent({ code: "fence-begins" }), undefined);
+});
