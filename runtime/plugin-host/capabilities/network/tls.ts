@@ -14,6 +14,7 @@ import { AgentError, type TlsHandshake, type TlsOptions, type TlsSession } from 
 import { given } from "../../../kernel/objects.ts";
 import { errorText, systemCode } from "../../../os/errors.ts";
 import type { Grants } from "../grants.ts";
+import { TrustStore } from "./trust-store.ts";
 
 /** Socket options are left out, since undici's differ. */
 type HandshakeOptions = Omit<ConnectionOptions, "host" | "port" | "path" | "timeout" | "lookup" | "socket">;
@@ -28,9 +29,11 @@ const LEGACY: TlsOptions = {
 const UNSAFE_RENEGOTIATION =
   constants.SSL_OP_LEGACY_SERVER_CONNECT | constants.SSL_OP_ALLOW_UNSAFE_LEGACY_RENEGOTIATION;
 
+const trustStore = new TrustStore();
+
 /**
  * Every TLS connection of a plugin gets its options here, so this checks `legacyTls`. A pinned certificate is accepted
- * whoever signed it.
+ * whoever signed it, and `ca` replaces the default authorities.
  */
 export function tlsConnection(grants: Grants, asked: TlsOptions = {}): HandshakeOptions {
   for (const request of tlsRequests(asked)) grants.check(request);
@@ -42,6 +45,8 @@ export function tlsConnection(grants: Grants, asked: TlsOptions = {}): Handshake
     ...given({ minVersion, maxVersion, ciphers, ecdhCurve, sigalgs, minDHSize }),
   };
   if (tls.unsafeRenegotiation === true) options.secureOptions = UNSAFE_RENEGOTIATION;
+  if (!ca && tls.pinSha256 === undefined) options.secureContext = trustStore.contextFor(options);
+
   if (tls.pinSha256 !== undefined || tls.verify === false) options.rejectUnauthorized = false;
   if (serverName !== undefined) options.checkServerIdentity = (_, shown) => checkServerIdentity(serverName, shown);
   if (tls.verifyName === false) options.checkServerIdentity = () => undefined;
