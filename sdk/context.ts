@@ -126,6 +126,11 @@ export interface FetchOptions {
   /** Optional timeout, shorter than the call's deadline. */
   readonly timeoutMs?: number;
   readonly tls?: TlsOptions;
+  /**
+   * An HTTP proxy to tunnel through: `http://HOST:PORT` or `https://HOST:PORT`, optionally with `USER:PASSWORD@`. It
+   * needs `"proxy URL"` in `permissions.net`, besides the permission for the request. `tls` applies to the target.
+   */
+  readonly proxy?: string;
 }
 
 /** A complete HTTP response. Redirects are returned, not followed. */

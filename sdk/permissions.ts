@@ -33,7 +33,7 @@ export interface Permissions {
    * Peers for `ctx.fetch`, `ctx.http`, `ctx.udp` and `ctx.tcp`: `"{address}:{port}/udp"`, `"{host}:443/tcp"`, or a URL,
    * which grants its origin and its path: `"{readyUrl}"`, `"https://{address}/redfish/v1/*"`. A URL allows HTTP
    * requests only, no socket. Each host may be queried with `node:dns`, and a name alone allows only that:
-   * `"_ldap._tcp.{domain}"`.
+   * `"_ldap._tcp.{domain}"`. `"proxy {proxy}"` allows that URL only as the `proxy` of `ctx.fetch`.
    */
   readonly net?: readonly string[];
   /** Local endpoints for `ctx.tcp.listen`: `"{address}:{port}/tcp"`. Port `0` is a free port that the system picks. */

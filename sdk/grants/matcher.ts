@@ -7,7 +7,7 @@ import { isIP } from "node:net";
 import { posix } from "node:path";
 import type { Permissions } from "../permissions.ts";
 import { ANY, normalizeArgument, normalizeHost, normalizePath, normalizeUrlPath, toLiteral } from "./normalize.ts";
-import { type GrantRequest, needsFlag, type PathRequest } from "./requests.ts";
+import { type GrantRequest, needsFlag, type PathRequest, PROXY_PREFIX } from "./requests.ts";
 
 /** The parameters and the built-in placeholders. */
 type Values = Readonly<Record<string, unknown>>;
@@ -175,7 +175,10 @@ function nameMatches(expanded: string, name: string): boolean {
 }
 
 function netMatches(pattern: string, request: GrantRequest & { kind: "net" }, values: Values): boolean {
-  const expanded = expand(pattern, values, true);
+  // A grant for a URL allows no CONNECT, and one for a proxy no request to the proxy itself.
+  if (pattern.startsWith(PROXY_PREFIX) !== "isProxy" in request) return false;
+
+  const expanded = expand("isProxy" in request ? pattern.slice(PROXY_PREFIX.length) : pattern, values, true);
   if ("name" in request) return expanded.some((one) => nameMatches(one, request.name));
   if (!("url" in request)) {
     return expanded.some((one) => endpointMatches(one, request.address, `${request.port}`, request.protocol));

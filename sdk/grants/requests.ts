@@ -28,7 +28,7 @@ export type GrantRequest =
   | { readonly kind: "user"; readonly user: string }
   | { readonly kind: "group"; readonly group: string }
   | { readonly kind: "limits"; readonly limit: string }
-  | { readonly kind: "net"; readonly url: string }
+  | { readonly kind: "net"; readonly url: string; readonly isProxy?: true }
   | { readonly kind: "net"; readonly address: string; readonly port: number; readonly protocol: "tcp" | "udp" }
   /** A DNS query. */
   | { readonly kind: "net"; readonly name: string }
@@ -77,6 +77,23 @@ export function absolutePath(path: string): string {
 export function httpUrl(url: string): URL {
   if (URL.canParse(url) && /^https?:/i.test(url)) return new URL(url);
   throw new AgentError("arguments", `${url} is not an http or https URL.`, { systemCode: "ERR_INVALID_URL" });
+}
+
+/** Begins a pattern of `net` that grants a proxy. */
+export const PROXY_PREFIX = "proxy ";
+
+/** Throws AgentError unless it is the URL of an HTTP proxy. The message omits it, because it may have a password. */
+export function proxyUrl(proxy: string): URL {
+  if (URL.canParse(proxy) && /^https?:\/\/[^/\\?#\s]+\/?$/i.test(proxy)) return new URL(proxy);
+
+  const text =
+    "The proxy is not an http or https URL without a path. Percent-encode special characters in its password.";
+  throw new AgentError("arguments", text, { systemCode: "ERR_INVALID_URL" });
+}
+
+/** It has no credentials, because requests are logged. */
+export function proxyRequest(proxy: string): GrantRequest {
+  return { kind: "net", url: proxyUrl(proxy).origin, isProxy: true };
 }
 
 export function tlsRequests(tls: TlsOptions): GrantRequest[] {
@@ -146,6 +163,7 @@ export function describeRequest(request: GrantRequest): { readonly action: strin
     case "limits":
       return { action: `set the limit ${request.limit}`, line: request.limit };
     case "net": {
+      if ("isProxy" in request) return { action: `use the proxy ${request.url}`, line: PROXY_PREFIX + request.url };
       if ("url" in request) return { action: `fetch ${request.url}`, line: request.url };
       if ("name" in request) return { action: `resolve ${request.name}`, line: request.name };
       const endpoint = `${request.address}:${request.port}/${request.protocol}`;

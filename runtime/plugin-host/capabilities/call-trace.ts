@@ -18,16 +18,27 @@ export interface CapabilityCall {
   readonly cutOff?: true;
 }
 
-/** Members of TLS options and sessions: a key need not be a secret parameter, and a certificate fills the screen. */
-const TLS_MATERIAL: ReadonlySet<string> = new Set(["key", "passphrase", "cert", "ca", "certificate", "handshake"]);
+/** A key or a proxy's password need not be a secret parameter, and a certificate fills the screen. */
+const HIDDEN_MEMBERS: ReadonlySet<string> = new Set([
+  "key",
+  "passphrase",
+  "cert",
+  "ca",
+  "certificate",
+  "handshake",
+  "proxy",
+]);
 
-/** Maps all strings in a value, and hides TLS material. */
+/** Maps all strings in a value, and hides TLS material and proxies. */
 function mapTexts(value: unknown, change: (text: string) => string): unknown {
   if (typeof value === "string") return change(value);
   if (Array.isArray(value)) return value.map((one) => mapTexts(one, change));
   if (typeof value !== "object" || value === null) return value;
   return Object.fromEntries(
-    Object.entries(value).map(([name, one]) => [name, TLS_MATERIAL.has(name) ? "(not shown)" : mapTexts(one, change)]),
+    Object.entries(value).map(([name, one]) => [
+      name,
+      HIDDEN_MEMBERS.has(name) ? "(not shown)" : mapTexts(one, change),
+    ]),
   );
 }
 

@@ -4,7 +4,7 @@
 import { setTimeout as wait } from "node:timers/promises";
 import { commandTimeout } from "../../../sdk/errors.ts";
 import { ResolvedNames } from "../../../sdk/grants/names.ts";
-import { daemonRequests, httpRequests } from "../../../sdk/grants/requests.ts";
+import { daemonRequests, httpRequests, proxyRequest } from "../../../sdk/grants/requests.ts";
 import type {
   Attributes,
   BaseContext,
@@ -193,6 +193,7 @@ function grantedRun(parts: ContextParts & Pick<CallParts, "isRepeatable">, callS
 function grantedFetch({ grants, limits }: ContextParts, signal: AbortSignal): Fetch {
   return async (url, options = {}) => {
     for (const request of httpRequests(url, Object.entries(options.headers ?? {}), options.tls)) grants.check(request);
+    if (options.proxy !== undefined) grants.check(proxyRequest(options.proxy));
     return await limits.during("fetch", () => fetchBuffered(url, options, signal, grants));
   };
 }

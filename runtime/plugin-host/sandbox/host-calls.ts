@@ -70,6 +70,7 @@ const fetchOptions = closed({
   body: Optional(Text()),
   timeoutMs: Optional(Integer({ minimum: 1, maximum: 2_147_483_647 })),
   tls,
+  proxy: Optional(Text()),
 });
 const cipherArguments = Form({
   cipher: Type.Enum(["des-cbc", "aes-128-cfb", "aes-192-cfb", "aes-256-cfb"]),

@@ -14,6 +14,7 @@ import {
   isFreeDirectory,
   pipelineRequests,
   programRequests,
+  proxyRequest,
   tlsRequests,
 } from "../../grants/requests.ts";
 import { PERMISSION_FLAGS, type Permissions } from "../../permissions.ts";
@@ -126,7 +127,9 @@ function requestsOf({ name, args }: CapabilityCall, permissions: Permissions, va
       if (socketPath !== undefined) return [{ kind: "unix", path: absolutePath(socketPath) }, ...forTls];
       const serverName = text(member(member(second, "tls"), "serverName"));
       const tls = serverName === undefined ? {} : { serverName };
-      return [...httpRequests(String(first), pairs(member(second, "headers")), tls), ...forTls];
+      const proxy = text(member(second, "proxy"));
+      const forProxy = proxy === undefined ? [] : [proxyRequest(proxy)];
+      return [...httpRequests(String(first), pairs(member(second, "headers")), tls), ...forProxy, ...forTls];
     }
     case "tcp.connect":
       return [

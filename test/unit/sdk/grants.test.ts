@@ -113,3 +113,12 @@ test("legacy TLS needs its own permission, also beside a shell", () => {
   assert.equal(missing({ net }, "fetch", "https://h/", { tls }), "legacyTls: true");
   assert.equal(missing({ net, legacyTls: true }, "fetch", "https://h/", { tls }), undefined);
 });
+
+test("a proxy and its target each need their own grant", () => {
+  const through = (...net: string[]) => missing({ net }, "fetch", "https://h/", { proxy: "http://ann:pw@p:3128" });
+  assert.equal(through("https://h/", "proxy http://p:3128"), undefined);
+  assert.equal(through("proxy http://p:3128"), 'net: ["https://h/"]');
+  for (const other of ["http://p:3128/*", "proxy http://p:3129", "proxy https://p:3128"])
+    assert.equal(through("https://h/", other), 'net: ["proxy http://p:3128"]');
+  assert.equal(missing({ net: ["proxy http://p:3128"] }, "fetch", "http://p:3128/"), 'net: ["http://p:3128/"]');
+});

@@ -2,7 +2,10 @@
 // checked. Connections are not reused, because the server may have changed by the next monitor.
 
 import { type LookupFunction, Socket } from "node:net";
+import { addAbortSignal } from "node:stream";
 import { TLSSocket } from "node:tls";
+import { normalizeHost } from "../../../../sdk/grants/normalize.ts";
+import { proxyRequest, proxyUrl } from "../../../../sdk/grants/requests.ts";
 import { AgentError, type FetchOptions, type FetchResult, type TlsOptions } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/objects.ts";
 import { unlessAborted, withDeadline } from "../../../os/deadline.ts";
@@ -10,6 +13,7 @@ import { PluginError } from "../../plugin-error.ts";
 import type { Grants } from "../grants.ts";
 import { grantsForUrl, resolveGranted } from "./names.ts";
 import { networkFailure } from "./network-failure.ts";
+import { openTunnel } from "./proxy.ts";
 import { legacyFailure, pinFailure, serverNameIndication, tlsConnection } from "./tls.ts";
 
 const BODY_LIMIT_BYTES = 1024 * 1024;
@@ -23,7 +27,7 @@ type Dispatcher = InstanceType<Http["Agent"]>;
 const AGENT_OPTIONS = { pipelining: 0, maxHeaderSize: 64 * 1024 };
 
 let http: Promise<Http> | undefined;
-/** Shared by requests to IP addresses without TLS options. */
+/** Shared by direct requests to IP addresses without TLS. */
 let plain: Dispatcher | undefined;
 
 /** Loads undici ahead of the first request: that takes longer than the request. */
@@ -42,16 +46,23 @@ function plainHeaders(headers: Readonly<Record<string, string | string[] | undef
   return result;
 }
 
-/** A dispatcher for one request. It connects to the checked address, and applies the TLS options. */
+function portOf({ port, protocol }: URL): number {
+  return port === "" ? (DEFAULT_PORTS[protocol] ?? 0) : Number(port);
+}
+
+/**
+ * A dispatcher for one request. It connects to the checked address or uses the tunnel, and applies the TLS options.
+ * `grants`: from `grantsForUrl`.
+ */
 function createAgent(
   { Agent, buildConnector }: Http,
   url: URL,
   tls: TlsOptions | undefined,
   grants: Grants,
+  tunnel?: Socket,
 ): Dispatcher {
-  const port = url.port === "" ? (DEFAULT_PORTS[url.protocol] ?? 0) : Number(url.port);
   const lookup: LookupFunction = (hostname, options, done) => {
-    resolveGranted(hostname, port, grantsForUrl(grants, url)).then(
+    resolveGranted(hostname, portOf(url), grants).then(
       (found) => {
         const [first] = found;
         if (options.all === true) done(null, [...found]);
@@ -65,7 +76,10 @@ function createAgent(
   return new Agent({
     ...AGENT_OPTIONS,
     connect(options, done) {
-      connect({ ...options, ...given({ servername: serverNameIndication(tls?.serverName) }) }, (...[error, socket]) => {
+      if (tunnel !== undefined && url.protocol === "http:") return queueMicrotask(() => done(null, tunnel));
+
+      const overrides = given({ servername: serverNameIndication(tls?.serverName), httpSocket: tunnel });
+      connect({ ...options, ...overrides }, (...[error, socket]) => {
         if (!(socket instanceof Socket)) {
           done(legacyFailure(url.host, error, tls) ?? error ?? new Error("no connection"), null);
           return;
@@ -86,7 +100,33 @@ function isAddress(url: URL): boolean {
   return url.hostname.startsWith("[") || /^[\d.]+$/.test(url.hostname);
 }
 
-/** See `Fetch` in sdk/context.ts for the errors. The caller has checked the URL against the grants. */
+/** The dispatcher for a request. All that is opened for it is closed when `ended` aborts. */
+async function dispatcherFor(
+  loaded: Http,
+  url: URL,
+  { tls, proxy }: FetchOptions,
+  grants: Grants,
+  ended: AbortSignal,
+): Promise<Dispatcher | undefined> {
+  if (proxy === undefined && url.protocol === "http:" && isAddress(url)) return plain;
+
+  const untilEnd = (agent: Dispatcher): Dispatcher => {
+    ended.addEventListener("abort", () => void agent.destroy().catch(() => undefined));
+    return agent;
+  };
+
+  let tunnel: Socket | undefined;
+  if (proxy !== undefined) {
+    const server = proxyUrl(proxy);
+    // undici would expect the name in the Host header, which is the target's.
+    const serverName = normalizeHost(server.hostname);
+    const agent = untilEnd(createAgent(loaded, server, { serverName }, grantsForUrl(grants, server, proxyRequest)));
+    tunnel = addAbortSignal(ended, await openTunnel(agent, server, `${url.hostname}:${portOf(url)}`));
+  }
+  return untilEnd(createAgent(loaded, url, tls, grantsForUrl(grants, url), tunnel));
+}
+
+/** See `Fetch` in sdk/context.ts for the errors. The caller has checked the URL and the proxy against the grants. */
 export async function fetchBuffered(
   address: string,
   options: FetchOptions,
@@ -95,12 +135,13 @@ export async function fetchBuffered(
 ): Promise<FetchResult> {
   const loaded = await warmFetch();
   const url = new URL(address);
-  const own = isAddress(url) && options.tls === undefined ? undefined : createAgent(loaded, url, options.tls, grants);
-  const dispatcher = own ?? plain;
+  const route = options.proxy === undefined ? "" : ` through the proxy ${proxyUrl(options.proxy).origin}`;
+  const ending = new AbortController();
   const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
 
   const sendRequest = async (limited: AbortSignal): Promise<FetchResult> => {
     try {
+      const dispatcher = await unlessAborted(dispatcherFor(loaded, url, options, grants, ending.signal), limited);
       const request = loaded.request(url, {
         method: options.method ?? "GET",
         headers: { ...options.headers },
@@ -120,7 +161,7 @@ export async function fetchBuffered(
       if (signal.aborted) throw signal.reason;
       if (error instanceof AgentError || error instanceof PluginError) throw error;
       if (limited.aborted)
-        throw new AgentError("generic", `${address} did not answer within ${timeoutMs} ms.`, {
+        throw new AgentError("generic", `${address} did not answer${route} within ${timeoutMs} ms.`, {
           systemCode: "ETIMEDOUT",
         });
       throw networkFailure(address, error);
@@ -130,7 +171,7 @@ export async function fetchBuffered(
   try {
     return await withDeadline(timeoutMs, sendRequest, signal);
   } finally {
-    own?.destroy().catch(() => undefined);
+    ending.abort();
   }
 }
 

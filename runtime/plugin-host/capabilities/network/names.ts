@@ -126,13 +126,17 @@ export async function resolveGranted(
  * The grants for resolving the host of an HTTP request: an address needs no socket, only the same URL with that
  * address.
  */
-export function grantsForUrl(grants: Grants, url: URL): Grants {
+export function grantsForUrl(
+  grants: Grants,
+  url: URL,
+  requestFor = (href: string): GrantRequest => ({ kind: "net", url: href }),
+): Grants {
   const asUrl = (request: GrantRequest): GrantRequest => {
     if (request.kind !== "net" || !("address" in request)) return request;
     const [address = ""] = request.address.split("%");
     const direct = new URL(url);
     direct.hostname = isIP(address) === 6 ? `[${address}]` : address;
-    return { kind: "net", url: direct.href };
+    return requestFor(direct.href);
   };
   return {
     check: (request) => grants.check(asUrl(request)),
