@@ -20,6 +20,8 @@ import { abridged } from "../values/wording.ts";
 /** No edits means that the CIB is already in the requested state. */
 export interface EditPlan {
   readonly edits: readonly CibEdit[];
+  /** What is sent if there are no edits, instead of `CONFIRMATION`. A change of the status must not need quorum. */
+  readonly confirmation?: readonly CibEdit[];
   /** One sentence for the user. */
   readonly summary: string;
   /** Side effects and remaining obstacles. */

@@ -31,6 +31,14 @@ export function namedAttributes(edits: readonly CibEdit[], id: string): Readonly
   return new Set(names);
 }
 
+/** The tickets that the edits delete by name, whether or not they have a state. */
+export function deletedTickets(edits: readonly CibEdit[]): string[] {
+  return edits.flatMap((edit) => {
+    const step = edit.edit === "delete" && editsTickets(edit) ? edit.path.at(-1) : undefined;
+    return step?.name === "ticket_state" ? (step.id ?? []) : [];
+  });
+}
+
 /** A ticket that was granted once, or that a constraint names. */
 export interface Ticket {
   readonly name: string;
@@ -96,24 +104,26 @@ export function ticketEdits(cib: Element, name: string, request: TicketAction, n
   const { granted, standby } = ticket;
   const isUnchanged = { grant: granted && !standby, revoke: !granted, standby, activate: !standby }[request];
   const [done, already] = DONE[request];
-  // Without quorum, another partition may have granted or renewed the ticket. The withdrawal is recorded for the merge.
-  const mustRecord = (request === "revoke" || request === "standby") && !isTrue(cib.attributes["have-quorum"]);
+  const summary = `The ticket "${name}" ${isUnchanged ? already : done}.`;
   const notes = request === "grant" ? leaseNotes(ticket) : [];
-  if (isUnchanged && !mustRecord) return plan([], `The ticket "${name}" ${already}.`, notes);
 
   const attributes = {
     grant: {
       granted: "true",
       standby: "false",
-      "last-granted": `${nowEpochSeconds}`,
+      ...(isUnchanged ? {} : { "last-granted": `${nowEpochSeconds}` }),
       ...(granted ? {} : { expires: null }),
     },
     revoke: { granted: "false" },
     standby: { standby: "true" },
     activate: { standby: "false" },
   }[request];
-  const summary = `The ticket "${name}" ${isUnchanged ? already : done}.`;
-  return plan([{ edit: "set", path: ticketPath(name), attributes }], summary, notes);
+  const edits: CibEdit[] = [{ edit: "set", path: ticketPath(name), attributes }];
+
+  // A withdrawal always changes the record: even with quorum here, an absent node may have a grant.
+  if (!isUnchanged || request === "revoke" || request === "standby") return plan(edits, summary, notes);
+  // Any write to a ticket that is not granted would count as a withdrawal.
+  return { ...plan([], summary, notes), confirmation: granted ? edits : [] };
 }
 
 /** A grant leaves a running lease in place, because booth gives the ticket to another site when that ends. */

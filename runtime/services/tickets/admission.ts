@@ -6,7 +6,7 @@ import type { ProposedChange } from "../../kernel/cib/replication.ts";
 import { statusOf } from "../../kernel/cib/version.ts";
 import type { ChangeRequest, CibEdit } from "../../kernel/messages.ts";
 import { mapChildren } from "../../model/cib/sections.ts";
-import { editsTickets, namedAttributes } from "../../model/edits/ticket.ts";
+import { deletedTickets, editsTickets, namedAttributes } from "../../model/edits/ticket.ts";
 import {
   changedRecord,
   isManualGrant,
@@ -53,14 +53,16 @@ export function admitTickets({ request, previous, next }: ProposedChange, admitt
   const records = new Map(ticketRecords(before, admitter.epochMs).map((record) => [record.id, record]));
   const oldStates = statesIn(before);
   const newStates = statesIn(after);
+  const deleted = deletedTickets(request.edits);
 
-  for (const id of new Set([...oldStates.keys(), ...newStates.keys()])) {
+  for (const id of new Set([...oldStates.keys(), ...newStates.keys(), ...deleted])) {
     const old = oldStates.get(id);
     const wanted = newStates.get(id);
     const record = records.get(id);
     const named = namedAttributes(request.edits, id);
-    // A revocation counts even if it changes nothing here: another partition may have a grant, or a longer lease.
-    const isRepeated = permitOf(wanted) !== "granted" && (named.has("granted") || named.has("standby"));
+    // A revocation counts even if it changes nothing here: an absent node may have a grant, or a longer lease.
+    const isRepeated =
+      permitOf(wanted) !== "granted" && (named.has("granted") || named.has("standby") || deleted.includes(id));
     if (isSameState(old, wanted) && !isRepeated) continue;
 
     const setsLease = named.has("expires") || old?.["expires"] !== wanted?.["expires"];

@@ -122,6 +122,20 @@ for (const [withdrawal, withdraw] of Object.entries(WITHDRAWALS)) {
       );
     });
   }
+
+  test(`${withdrawal} of a ticket that a reboot has ended outweighs the grant of a node that was stopped`, () => {
+    const site = new Site();
+    site.ask(1, "grant");
+    site.silence(1);
+    site.reboot(2, 3);
+    site.split([2, 3]);
+    assert.equal(ticketsOf(site.node(3).machine.cib)[0]?.granted, false);
+    withdraw(site);
+
+    site.start(1);
+    site.split(ALL);
+    site.assertGranted(false);
+  });
 }
 
 test("a revocation outweighs the renewals of another partition, and a later grant outweighs it", () => {
