@@ -2,6 +2,7 @@
 
 import { recordedWho } from "../client/caller.ts";
 import { applyEdits } from "../kernel/cib/edits.ts";
+import { isConfirmation } from "../model/edits/confirmation.ts";
 import { changesOnlyDrbdFences } from "../model/records/drbd-fences.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import { SystoleError } from "../os/errors.ts";
@@ -23,7 +24,8 @@ export function operatorHandlers(host: NodeHost, node: string, check: ChangeChec
       admit();
       const who = recordedWho(change.who, user);
       const outcome = await host.change({ ...change, who });
-      if (outcome.outcome === "done") host.emit(operatorEvent(`${who} has changed the configuration: ${change.why}`));
+      if (outcome.outcome === "done" && !isConfirmation(change.edits))
+        host.emit(operatorEvent(`${who} has changed the configuration: ${change.why}`));
       return outcome;
     },
     request: async ({ request }, { user }) => {

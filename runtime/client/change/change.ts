@@ -9,12 +9,10 @@ import { aboveMeasuredSize } from "../../model/capacity.ts";
 import type { EditResult } from "../../model/edits/plan.ts";
 import { newCycle } from "../../model/order-cycles.ts";
 import { withActivations } from "../../model/records/activation.ts";
-import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
 import { orThrow, refused, SystoleError } from "../../os/errors.ts";
-import { isUndisturbed } from "../cib/history.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
-import { commit, commitError } from "./commit.ts";
+import { commit, commitError, confirmUnchanged } from "./commit.ts";
 import { dangersOf } from "./dangers.ts";
 import { deferredRestarts } from "./deferred-restarts.ts";
 import { estimateDowntime } from "./downtime.ts";
@@ -177,24 +175,27 @@ export class Change {
     const { base, goal, force } = this.#spec;
     const confirm = this.#confirmer(options);
     let isWarned = false;
-    for (let attempt = 1; ; attempt += 1) {
-      const draft = await this.draft();
-      await check?.(draft);
-      if (draft.edits.length === 0) return this.#unchanged(draft);
 
+    const commitChecked: typeof commit = async (session, draft, commitOptions) => {
       isWarned ||= await warnOfDangers(draft, goal?.(draft.before), options);
       await confirm?.(draft);
 
       // An operator may have taken minutes to confirm, and agents must be asked about the present state.
       const isFresh = confirm === undefined && base === undefined && !isWarned;
-      const cib = isFresh ? draft.before : (await queryCib(this.#session)).cib;
+      const cib = isFresh ? draft.before : (await queryCib(session)).cib;
       const edited = cib === draft.before ? ({ ok: true, cib: draft.after } as const) : applyEdits(cib, draft.edits);
-      if (edited.ok) await checkVetoes(this.#session, cib, edited.cib, options, goal?.(draft.before));
+      if (!edited.ok) return { outcome: "refused", code: "stale", reason: edited.reason };
 
+      await checkVetoes(session, cib, edited.cib, options, goal?.(draft.before));
+      return await commit(session, draft, commitOptions);
+    };
+
+    for (let attempt = 1; ; attempt += 1) {
+      const draft = await this.draft();
+      await check?.(draft);
       const tolerates = attempt > SERIAL_ATTEMPTS && check === undefined ? "all" : "agents";
-      const outcome = edited.ok
-        ? await commit(this.#session, draft, { ...options, force, tolerates })
-        : ({ outcome: "refused", code: "stale", reason: edited.reason } as const);
+      const send = draft.edits.length === 0 ? confirmUnchanged : commitChecked;
+      const outcome = await send(this.#session, draft, { ...options, force, tolerates });
       if (outcome.outcome === "done") return this.#applied(draft, outcome.version);
 
       const isStale = outcome.outcome === "refused" && outcome.code === "stale";
@@ -202,20 +203,6 @@ export class Change {
       // Random, so that the losers of a race do not collide again.
       await sleep(Math.random() * Math.min(10 * 2 ** attempt, MAX_BACKOFF_MS));
     }
-  }
-
-  /** Nothing is sent, so the coordinator cannot notice that the base is outdated. */
-  async #unchanged(draft: Draft): Promise<Applied> {
-    if (this.#spec.base === undefined) return this.#applied(draft, draft.version);
-
-    const now = await queryCib(this.#session);
-    if (differsOnlyInRecords(draft.before, now.cib) || (await isUndisturbed(this.#session, draft.version, now)))
-      return this.#applied(draft, now.version);
-    throw commitError({
-      outcome: "refused",
-      code: "stale",
-      reason: "The configuration has changed since it was read.",
-    });
   }
 
   /** Does not ask again when a recomputed change has the same impact. */

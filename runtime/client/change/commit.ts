@@ -2,14 +2,17 @@
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { isByAgent } from "../../kernel/cib/authors.ts";
 import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import { rebase } from "../../kernel/cib/rebase.ts";
 import type { ChangeRequest, CibEdit, CibVersion } from "../../kernel/messages.ts";
 import { FEATURES } from "../../kernel/release.ts";
+import { CONFIRMATION } from "../../model/edits/confirmation.ts";
 import { differsOnlyInRecords, keepSafetyState, PLUGIN_LOCK } from "../../model/records/safety-state.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { changeParams } from "../../protocol/control/change-check.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
+import { recordedWho } from "../caller.ts";
 import { readUndisturbedBase } from "../cib/history.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import { watch } from "../watch.ts";
@@ -65,6 +68,20 @@ export async function commit(
     if (next === undefined || rebased === undefined) return outcome;
     [edits, base] = [rebased, next.version];
   }
+}
+
+/** Sends a draft without edits. It is refused wherever a change would be: without quorum, or as stale. */
+export async function confirmUnchanged(
+  session: Session,
+  draft: Draft,
+  options: CommitOptions,
+): Promise<ApiResult<"cib-change">> {
+  const { confirmation: edits = CONFIRMATION, version, summary } = draft;
+  // Agents repeat their writes, also in a stop without quorum, whose failure would fence the node.
+  if (edits.length === 0 || isByAgent({ who: recordedWho(session.who) })) return { outcome: "done", version };
+
+  // An earlier release reports each request as a change. No agent's parameters need a check.
+  return await commit(session, { ...draft, edits, summary: `No change. ${summary}` }, { ...options, force: true });
 }
 
 /**

@@ -62,8 +62,28 @@ export function standbyEdits(cib: Element, node: string): EditResult {
   return nodeFlag(cib, node, "standby", true, "in standby: it may not run resources");
 }
 
-export function onlineEdits(cib: Element, node: string): EditResult {
-  return nodeFlag(cib, node, "standby", false, "online: it may run resources");
+export function onlineEdits(cib: Element, name: string): EditResult {
+  const node = findAnyNode(cib, name);
+  if ("refused" in node) return node;
+
+  const result = nodeFlag(cib, name, "standby", false, "online: it may run resources");
+  if (!hasTransientFlag(cib, node.id, "standby")) return result;
+
+  const remedy = `Run "systole attribute delete ${node.name} standby --transient"`;
+  return overridden(result, `${node.name} stays in standby: it has the transient attribute "standby". ${remedy}.`);
+}
+
+function hasTransientFlag(cib: Element, nodeId: string, flag: string): boolean {
+  const pairs = transientSets(nodeState(cib, nodeId)).flatMap((set) => childrenNamed(set, "nvpair"));
+  return pairs.some(({ attributes }) => attributes["name"] === flag && isTrue(attributes["value"]));
+}
+
+/** The removal of a setting that a transient attribute keeps in force, as `text` explains. */
+function overridden(removal: EditResult, text: string): EditResult {
+  if ("refused" in removal) return removal;
+  return removal.edits.length === 0
+    ? { refused: text }
+    : { ...removal, summary: `The setting is removed, but ${text}` };
 }
 
 /**
@@ -71,12 +91,9 @@ export function onlineEdits(cib: Element, node: string): EditResult {
  * attribute.
  */
 function transientMaintenance(cib: Element, { id, name }: AnyNode): string | undefined {
-  const state = nodeState(cib, id);
-  const pairs = transientSets(state).flatMap((set) => childrenNamed(set, "nvpair"));
-  if (!pairs.some(({ attributes }) => attributes["name"] === "maintenance" && isTrue(attributes["value"]))) {
-    return undefined;
-  }
-  return state?.attributes["in_ccm"] === "false"
+  if (!hasTransientFlag(cib, id, "maintenance")) return undefined;
+
+  return nodeState(cib, id)?.attributes["in_ccm"] === "false"
     ? `it was stopped with --keep-services. Start ${name}: its resources are then managed again. If it cannot come back, run "systole fence ${name}"`
     : `it has the transient attribute "maintenance", which "systole stop --keep-services" sets. Unless ${name} is stopping, run "systole attribute delete ${name} maintenance --transient"`;
 }
@@ -90,9 +107,7 @@ function nodeMaintenanceEdits(cib: Element, name: string, wanted: boolean, isClu
     : "out of maintenance: its resources are managed";
   const result = nodeFlag(cib, name, "maintenance", wanted, wanted ? on : off);
   const why = wanted ? undefined : transientMaintenance(cib, node);
-  if (why === undefined || "refused" in result) return result;
-  if (result.edits.length === 0) return { refused: `${node.name} stays in maintenance: ${why}.` };
-  return { ...result, summary: `The setting is removed, but ${node.name} stays in maintenance: ${why}.` };
+  return why === undefined ? result : overridden(result, `${node.name} stays in maintenance: ${why}.`);
 }
 
 /** Maintenance of a node, or of the whole cluster when no node is given. */

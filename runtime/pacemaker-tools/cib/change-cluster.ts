@@ -117,7 +117,7 @@ function compute(stored: Element, facts: Facts, undisturbed: Element | undefined
     parts.push(summarize(present, configuration));
   }
 
-  return { ...plan(edits, parts.join(", "), notes), attributes };
+  return { ...plan(edits, parts.join(", "), notes), attributes, ...(attributes.length > 0 && { confirmation: [] }) };
 }
 
 /**

@@ -119,7 +119,7 @@ async function runHistory(node: string, options: Given, output: Output): Promise
     const { fencingHistory } = await (await output.localNode()).report();
     if (!output.cib.isLive) throw new ToolError("usage", "--cleanup works on the running cluster. Unset CIB_file.");
     const summary = `The fence history of ${node === "*" ? "all nodes" : node} is cleared.`;
-    await output.cib.change((cib) => plan(cleanupEdits(fencingHistory, cib, node), summary));
+    await output.cib.change((cib) => ({ ...plan(cleanupEdits(fencingHistory, cib, node), summary), confirmation: [] }));
     inform(`cleaning up fencing-history for node ${node}`);
     return;
   }

@@ -9,6 +9,7 @@ import { type ApiHandlers, openApiServer } from "../../../runtime/api/server.ts"
 import { grantTag, listAcls, revokeRoles } from "../../../runtime/client/acls.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { setProperty } from "../../../runtime/client/options.ts";
+import { stopResources } from "../../../runtime/client/resources/control.ts";
 import { deleteResources } from "../../../runtime/client/resources/delete.ts";
 import { createSession, type Session } from "../../../runtime/client/session.ts";
 import { formatXml, parseXml } from "../../../runtime/formats/xml.ts";
@@ -160,6 +161,13 @@ async function sessionOfAnn(t: TestContext, cib: Element): Promise<{ node: FakeN
   await connection.call("act-as", { user: "ann" });
   return { node, session: createSession(connection, "ann") };
 }
+
+test("a user with a partial view can repeat a change, and nothing is written", async (t) => {
+  const { node, session } = await sessionOfAnn(t, withTag(sampleCib()));
+  await stopResources(session, "site").apply();
+  assert.equal((await stopResources(session, "site").apply()).changed, false);
+  assert.equal(node.requests.length, 1);
+});
 
 test("a deletion that would be refused stops nothing, and its preview says so", async (t) => {
   const writer = ['read xpath="/cib"', 'write xpath="//resources|//constraints|//tags"'];

@@ -21,6 +21,7 @@ import type { ChangeOutcome, ChangeRequest, LogSnapshot, PastChange } from "../.
 import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import type { AvailabilityRecord } from "../../../runtime/model/availability/record.ts";
 import { recordSince } from "../../../runtime/model/availability/totals.ts";
+import { isConfirmation } from "../../../runtime/model/edits/confirmation.ts";
 import { didYouMean } from "../../../runtime/model/nearest.ts";
 import { webTokens } from "../../../runtime/model/records/web-tokens.ts";
 import { leftBehind } from "../../../runtime/model/status/left-behind.ts";
@@ -354,14 +355,20 @@ export class FakeNode {
   }
 
   #change(change: ChangeRequest): ChangeOutcome {
-    this.requests.push(change);
-    this.beforeChange();
-    const ready = this.outcomes.shift();
-    if (ready !== undefined) return ready;
+    const hasEffect = !isConfirmation(change.edits);
+    if (hasEffect) {
+      this.requests.push(change);
+      this.beforeChange();
+      const ready = this.outcomes.shift();
+      if (ready !== undefined) return ready;
+    }
+
     const version = versionOf(this.cib);
     if (change.base !== undefined && change.base.epoch !== version.epoch) {
       return { outcome: "refused", code: "stale", reason: "The configuration has changed since." };
     }
+    if (!hasEffect) return { outcome: "done", version };
+
     const edited = applyEdits(this.cib, change.edits);
     if (!edited.ok) return { outcome: "refused", code: edited.code, reason: edited.reason };
     const next = childNamed(edited.cib, "configuration");

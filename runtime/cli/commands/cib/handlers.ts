@@ -27,6 +27,8 @@ export async function queryText(io: CliIo, options: SessionOptions & { readonly 
   io.out(options.json ? `${JSON.stringify(result)}\n` : formatXml(result.element, INDENT));
 }
 
+const UNCHANGED = "Nothing to change: the running configuration is the same.";
+
 export interface ApplyFlags extends ChangeOptions {
   readonly dryRun?: true;
   readonly force?: true;
@@ -41,14 +43,18 @@ export async function applyFile(io: CliIo, options: ApplyFlags, file: string): P
     // The cluster adds its own records to the file, and one of them is the unfenced mode.
     const problems = validateChangedView(withConfigurationOf(document, draft.after), draft.before);
     const warnings = [...problems.map(problemText), ...draft.warnings];
-    if (draft.edits.length > 0 && (options.plan || options.dryRun)) return printDryRun(io, options, change, warnings);
+    if (options.plan || options.dryRun) {
+      if (draft.edits.length > 0) return printDryRun(io, options, change, warnings);
+      return printResult(io, options, { changes: [], warnings, changed: false, version: draft.version }, UNCHANGED);
+    }
+
     const diff = renderDiff(io, draft);
     await printApplied(io, options, await applyChange(io, options, change), {
       data: ({ changed, version }) => ({ changes: diff.plain, warnings, changed, version }),
       lines: ({ changed, version }) =>
         changed
           ? [...warnings, ...diff.lines, `Applied; the configuration is now ${formatVersion(version)}.`]
-          : ["Nothing to change: the running configuration is the same."],
+          : [UNCHANGED],
     });
   });
 }

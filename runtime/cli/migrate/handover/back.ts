@@ -8,6 +8,7 @@ import { getSecret } from "../../../client/cluster/secrets.ts";
 import { setMaintenance as maintenanceChange } from "../../../client/nodes/nodes.ts";
 import { stopNode } from "../../../client/nodes/stop.ts";
 import { pacemakerSecretFault, writePacemakerSecret } from "../../../client/pacemaker-secrets.ts";
+import { readStatus } from "../../../client/read-status.ts";
 import { formatXml, parseXml } from "../../../formats/xml.ts";
 import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";
 import { given } from "../../../kernel/objects.ts";
@@ -162,6 +163,7 @@ export function systoleSource(local: LocalNode, journal: Journal, lost: readonly
       }
 
       await local.confirmOff(lost);
+      await until("Systole has no quorum", async () => (await local.attempt(readStatus))?.quorum.primary === true);
       await local.use((session) => maintenanceChange(session, true).apply({ reason: "return to Pacemaker" }));
       const cib = await local.idleCib(lost);
       const conversion = convertBack(cib, survey);

@@ -242,10 +242,8 @@ async function disableIdleFencing(session: Session): Promise<void> {
 async function carryTickets(session: Session, { tickets }: Snapshot): Promise<void> {
   const edit = (cib: Element) => {
     const known = carriedState(cib).tickets.map(({ id }) => id);
-    return plan(
-      ticketStateEdits(tickets.filter(({ id }) => !known.includes(id))),
-      "Pacemaker's tickets are carried over.",
-    );
+    const edits = ticketStateEdits(tickets.filter(({ id }) => !known.includes(id)));
+    return { ...plan(edits, "Pacemaker's tickets are carried over."), confirmation: [] };
   };
   await new Change(session, { edit }).apply();
 }
