@@ -81,6 +81,7 @@ const SERVES_RESOURCES =
 /** Files there that may use the system directly, and for what. No resource names these paths. */
 const DIRECT_ACCESS: Readonly<Record<string, string>> = {
   "runtime/plugin-host/capabilities/audit.ts": "the audit file",
+  "runtime/plugin-host/capabilities/network/trust-store.ts": "the certificate authorities in /etc",
   "runtime/plugin-host/capabilities/state.ts": "the state directory",
   "runtime/plugin-host/classes/systemd-units.ts": "/run/systemd",
   "runtime/os/programs/user.ts": "/etc/passwd",

@@ -63,6 +63,7 @@ const SYNCHRONOUS: Readonly<Record<string, readonly string[]>> = {
     "os/programs/user.ts",
     "os/scheduling-priority.ts",
     "os/watch/units.ts",
+    "plugin-host/capabilities/network/trust-store.ts",
     "plugin-host/classes/systemd-units.ts",
     "plugin-host/corosync/disconnect.ts",
   ],
