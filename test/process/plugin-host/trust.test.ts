@@ -133,3 +133,20 @@ for (const answer of ["", "HTTP/1.1 200 OK\r\n\r\n"]) {
     await once(server.close(), "close");
   });
 }
+
+test("a tunnel that breaks at once fails the request, and is not opened again", async (t) => {
+  for (const url of ["http://device.invalid/", "https://device.invalid/"]) {
+    for (const rest of ["", "garbage"]) {
+      let tunnels = 0;
+      const server = createServer().on("connect", (_, client) => {
+        tunnels += 1;
+        client.on("error", () => undefined).resume();
+        client.end(`HTTP/1.1 200 OK\r\n\r\n${rest}`);
+      });
+
+      const proxy = `http://127.0.0.1:${await listenDuring(t, server)}`;
+      await assert.rejects(fetchText(url, { proxy }), { code: "generic", message: /cannot be reached/ });
+      assert.equal(tunnels, 1);
+    }
+  }
+});

@@ -30,6 +30,7 @@ export default defineResourceAgent({
     const tls = { ...(params.ca === "" ? {} : { ca: params.ca }), ...(params.pin === "" ? {} : { pinSha256: params.pin }) };
     switch (params.does) {
       case "fetch": return { failed: (await fetch(params.url, { tls })).text };
+      case "proxy": return { failed: (await fetch(params.url, { proxy: params.url })).text };
       case "follow": { const { headers } = await fetch(params.url); return { failed: (await fetch(headers.location ?? "")).text }; }
       case "tcp": {
         const socket = await tcp.connect({ host: "127.0.0.1", port: params.port });
@@ -157,6 +158,11 @@ test("a URL by name; another path, and a redirect elsewhere, are denied", LIMIT,
     await resultOf("follow", { url: `${plainUrl}/away` }),
     /may not fetch http:\/\/127\.0\.0\.1:\d+\/secret: its permissions\.net has/,
   );
+  assert.equal(events.at(-1)?.kind, "denied");
+});
+
+test("a granted server is denied as a proxy", LIMIT, async () => {
+  assert.match(await resultOf("proxy", { url: plainUrl }), /may not use the proxy/);
   assert.equal(events.at(-1)?.kind, "denied");
 });
 
