@@ -5,6 +5,7 @@
 export const REASON_CODES: Readonly<Record<string, string>> = {
   "active-on-lost-node": "a resource may still run on a node that cannot be reached",
   "agent-changed": "its agent has changed",
+  "agent-uncallable": "its agent cannot be called, so it is left alone",
   "anti-colocation": "a negative colocation keeps it away from another resource",
   "base-score": "the node itself has a score",
   "best-score": "the node has the best score",

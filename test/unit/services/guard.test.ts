@@ -80,7 +80,7 @@ describe("a configuration that replaces the running one", () => {
 
   it("sets the plugin lock of an empty cluster", () => {
     const file = cibOf(pair(LOCK, "a") + pair("systole-voters", "7:1"), "");
-    assert.deepEqual(after(cibOf("", "", ""), replaceWith(file)), [`${LOCK}=a`]);
+    assert.deepEqual(after(cibOf("", "", ""), replaceWith(file)), [`${LOCK}=a`, "systole-never-run-0-0=web"]);
   });
 });
 

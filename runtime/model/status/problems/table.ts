@@ -203,7 +203,10 @@ const PROBLEMS = {
   "resource-blocked": (history: phrases.FailureHistory, node: string) => ({
     ...critical(`${history.id} could not be stopped on ${node}, and recovery is blocked`),
     ...phrases.failureParts(history),
-    ...phrases.cleanup(history.id, `Make sure that it is stopped on ${node}, then clear the failure.`),
+    ...phrases.cleanup(
+      history.id,
+      `Make sure that it is stopped on ${node}, then clear the failure. If it has never run, a correction of its parameters does that too.`,
+    ),
     node,
   }),
   "resource-failed": (history: phrases.FailureHistory, nodes: Names, isDown: boolean, recovery: phrases.Recovery) => {
