@@ -75,7 +75,12 @@ test("mistyped resources fence nobody, and a bystander loses no request", { skip
     "no stop has failed",
   );
 
-  await systole("resource update symlink --param link=/etc/hosts-link --param target=/etc/hosts --yes --wait");
+  // One is blocked after its probes, and the other after its start.
+  await systole("resource update ethmonitor --param interface=eth0 --param repeat_count=5 --yes --wait");
+  await systole("resource update Route --param destination=10.78.0.0/24 --param device=eth0 --yes --wait");
+  for (const id of ["ethmonitor", "Route"])
+    assert.match(await testbed.sh("n1", `crm_resource -W -Q -r ${id}`), /^n\d$/);
+
   await client.served();
   await client.stop();
   assert.equal(client.failed, 0);

@@ -78,7 +78,8 @@ export class NewResources {
 
       // A failure of the first attempt on another node is still that of a new resource.
       if (isSettled && states.size === 1 && states.has("seen")) this.#proven.add(id);
-      if (isGone) this.#forget(id);
+      if (isSettled && states.size === 0) this.#tried.delete(id);
+      if (isGone) this.#proven.delete(id);
 
       if (isGone || this.#proven.has(id)) {
         obsolete.add(id);
