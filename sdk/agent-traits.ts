@@ -134,8 +134,9 @@ export function readAgentTraits(
 export type Traits = ResourceTraits & FenceTraits;
 
 /** A list holds the allowed values. */
-type TraitType = "parameter" | readonly unknown[];
+type TraitType = "parameter" | "duration" | readonly unknown[];
 
+const DURATION = /^\d{1,6}(ms|s|m|min)$/;
 const FLAG = [true, false];
 const TRAIT_TYPES: Readonly<Record<string, Readonly<Record<string, TraitType>>>> = {
   "resource-agent": {
@@ -150,7 +151,10 @@ const TRAIT_TYPES: Readonly<Record<string, Readonly<Record<string, TraitType>>>>
     containerParameter: "parameter",
     pingParameter: "parameter",
   } satisfies Record<keyof ResourceTraits, TraitType>,
-  "fence-device": { sharesPower: FLAG } satisfies Record<keyof FenceTraits, TraitType>,
+  "fence-device": {
+    switchTime: "duration",
+    failsWith: ["nothing", "power", "host", "zone"],
+  } satisfies Record<keyof FenceTraits, TraitType>,
 };
 
 /** Omits unknown traits, which may be those of a later release. Throws an Error whose message is a clause. */
@@ -165,6 +169,8 @@ export function readTraits(kind: string, declared: unknown, { properties }: TObj
     const type = types.get(name);
     if (type === "parameter" && !isPublic(value))
       throw new Error(`traits.${name} must be the name of a parameter that is not secret`);
+    if (type === "duration" && !(typeof value === "string" && DURATION.test(value)))
+      throw new Error(`traits.${name} must be a duration such as "30s"`);
     if (Array.isArray(type) && !type.includes(value)) throw new Error(`traits.${name} must be ${type.join(" or ")}`);
   }
 

@@ -41,8 +41,18 @@ export interface FenceTarget {
 
 /** What the cluster may assume about a fence device. */
 export interface FenceTraits {
-  /** The device loses power together with its target, as a BMC does. `what-if` warns if a node has no other kind. */
-  readonly sharesPower?: boolean;
+  /**
+   * How long a machine may keep running after `setPower` off is called, with the login and any queue, such as "30s".
+   * The head start in the fence race of two nodes and the default timeout cover it. Default and minimum: "4s".
+   * `pcmk_switch_time` overrides it.
+   */
+  readonly switchTime?: string;
+  /**
+   * The outage that takes down a target, and also the device's ability to fence it: the loss of its `power` for a BMC,
+   * of its `host` for a hypervisor, of its `zone` for a cloud. The assessment warns if a node has only such devices.
+   * Default: `nothing`, as for an outlet.
+   */
+  readonly failsWith?: "nothing" | "power" | "host" | "zone";
 }
 
 /**

@@ -23,6 +23,7 @@ import { readStatus, withAssessment } from "../read-status.ts";
 import { statusOfReport } from "../status-of-report.ts";
 import { CHECKUP_TIMEOUT_MS } from "../timeouts.ts";
 import { clockFaults } from "../what-if/clocks.ts";
+import { fencingRisksOf } from "./fencing-readiness.ts";
 import { mixedBuilds } from "./mixed-builds.ts";
 
 const ABSENCES: ReadonlySet<string> = new Set<ProblemCode>(["node-offline", "node-left-running"]);
@@ -50,6 +51,8 @@ export interface Checkup {
   readonly deprecations?: readonly string[];
   /** The settings without effect that are too harmless for a finding. */
   readonly unused?: readonly string[];
+  /** Outages that fencing does not cover, and delays or timeouts that are too short for a device. */
+  readonly fencingRisks?: readonly string[];
 }
 
 export async function checkHealth(connection: Connection): Promise<readonly NodeFinding[]> {
@@ -67,7 +70,10 @@ export async function checkup(connection: Connection): Promise<Checkup> {
   const unused = settingsWithoutEffect(configurationAt(status.cib, momentNow())).filter(
     (text) => !warnings.includes(text),
   );
-  return { findings: healthFindings(status, nodes), readiness: status.readiness, warnings, deprecations, unused };
+  const fencingRisks = fencingRisksOf(status).map(({ text }) => text);
+
+  const findings = healthFindings(status, nodes);
+  return { findings, readiness: status.readiness, warnings, deprecations, unused, fencingRisks };
 }
 
 /** A configuration that cannot be checked must not hide the findings. */

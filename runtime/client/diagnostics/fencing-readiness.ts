@@ -9,6 +9,7 @@ import { rateReading } from "../../protocol/peer/power-status.ts";
 import type { Observation } from "../../protocol/peer/readiness.ts";
 import { deviceProspect, type FenceInput, fenceProspect, mustBeOn } from "../what-if/fencing.ts";
 import { type LostNode, survivorsOf } from "../what-if/survivors.ts";
+import type { Finding } from "../what-if/types.ts";
 
 type FencingBoard = ApiResult<"fencing">;
 type DeviceStatus = FencingBoard["nodes"][number]["devices"][number];
@@ -44,16 +45,27 @@ export function readinessOf(
   }
 
   const input = { report: { ...rest, standing }, moment: momentAt(rest.epochMs, localZone), board, observations };
-  const remotes = [...remoteNodes(rest.cib).values()].filter(({ kind }) => kind === "remote");
-  return [...rest.nodes, ...remotes.map((remote) => ({ name: remote.name, remote }))].map((node) =>
-    rateNode(input, node),
-  );
+  return targetsOf(rest).map((node) => rateNode(input, node));
+}
+
+/** The risks of the fencing configuration, without reading a device. */
+export function fencingRisksOf({ standing, ...rest }: StatusReport): Finding[] {
+  if (standing === undefined) return [];
+
+  const input = { report: { ...rest, standing }, moment: momentAt(rest.epochMs, localZone) };
+  const risks = targetsOf(rest).flatMap((node) => fenceProspect(input, node, survivorsOf(input, node)).risks);
+  return [...new Map(risks.map((risk) => [risk.text, risk])).values()];
+}
+
+function targetsOf({ nodes, cib }: Pick<StatusReport, "nodes" | "cib">): LostNode[] {
+  const remotes = [...remoteNodes(cib).values()].filter(({ kind }) => kind === "remote");
+  return [...nodes, ...remotes.map((remote) => ({ name: remote.name, remote }))];
 }
 
 function rateNode(input: FenceInput & { readonly board: FencingBoard }, node: LostNode): NodeReadiness {
   const { board } = input;
   const survivors = survivorsOf(input, node);
-  const { outlook, warnings, doubts } = deviceProspect(input, node, survivors);
+  const { outlook, risks, doubts } = deviceProspect(input, node, survivors);
   const read = board.nodes.find(({ name }) => name === node.name)?.devices ?? [];
   const ratingsOf = ({ id, readings }: DeviceStatus) =>
     readings.map((reading) => rateReading(reading, mustBeOn(input, id, node)));
@@ -69,8 +81,7 @@ function rateNode(input: FenceInput & { readonly board: FencingBoard }, node: Lo
   // Devices are tested before fencing is enabled, so that alone does not count against them.
   const fence = fenceProspect(input, node, survivors).outlook;
   const obstacles = [outlook, fence].filter(({ code }) => code !== "ready");
-  // The readings say all that the other warnings do.
-  const remarks = [...obstacles, ...warnings.filter(({ code }) => code === "bmc-only")].map(({ text }) => text);
+  const remarks = [...obstacles, ...risks].map(({ text }) => text);
   if (read.length === 0 && outlook.code === "ready") remarks.push("No other member has read its power state.");
   return {
     node: node.name,

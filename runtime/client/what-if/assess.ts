@@ -14,6 +14,7 @@ import { type Fault, MAX_FAULTS, MAX_LOSSES, type Readiness } from "../../model/
 import type { Steps } from "../../model/steps.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { clockFaults } from "./clocks.ts";
+import { outageCaveats } from "./fence-risks.ts";
 import { predict, type Snapshot } from "./predict.ts";
 import { connectedRemotes } from "./remote-nodes.ts";
 import { UNCHECKED } from "./starts.ts";
@@ -55,10 +56,11 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
   const alreadyDown = down.length === 0 ? [] : [`Down already, and not counted: ${someNames(down)}.`];
   const isPartlyChecked = predicted.losses.some(({ warnings }) => warnings.some(({ code }) => code === UNCHECKED));
   const caveat = isPartlyChecked ? ["The resources inside bundles are not checked in advance."] : [];
+  const uncovered = outageCaveats(predicted.losses.flatMap(({ warnings }) => warnings));
   const distinct = [...new Map(faults.map((fault) => [fault.text, fault])).values()];
   return {
     verdict: overallVerdict(losses),
-    text: [reportSummary(losses), ...alreadyDown, ...caveat].join(" "),
+    text: [reportSummary(losses), ...uncovered, ...alreadyDown, ...caveat].join(" "),
     isCurrent: true,
     losses: losses.slice(0, MAX_LOSSES),
     faults: distinct.slice(0, MAX_FAULTS),

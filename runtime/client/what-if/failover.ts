@@ -243,13 +243,13 @@ function fenceDelay(
   action: GraphAction,
   [device]: readonly FenceDevice[],
 ): FenceDelay {
-  const { cib, quorum, standing, detectionTimeoutMs } = report;
+  const { cib, nodes, quorum, standing, detectionTimeoutMs } = report;
   const { target, delayMs, isDecided } = fenceOrderOf(action, 0, cib);
   if (device === undefined) return { leastMs: delayMs, meanMs: delayMs };
 
   const isRace = quorum?.twoNode === true && isDecided !== true && target === node.name;
   const isKnown = isRace && detectionTimeoutMs !== undefined;
-  const delays = isKnown ? settledDelays(cib, standing.view, detectionTimeoutMs) : undefined;
+  const delays = isKnown ? settledDelays({ cib, nodes, detectionTimeoutMs }, standing.view) : undefined;
   const raceMs = node.id === undefined ? 0 : raceDelayMs(delays, survivors.standing.coordinator, node.id, cib, moment);
   const at = (share: number): number => delayMs + (raceMs > 0 ? raceMs : deviceDelayMs(device, target, () => share));
   return { leastMs: at(0), meanMs: at(0.5) };

@@ -3,7 +3,6 @@
 
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { isConnected } from "../../model/cib/remote-nodes.ts";
-import { traitsOf } from "../../model/plugins/traits.ts";
 import { UNFENCED_REMEDY } from "../../model/two-nodes.ts";
 import { plural } from "../../model/values/wording.ts";
 import { promiseByName, WATCHDOG } from "../../model/watchdog.ts";
@@ -14,6 +13,7 @@ import { mayCall } from "../../services/fencer/callers.ts";
 import { type FenceDevice, readDevices, readStoppedDevices } from "../../services/fencer/devices.ts";
 import { mustReadOn } from "../../services/fencer/storage-fencing.ts";
 import { distrustByText } from "../older-texts.ts";
+import { fenceRisks } from "./fence-risks.ts";
 import { type LostNode, membersOf, type NamedNode, type QuorumInput, type Survivors } from "./survivors.ts";
 import type { FencingCode, FencingOutlook, Finding } from "./types.ts";
 
@@ -27,6 +27,8 @@ export interface FenceProspect {
   /** The level that would succeed. */
   readonly level: readonly FenceDevice[];
   readonly warnings: readonly Finding[];
+  /** Of the configuration (fence-risks.ts). No reading shows them. */
+  readonly risks: readonly Finding[];
   readonly doubts: readonly Finding[];
 }
 
@@ -64,6 +66,7 @@ export function deviceProspect(input: FenceInput, target: LostNode, survivors: S
   if (level === undefined)
     return withoutDevices("device-failing", `${target.name} cannot be fenced. ${failures.join(" ")}`);
 
+  const workingLevels = levels.filter((_, index) => failures[index] === undefined);
   const devices = level.map(({ id }) => id);
   const how = level.every(({ type }) => type === WATCHDOG)
     ? "its watchdog"
@@ -75,11 +78,8 @@ export function deviceProspect(input: FenceInput, target: LostNode, survivors: S
   return {
     outlook: { code: "ready", text: `${target.name} can be fenced by ${how}.`, devices },
     level,
-    warnings: [
-      ...skipped,
-      ...(checks[at] ?? []).flatMap(({ warning }) => warning ?? []),
-      ...bmcWarnings(input, levels),
-    ],
+    warnings: [...skipped, ...(checks[at] ?? []).flatMap(({ warning }) => warning ?? [])],
+    risks: fenceRisks(input, target, workingLevels),
     doubts: (checks[at] ?? []).flatMap(({ doubt }) => doubt ?? []),
   };
 }
@@ -91,16 +91,8 @@ export function mustBeOn({ report }: FenceInput, device: string, target: LostNod
   return runs && mustReadOn(report.cib, device, id ?? name);
 }
 
-function bmcWarnings({ report }: FenceInput, levels: readonly (readonly FenceDevice[])[]): Finding[] {
-  if (!levels.every((level) => level.some(({ type }) => traitsOf(`stonith:${type}`, report.cib).sharesPower)))
-    return [];
-  const text =
-    "A BMC cannot fence a server that has lost all power, and nothing fails over then. Add a fencing level with another kind of device.";
-  return [{ code: "bmc-only", text }];
-}
-
 function withoutDevices(code: FencingCode, text: string): FenceProspect {
-  return { outlook: { code, text, devices: [] }, level: [], warnings: [], doubts: [] };
+  return { outlook: { code, text, devices: [] }, level: [], warnings: [], risks: [], doubts: [] };
 }
 
 function withoutFencing(target: string, { needsFence, standing }: Survivors): FenceProspect {

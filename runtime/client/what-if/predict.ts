@@ -187,6 +187,7 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
     ...given({ downtime: longestDowntime(changes) }),
     warnings: [
       ...fence.warnings,
+      ...fence.risks,
       ...(isSurvived ? startWarnings(failover) : []),
       ...dataLossWarnings(orphaned, changes),
       ...caused.filter(endsDisabled).map(disabledWarning),

@@ -67,7 +67,13 @@ const ROWS: readonly Row[] = [
   [ANY, "File[Ss]ystem", { diskParameter: "device", mountParameter: "directory" }],
   [ANY, "ping pingd", { pingParameter: "name", defaults: { name: "pingd" } }],
 
-  [FENCE, "ipmilan\\w* idrac drac5? ilo\\w* imm redfish amt\\w*", { sharesPower: true }],
+  [FENCE, "ipmilan\\w* idrac drac5? ilo\\w* imm redfish amt\\w*", { failsWith: "power" }],
+  // They use the same APIs as the bundled drivers.
+  [FENCE, "virsh virt xvm", { failsWith: "host" }],
+  [FENCE, "vmware_rest vmware_soap", { switchTime: "10s", failsWith: "host" }],
+  [FENCE, "pve", { switchTime: "30s", failsWith: "host" }],
+  [FENCE, "aws", { switchTime: "60s", failsWith: "zone" }],
+
   [FENCE, "apc apc_snmp cdu cyberpower_ssh eaton_snmp eaton_ssh emerson eps epsr2 ipdu", { switchesOutlets: true }],
   [FENCE, "lindypdu netio powerman raritan raritan_px3 shelly_gen2 tripplite_snmp wti", { switchesOutlets: true }],
 

@@ -39,7 +39,8 @@ export const traitsSchema = Type.Object({
   unitParameter: Type.Optional(Type.String()),
   containerParameter: Type.Optional(Type.String()),
   pingParameter: Type.Optional(Type.String()),
-  sharesPower: Type.Optional(Type.Boolean()),
+  switchTime: Type.Optional(Type.String()),
+  failsWith: Type.Optional(Type.Enum(["nothing", "power", "host", "zone"])),
 } satisfies Record<keyof Traits, Type.TSchema>);
 
 /** Traits, with what is needed to read the parameters that they name. */

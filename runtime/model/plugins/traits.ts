@@ -3,7 +3,8 @@
 //
 // Format: a property systole-traits-KIND-NAME beside the plugin's entry in the lock, with a JSON object that has the
 // traits of its versions by digest. A node of 0.2.0 could not read an entry with more members, and ignores this record.
-// That is safe: no plan and no fence reads the record, and as coordinator such a node only admits fewer changes.
+// That is safe: no plan reads the record, the fence race allows for such a node (services/fencer/fence-race.ts), and as
+// coordinator it only admits fewer changes.
 
 import { Check } from "typebox/schema";
 import type { Traits } from "../../../sdk/agent-traits.ts";

@@ -9,7 +9,7 @@ import { DURATION } from "./values.ts";
 /**
  * Systole's own settings. They have Pacemaker's prefix, because earlier releases withhold such parameters from devices.
  */
-const DURATIONS = ["pcmk_settle_time", "pcmk_min_off_time"];
+const DURATIONS = ["pcmk_settle_time", "pcmk_min_off_time", "pcmk_switch_time"];
 export const FENCE_SETTINGS: readonly string[] = [
   ...DURATIONS,
   ...["pcmk_host_map", "pcmk_host_list", "pcmk_host_check", "pcmk_host_argument"],

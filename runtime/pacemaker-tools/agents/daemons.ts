@@ -67,6 +67,7 @@ function typeOf(kind: ValueKind): ParameterInfo["type"] {
 
 const FENCE_TEXTS: Readonly<Record<string, readonly [ParameterInfo["type"], string]>> = {
   pcmk_settle_time: ["time", "How long a node must read as off before it counts as fenced."],
+  pcmk_switch_time: ["time", "How long the device takes to cut the power."],
   pcmk_min_off_time: ["time", "How long the power stays off in a reboot."],
   pcmk_host_map: ["string", "The plug of each node, such as n1:1;n2:2,3."],
   pcmk_host_list: ["string", "The nodes that this device can fence."],

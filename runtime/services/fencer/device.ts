@@ -15,4 +15,6 @@ export interface FenceDevice {
   readonly bannedFrom: readonly string[];
   /** A storage fencing device (storage-fencing.ts). */
   readonly cutsOff: boolean;
+  /** How long it takes to cut the power. Absent unless that is longer than `USUAL_SWITCH_MS`. */
+  readonly slowSwitchMs?: number;
 }

@@ -10,6 +10,7 @@ import { type ConfiguredResource, fenceDevicesOf, isDisabled, readParameters } f
 import { staysOff } from "../../model/fence-agents.ts";
 import { topologiesFor } from "../../model/fencing-topology.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
+import { traitsOf } from "../../model/plugins/traits.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
 import { readHostMap } from "../../model/values/host-map.ts";
 import { parseScore } from "../../model/values/score.ts";
@@ -25,6 +26,9 @@ export type { FenceAction } from "./types.ts";
 /** Default of pcmk_off_retries and the like. */
 export const DEFAULT_ATTEMPTS = 2;
 export const MAX_ATTEMPTS = 20;
+
+/** Time in which most devices cut the power. */
+export const USUAL_SWITCH_MS = 4_000;
 
 /** `provides=unfencing` marks a storage fencing device. Fence agents also get it as a parameter. */
 export const PROVIDES = "provides";
@@ -70,7 +74,11 @@ function readDevice(
   };
   const common = shaped(readParameters(resource, configurationAt(cib, moment).input));
   const priority = parseScore(common.settings["priority"] ?? "0") ?? 0;
-  const device = { id: resource.id, type, ...common, priority, bannedFrom, cutsOff };
+  const switchMs =
+    durationMs(common.settings["pcmk_switch_time"]) ?? parseIntervalMs(traitsOf(`stonith:${type}`, cib).switchTime);
+  const timing = switchMs > USUAL_SWITCH_MS ? { slowSwitchMs: switchMs } : {};
+
+  const device = { id: resource.id, type, ...common, ...timing, priority, bannedFrom, cutsOff };
   const byNode = parametersByNode(cib, moment, resource);
   if (byNode === undefined) return device;
   return { ...device, byNode: new Map([...byNode].map(([name, values]) => [name, shaped(values)])) };
@@ -182,10 +190,10 @@ export function powerOnAttempts(device: FenceDevice): number {
   return isLimited ? deviceAttempts(device, "on", true) : Number.POSITIVE_INFINITY;
 }
 
-/** Includes retries and read-back. */
+/** Includes retries and read-back. By default, each attempt of a slow device has time to take effect. */
 export function deviceTimeoutMs(device: FenceDevice, action: FenceAction, stonithTimeoutMs: number): number {
   const configured = parseIntervalMs(device.settings[`pcmk_${action}_timeout`]);
-  return configured > 0 ? configured : stonithTimeoutMs;
+  return configured > 0 ? configured : Math.max(stonithTimeoutMs, DEFAULT_ATTEMPTS * (device.slowSwitchMs ?? 0));
 }
 
 /** Defaults to one attempt if another level is left to try. */

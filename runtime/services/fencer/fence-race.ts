@@ -4,18 +4,31 @@
 //
 // Two nodes with the same delay would power each other off, and they learn of a move at different times. So they never
 // swap their turns at once: one changes at a time, by way of a third turn. See docs/internals/quorum.md.
+//
+// A turn lasts until the devices have cut the power. That time comes from the configuration and the release alone, so
+// no plugin has to be loaded for it.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import type { Incarnation, NodeId, View } from "../../kernel/membership/view.ts";
+import type { NodeId, View, ViewMember } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { effectiveQuorum } from "../../kernel/quorum/effective.ts";
 import type { QuorumConfig } from "../../kernel/quorum/types.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import type { Moment } from "../../model/cib/moment.ts";
+import { propertiesOf } from "../../model/cib/properties.ts";
 import { runsMoreServices } from "../even-split.ts";
-import { readDevices } from "./devices.ts";
+import { mayCall } from "./callers.ts";
+import { deviceDelayMs, deviceOn, type FenceDevice, readDevices, serves, USUAL_SWITCH_MS } from "./devices.ts";
+import { levelsFor } from "./fence.ts";
 
-/** Time in which most devices cut the power. */
-const SWITCHING_MS = 4_000;
+const TURNS = 3;
+
+/** What the length of a turn depends on. */
+export interface RaceSetup {
+  readonly cib: Element;
+  readonly nodes: readonly { readonly name: string }[];
+  readonly detectionTimeoutMs: number;
+}
 
 /** For the lower and the higher id. */
 export interface RaceDelays {
@@ -33,7 +46,7 @@ export interface FenceRaceConfig {
 export class FenceRace {
   readonly #config: FenceRaceConfig;
   #view: View | undefined;
-  #peerIncarnation: Incarnation | undefined;
+  #peer: ViewMember | undefined;
   /** The progress of the swap at `#sinceMs`. It moves towards `#goalMs` with the clock. */
   #swapMs = 0;
   #goalMs = 0;
@@ -53,8 +66,8 @@ export class FenceRace {
 
     // A peer that has restarted begins at 0.
     const peer = view.members.find(({ id }) => id !== this.#config.self);
-    if (peer !== undefined && peer.incarnation !== this.#peerIncarnation) {
-      this.#peerIncarnation = peer.incarnation;
+    if (peer !== undefined && peer.incarnation !== this.#peer?.incarnation) {
+      this.#peer = peer;
       this.#swapMs = 0;
     }
 
@@ -64,7 +77,11 @@ export class FenceRace {
 
   /** Undefined unless two_node applies. */
   delays(cib: Element, nowMs: number): RaceDelays | undefined {
-    return this.#isTwoNode(cib) ? delaysAt(this.#swapAt(nowMs), this.#config.detectionTimeoutMs) : undefined;
+    if (!this.#isTwoNode(cib)) return undefined;
+
+    const { quorum, detectionTimeoutMs } = this.#config;
+    const setup = { cib, nodes: quorum(cib).nodes, detectionTimeoutMs };
+    return delaysAt(this.#swapAt(nowMs), setup, this.#peer !== undefined && ignoresSwitchTimes(this.#peer));
   }
 
   #isTwoNode(cib: Element): boolean {
@@ -78,26 +95,57 @@ export class FenceRace {
 }
 
 /** The delays in a view of both nodes, once the services have stayed where they are. */
-export function settledDelays(cib: Element, view: View, detectionTimeoutMs: number): RaceDelays {
-  return delaysAt(swapGoalMs(cib, view, detectionTimeoutMs), detectionTimeoutMs);
+export function settledDelays(setup: RaceSetup, view: View): RaceDelays {
+  return delaysAt(swapGoalMs(setup.cib, view, setup.detectionTimeoutMs), setup, view.members.some(ignoresSwitchTimes));
+}
+
+function ignoresSwitchTimes({ featureLevel }: ViewMember): boolean {
+  return featureLevel < FEATURES.traits;
 }
 
 /** The time between two turns. The nodes notice a partition up to one detection timeout apart. */
-function turnMs(detectionTimeoutMs: number): number {
-  return detectionTimeoutMs + SWITCHING_MS;
+export function turnMs(setup: RaceSetup): number {
+  return setup.detectionTimeoutMs + switchMs(setup);
+}
+
+/** Also one step of a swap, whatever the devices: nodes that differ about those still agree on who is first. */
+function usualTurnMs(detectionTimeoutMs: number): number {
+  return detectionTimeoutMs + USUAL_SWITCH_MS;
+}
+
+/** How long the slower of the two fences takes to cut the power. The devices of a level are switched in sequence. */
+export function switchMs(setup: RaceSetup): number {
+  const sums = firstLevels(setup).map(({ devices }) =>
+    devices.reduce((sum, { slowSwitchMs = 0 }) => sum + slowSwitchMs, 0),
+  );
+  return Math.max(USUAL_SWITCH_MS, ...sums);
+}
+
+/** The devices that each node tries first against the other. A slow fallback must not delay every failover. */
+function firstLevels({ cib, nodes }: RaceSetup): { target: string; devices: FenceDevice[] }[] {
+  return nodes.map(({ name: target }) => {
+    const caller = nodes.find(({ name }) => name !== target)?.name ?? "";
+    const levels = levelsFor(cib, target, (device) => serves(device, target));
+    const first = levels.find((level) => level.every(({ device }) => mayCall(caller, device, target, "off"))) ?? [];
+    return { target, devices: first.map(({ device }) => deviceOn(device, caller)) };
+  });
 }
 
 function swapGoalMs(cib: Element, { members: [lower, higher] }: View, detectionTimeoutMs: number): number {
   if (lower === undefined || higher === undefined) return 0;
-  return runsMoreServices(cib, [higher], [lower]) ? 2 * turnMs(detectionTimeoutMs) : 0;
+  return runsMoreServices(cib, [higher], [lower]) ? 2 * usualTurnMs(detectionTimeoutMs) : 0;
 }
 
-/** The nodes can have the same turn only if their progress differs by a whole turn. */
-function delaysAt(swapMs: number, detectionTimeoutMs: number): RaceDelays {
-  const stepMs = turnMs(detectionTimeoutMs);
+/** The nodes can have the same turn only if their progress differs by a whole step. */
+function delaysAt(swapMs: number, setup: RaceSetup, hasOlderNode: boolean): RaceDelays {
+  const { detectionTimeoutMs } = setup;
+  const stepMs = usualTurnMs(detectionTimeoutMs);
+  const neededMs = turnMs(setup);
+  // An older node has the usual turns. A longer second turn must not coincide with its third.
+  const lengthMs = hasOlderNode && neededMs > stepMs ? Math.max(neededMs, TURNS * stepMs) : neededMs;
   const turns = (lower: number, higher: number): RaceDelays => ({
-    lowerMs: detectionTimeoutMs + lower * stepMs,
-    higherMs: detectionTimeoutMs + higher * stepMs,
+    lowerMs: detectionTimeoutMs + lower * lengthMs,
+    higherMs: detectionTimeoutMs + higher * lengthMs,
   });
 
   if (swapMs <= 0) return turns(0, 1);
@@ -113,10 +161,47 @@ export function raceDelayMs(
   cib: Element,
   moment?: Moment,
 ): number {
-  if (delays === undefined || target === undefined) return 0;
-  const hasDelays = readDevices(cib, moment)
+  if (delays === undefined || target === undefined || hasDeviceDelays(cib, moment)) return 0;
+  return self < target ? delays.lowerMs : delays.higherMs;
+}
+
+function hasDeviceDelays(cib: Element, moment: Moment | undefined): boolean {
+  return readDevices(cib, moment)
     .flatMap((device) => [device, ...(device.byNode?.values() ?? [])])
     .some(({ settings }) => settings["pcmk_delay_base"] !== undefined || settings["pcmk_delay_max"] !== undefined);
-  if (hasDelays) return 0;
-  return self < target ? delays.lowerMs : delays.higherMs;
+}
+
+export interface HeadStart {
+  readonly durationMs: number;
+  readonly source: "device-delay" | "priority-delay" | "older-node";
+}
+
+/** The head start, if something replaces the default with less than the devices need. */
+export function shortHeadStart(setup: RaceSetup, view: View, moment: Moment): HeadStart | undefined {
+  const { cib, detectionTimeoutMs } = setup;
+  const { priorityFencingMs } = propertiesOf(cib, moment);
+  const candidates: HeadStart[] = [];
+
+  if (hasDeviceDelays(cib, moment)) {
+    // The two delays may favour different nodes.
+    const durationMs = Math.abs(deviceHeadStartMs(setup) - priorityFencingMs);
+    candidates.push({ durationMs, source: "device-delay" });
+  } else {
+    if (priorityFencingMs > 0) candidates.push({ durationMs: priorityFencingMs, source: "priority-delay" });
+    if (view.members.some(ignoresSwitchTimes))
+      candidates.push({ durationMs: usualTurnMs(detectionTimeoutMs), source: "older-node" });
+  }
+
+  return candidates.find(({ durationMs }) => durationMs < switchMs(setup));
+}
+
+/** On average, two random delays differ by a third of their range. */
+function deviceHeadStartMs(setup: RaceSetup): number {
+  const delays = firstLevels(setup).map(({ target, devices: [device] }) => {
+    const delayMs = (share: number): number => (device === undefined ? 0 : deviceDelayMs(device, target, () => share));
+    return { meanMs: delayMs(0.5), rangeMs: delayMs(1) - delayMs(0) };
+  });
+
+  const means = delays.map(({ meanMs }) => meanMs);
+  return Math.max(Math.max(...means) - Math.min(...means), ...delays.map(({ rangeMs }) => rangeMs / 3));
 }

@@ -18,25 +18,25 @@ export async function runDoctor(io: CliIo, options: DoctorOptions): Promise<void
     warnings = [],
     deprecations = [],
     unused = [],
+    fencingRisks = [],
   } = await withClient(io, options, checkup).catch(async (error): Promise<Checkup> => {
     if (isDown(error)) return { findings: await checkHealthOffline(error, options.config) };
     throw error;
   });
 
   const caveats = readiness === undefined || readiness.verdict === "survives" ? [] : readinessLines(readiness);
+  const advice = [...fencingRisks, ...deprecations, ...unused];
   const allClear =
-    caveats.length + warnings.length + deprecations.length + unused.length === 0
-      ? "No problems found."
-      : "No fault was found.";
+    caveats.length + warnings.length + advice.length === 0 ? "No problems found." : "No fault was found.";
   const notes = warnings.map((text) => `Note: ${text}`);
   const lines = [
     ...(findings.length === 0 ? [allClear, ...notes] : findings.flatMap(findingLines)),
-    ...[...deprecations, ...unused].map((text) => `Warning: ${text}`),
+    ...advice.map((text) => `Warning: ${text}`),
     ...caveats.map(({ text }) => text),
   ];
   if (options.json)
     io.out(
-      `${JSON.stringify({ ok: findings.length === 0, findings, readiness, ...(deprecations.length > 0 && { deprecations }), ...(unused.length > 0 && { unused }) })}\n`,
+      `${JSON.stringify({ ok: findings.length === 0, findings, readiness, ...(deprecations.length > 0 && { deprecations }), ...(unused.length > 0 && { unused }), ...(fencingRisks.length > 0 && { fencingRisks }) })}\n`,
     );
   else io.out(`${lines.map(printable).join("\n")}\n`);
   if (findings.length > 0) throw refused("findings", "");

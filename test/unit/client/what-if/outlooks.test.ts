@@ -125,8 +125,8 @@ test("a node that only its BMC can fence gets a warning", OPTIONS, () => {
 
 test("any fence device can declare that it shares its target's power", OPTIONS, () => {
   const cluster = settledCluster({ ...WEB, devices: device("bmc").replace("dummy", "acme") });
-  const warnings = [false, true].map((sharesPower) => {
-    const cib = installed(snapshotOf(cluster).report.cib, deviceWith({ sharesPower }));
+  const warnings = (["nothing", "power"] as const).map((failsWith) => {
+    const cib = installed(snapshotOf(cluster).report.cib, deviceWith({ failsWith }));
     return lossOf(snapshotOf(cluster, { cib }), "n2").warnings.map(({ code }) => code);
   });
   assert.deepEqual(warnings, [[], ["bmc-only"]]);
@@ -156,4 +156,14 @@ test("the reading of the node that would call a device decides", OPTIONS, () => 
   assert.equal(outcome([broken, on], [{ power: "off" }, on]), "device-failing");
   assert.equal(outcome([{ problem: NO_TIME }, on], [on, on]), "ready bmc device-unread");
   assert.equal(outcome([on, on], [on, on], [`${formatFalseOff("bmc", "n3")}.`]), "ready pdu level-failing");
+});
+
+test("a watchdog covers the loss of a guest's host once it is armed", OPTIONS, () => {
+  const snapshot = snapshotOf(
+    settledCluster({ ...WEB, devices: device("pve").replace("dummy", "proxmox") + WATCHDOG }),
+  );
+  const armed = edited(snapshot, promiseEdits(snapshot.report.cib, "2", { totalMs: 15_000 }));
+
+  const codes = [snapshot, armed].map((state) => lossOf(state, "n2").warnings.map(({ code }) => code));
+  assert.deepEqual(codes, [["host-not-covered"], []]);
 });

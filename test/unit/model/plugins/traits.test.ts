@@ -27,7 +27,7 @@ import { orThrow } from "../../../../runtime/os/errors.ts";
 import { readTraits } from "../../../../sdk/agent-traits.ts";
 import type { ResourceTraits } from "../../../../sdk/mod.ts";
 import { checkDefinition } from "../../../../sdk/testing/conformance/definition.ts";
-import { agentWith, described, edited, installed, versionOf } from "./third-party.ts";
+import { agentWith, described, deviceWith, edited, installed, versionOf } from "./third-party.ts";
 
 const MOMENT = { nowEpochSeconds: 0, zoneMinutes: 0 };
 const RENDER = { width: 120, colour: false, unicode: false };
@@ -153,7 +153,11 @@ test("invalid traits are refused", () => {
 });
 
 test("a node ignores an unknown trait, and the kit reports it", () => {
-  const traits = { passive: true, sharesPower: true };
+  const traits = { passive: true, failsWith: "power" };
   assert.deepEqual(described(agentWith(traits)).traits, { passive: true });
-  assert.throws(() => checkDefinition(agentWith(traits), "resource-agent", {}), /sharesPower/);
+  assert.throws(() => checkDefinition(agentWith(traits), "resource-agent", {}), /failsWith/);
+});
+
+test("a switch time must be a duration", () => {
+  assert.throws(() => checkDefinition(deviceWith({ switchTime: "soon" }), "fence-device", {}), /switchTime/);
 });

@@ -5,7 +5,9 @@ import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import { initialQuorumState } from "../../../../runtime/kernel/cib/formation.ts";
 import type { QuorumState } from "../../../../runtime/kernel/messages.ts";
 import { voteDelayMs } from "../../../../runtime/services/even-split.ts";
+import { deviceTimeoutMs, readDevices } from "../../../../runtime/services/fencer/devices.ts";
 import { FenceRace, settledDelays } from "../../../../runtime/services/fencer/fence-race.ts";
+import { deviceWith, installed } from "../../model/plugins/third-party.ts";
 
 const DETECTION_MS = 1_000;
 const TURN_MS = 5_000;
@@ -32,9 +34,9 @@ function cibWith(...nodes: readonly (readonly string[])[]): Element {
 const ON_LOWER = cibWith(["start"], ["stop"]);
 const ON_HIGHER = cibWith(["stop"], ["start"]);
 
-function standing(ids: readonly number[], { incarnation = 1 } = {}): QuorumState {
+function standing(ids: readonly number[], { incarnation = 1, featureLevel = 7 } = {}): QuorumState {
   const chain = { incarnation, primaryNumber: 1, seniority: 1 };
-  const members = ids.map((id) => ({ id, featureLevel: 6, ...chain }));
+  const members = ids.map((id) => ({ id, featureLevel, ...chain }));
   const view = { id: { number: 1, proposer: 1 }, members, departures: [] };
   return { ...initialQuorumState(view, 1), established: true, primary: ids.length === 2 };
 }
@@ -44,7 +46,8 @@ function raceOn(self: number): FenceRace {
 }
 
 test("the node with more services goes first, a promoted instance counts more, and the lower id wins a tie", () => {
-  const delays = (cib: Element) => Object.values(settledDelays(cib, standing([1, 2]).view, DETECTION_MS));
+  const delays = (cib: Element) =>
+    Object.values(settledDelays({ cib, nodes: QUORUM.nodes, detectionTimeoutMs: DETECTION_MS }, standing([1, 2]).view));
 
   assert.deepEqual(delays(ON_LOWER), [1_000, 6_000]);
   assert.deepEqual(delays(ON_HIGHER), [6_000, 1_000]);
@@ -71,6 +74,43 @@ test("two nodes that learn of a move less than a turn apart never have the same 
       }
     }
   }
+});
+
+/** Adds devices, which are tried in this order. */
+function withDevices(cib: Element, ...types: readonly string[]): Element {
+  const devices = types.map((type, at) => `<primitive id="d${at}" class="stonith" type="systole:${type}"/>`);
+  const configuration = parseXml(
+    `<configuration><crm_config/><resources>${devices.join("")}</resources></configuration>`,
+  );
+  return { ...cib, children: [configuration, ...cib.children] };
+}
+
+/** The delay of a node that is cut off so long after it has seen this CIB. */
+function delayAfter(self: number, cib: Element, elapsedMs: number, featureLevel = 7): number {
+  const race = raceOn(self);
+  race.observe(cib, standing([1, 2], { featureLevel }), 0);
+  race.observe(cib, standing([self]), elapsedMs);
+
+  const { lowerMs, higherMs } = race.delays(cib, elapsedMs) ?? assert.fail();
+  return self === 1 ? lowerMs : higherMs;
+}
+
+test("the second node waits for the switch of the first level, and the timeout covers that", () => {
+  const delays = (cib: Element) => [1, 2].map((self) => delayAfter(self, cib, 0));
+  const added = installed(withDevices(ON_LOWER, "acme"), deviceWith({ switchTime: "90s" }));
+
+  assert.deepEqual(delays(withDevices(ON_LOWER, "proxmox", "ipmi")), [1_000, 32_000]);
+  assert.deepEqual(delays(withDevices(ON_LOWER, "ipmi", "proxmox")), [1_000, 6_000]);
+  assert.deepEqual(delays(added), [1_000, 92_000]);
+  assert.equal(deviceTimeoutMs(readDevices(added)[0] ?? assert.fail(), "off", 60_000), 180_000);
+});
+
+test("beside a node that ignores switch times, the head start is never less than the usual one", () => {
+  for (const [self, older] of [[1, 2] as const, [2, 1] as const])
+    for (const elapsedMs of [0, 2_000, 7_000, 12_000]) {
+      const delayMs = delayAfter(self, withDevices(ON_HIGHER, "vcenter"), elapsedMs, 6);
+      assert.ok(Math.abs(delayMs - delayAfter(older, ON_HIGHER, elapsedMs)) >= TURN_MS, `n${self} at ${elapsedMs}`);
+    }
 });
 
 test("a swap survives a new view of the same incarnations, and begins again when the peer has restarted", () => {
