@@ -24,6 +24,7 @@ export default defineFenceDevice({
   }),
   permissions: { read: ["{directory}/*.power"], write: ["{directory}/*.power"] },
   timeouts: { power: "5s", setPower: "10s" },
+  traits: { switchTime: "4s", failsWith: "nothing" },
   async power(target, { fs, params }) {
     if (params.mode === "hang") await new Promise(() => undefined);
     if (params.mode === "unknown") return "unknown";

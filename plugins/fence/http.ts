@@ -117,6 +117,7 @@ export default defineFenceDevice({
   parameters,
   permissions: { net: ["{server}/*"], legacyTls: true },
   timeouts: { power: "10s", setPower: "10s", check: "10s" },
+  traits: { switchTime: "4s", failsWith: "nothing" },
   settleTime: "2s",
   minOffTime: "5s",
   async power(target, ctx): Promise<Power> {

@@ -58,6 +58,7 @@ export default defineFenceDevice({
   }),
   permissions: { run: ["virsh"] },
   timeouts: { power: "20s", setPower: "20s", check: "20s" },
+  traits: { switchTime: "4s", failsWith: "host" },
   async power(target, ctx) {
     const response = await virsh(ctx, "domstate", "--reason", "--domain", target);
     if (response.code !== 0) throw fault(ctx.params, `read the state of "${target}"`, response);

@@ -88,6 +88,7 @@ export default defineFenceDevice({
   }),
   permissions: { processes: ["{marker}=*"], run: ["{onProgram}"] },
   timeouts: { power: "5s", setPower: "10s" },
+  traits: { switchTime: "4s", failsWith: "nothing" },
   async power(target, { log, params, processes }) {
     const problem = await machineMismatch(processes, params.bootId);
     if (problem !== undefined) {

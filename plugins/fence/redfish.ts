@@ -309,8 +309,8 @@ export default defineFenceDevice({
   parameters,
   permissions: { net: ["https://{addresses}:{port}/redfish/*"], legacyTls: true },
   timeouts: { power: "30s", setPower: "30s", check: "30s" },
+  traits: { switchTime: "4s", failsWith: "power" },
   bmcParameter: "addresses",
-  traits: { sharesPower: true },
   power: (target, ctx) => withSystem(target, ctx, async (_bmc, system) => powerOf(system)),
   async setPower(target, want, ctx) {
     await withSystem(target, ctx, async (bmc, system) => {

@@ -18,17 +18,22 @@ import {
 } from "systole/sdk";
 import { DigestChallenge } from "./shared/digest.ts";
 import { originOf } from "./shared/https.ts";
-import { type Plug, plugFunctions, plugParameters } from "./shared/plugs.ts";
+import { type Plug, plugFunctions, plugParameters, wattsOfRelay } from "./shared/plugs.ts";
 
 const QUOTED_CHARACTERS = 200;
 
 const Anything = Type.Object({});
 const Identity = Type.Object({ mac: Type.String(), gen: Type.Optional(Type.Integer()) });
-const Relays = Type.Object({ relays: Type.Array(Anything) });
+const MeteredSwitch = Type.Object({ apower: Type.Number() });
+const Relays = Type.Object({
+  relays: Type.Array(Type.Object({ ison: Type.Boolean() })),
+  meters: Type.Optional(Type.Array(Type.Object({ power: Type.Optional(Type.Number()) }))),
+});
 const Relay = Type.Object({ ison: Type.Boolean(), has_timer: Type.Boolean() });
 const RelaySettings = Type.Object({ auto_on: Type.Number() });
 const Switch = Type.Object({ output: Type.Boolean(), timer_duration: Type.Optional(Type.Number()) });
-const SwitchConfig = Type.Object({ auto_on: Type.Boolean() });
+/** The Wall Display has no timers. */
+const SwitchConfig = Type.Object({ auto_on: Type.Optional(Type.Boolean()) });
 
 type Context = BaseContext<Static<typeof plugParameters>> & { readonly fetch: Fetch };
 
@@ -70,7 +75,19 @@ class Shelly implements Plug {
     }
     const { auto_on } = await this.#get(`/rpc/Switch.GetConfig?id=${channel}`, SwitchConfig);
     const { output, timer_duration } = await this.#get(`/rpc/Switch.GetStatus?id=${channel}`, Switch);
-    return { hasAutoOn: auto_on, isOn: output, hasTimer: timer_duration !== undefined };
+    return { hasAutoOn: auto_on === true, isOn: output, hasTimer: timer_duration !== undefined };
+  }
+
+  async watts(channel: number): Promise<number | undefined> {
+    if (this.#isFirstGeneration) {
+      const { relays, meters = [] } = await this.#get("/status", Relays);
+      const loads = meters.map(({ power }) => power ?? 0);
+      const areOn = relays.map(({ ison }) => ison);
+      return wattsOfRelay(loads, areOn, channel);
+    }
+
+    const status = await this.#get(`/rpc/Switch.GetStatus?id=${channel}`, Switch);
+    return matchesSchema(MeteredSwitch, status) ? Math.abs(status.apower) : undefined;
   }
 
   async set(channel: number, want: "on" | "off"): Promise<void> {
@@ -134,6 +151,7 @@ export default defineFenceDevice({
   parameters: plugParameters,
   permissions: { net: PATHS.map((path) => `http://{addresses}:{port}${path}`) },
   timeouts: { power: "20s", setPower: "20s", check: "20s" },
+  traits: { switchTime: "4s", failsWith: "nothing" },
   settleTime: "2s",
   minOffTime: "5s",
   ...plugFunctions((address, ctx: Context) => new Shelly(address, ctx)),

@@ -11,9 +11,10 @@ import {
   type Power,
   parseJson,
   Type,
+  type Udp,
 } from "systole/sdk";
 import { originOf } from "./shared/https.ts";
-import { type Plug, type PlugContext, plugFunctions, plugParameters } from "./shared/plugs.ts";
+import { type Plug, type PlugContext, plugFunctions, plugParameters, wattsOfRelay } from "./shared/plugs.ts";
 
 const Pulse = Type.Object({ Set: Type.Integer() });
 const POWERS: ReadonlyMap<unknown, Power> = new Map([
@@ -22,8 +23,9 @@ const POWERS: ReadonlyMap<unknown, Power> = new Map([
 ]);
 /** The value of PowerOnState that keeps all relays on. */
 const ALWAYS_ON = 4;
+const IPV4 = /^[\d.]+$/;
 
-type Context = PlugContext & { readonly fetch: Fetch };
+type Context = PlugContext & { readonly fetch: Fetch; readonly udp: Udp };
 type Members = ReadonlyMap<string, unknown>;
 
 function membersOf(value: unknown): Members {
@@ -36,14 +38,23 @@ function relaysIn(members: Members): ReadonlyMap<number, unknown> {
   return new Map(relays.map(([name, state]) => [Number(name.slice("POWER".length) || 1), state]));
 }
 
+/** With SetOption128 0, a plug drops a request unless the Referer has its IPv4 address or its own name, not an alias. */
+async function refererOf(host: string, { udp, params: { port } }: Context): Promise<string> {
+  const isName = !IPV4.test(host) && !host.includes(":");
+  // The request itself reports a name that cannot be resolved.
+  const addresses = isName ? await udp.resolve?.(host, port).catch(() => []) : [];
+  return `${originOf("http", addresses?.find((address) => IPV4.test(address)) ?? host, port)}/`;
+}
+
 class Tasmota implements Plug {
   readonly #name: string;
-  readonly #origin: string;
+  readonly #address: string;
   readonly #ctx: Context;
+  #referer: string | undefined;
 
   constructor(address: string, ctx: Context) {
     this.#name = `The plug at ${address}`;
-    this.#origin = originOf("http", address, ctx.params.port);
+    this.#address = address;
     this.#ctx = ctx;
   }
 
@@ -78,6 +89,16 @@ class Tasmota implements Plug {
     throw new AgentError("generic", `${this.#name} did not switch relay ${channel} ${want}. Check its console.`);
   }
 
+  async watts(channel: number): Promise<number | undefined> {
+    const sensors = membersOf((await this.#command("Status 10")).get("StatusSNS"));
+    // A number, or a list of them.
+    const meters = [membersOf(sensors.get("ENERGY")).get("Power") ?? []].flat().map((watts) => Number(watts) || 0);
+    if (meters.length === 0) return undefined;
+
+    const areOn = [...(await this.#relays()).values()].map((state) => POWERS.get(state) !== "off");
+    return wattsOfRelay(meters, areOn, channel - 1);
+  }
+
   /** Not the command Power: even without a value, that restarts timers. */
   async #relays(): Promise<ReadonlyMap<number, unknown>> {
     return relaysIn(membersOf((await this.#command("Status 11")).get("StatusSTS")));
@@ -94,12 +115,13 @@ class Tasmota implements Plug {
   }
 
   async #send(command: string): Promise<FetchResult> {
-    const { username, password = "", answerTimeout } = this.#ctx.params;
+    const { port, username, password = "", answerTimeout } = this.#ctx.params;
     const [user, secret, cmnd] = [username, password, command].map(encodeURIComponent);
-    const url = `${this.#origin}/cm?user=${user}&password=${secret}&cmnd=${cmnd}`;
+    const url = `${originOf("http", this.#address, port)}/cm?user=${user}&password=${secret}&cmnd=${cmnd}`;
+    this.#referer ??= await refererOf(this.#address, this.#ctx);
+
     try {
-      // With SetOption128 0, a plug drops requests without a Referer of its own.
-      return await this.#ctx.fetch(url, { headers: { referer: `${this.#origin}/` }, timeoutMs: answerTimeout });
+      return await this.#ctx.fetch(url, { headers: { referer: this.#referer }, timeoutMs: answerTimeout });
     } catch (error) {
       // The message has the URL, and with it the password.
       if (!isAgentError(error)) throw error;
@@ -115,14 +137,21 @@ class Tasmota implements Plug {
   }
 }
 
-const COMMANDS = ["Status", "Status%2011", "PulseTime*", "Power*%20ON", "Power*%20OFF"];
+const COMMANDS = ["Status", "Status%2010", "Status%2011", "PulseTime*", "Power*%20ON", "Power*%20OFF"];
 
 export default defineFenceDevice({
   name: "tasmota",
   summary: "Switches plugs with the firmware Tasmota, over HTTP",
   parameters: plugParameters,
-  permissions: { net: COMMANDS.map((command) => `http://{addresses}:{port}/cm?user=*&password=*&cmnd=${command}`) },
+  permissions: {
+    net: [
+      ...COMMANDS.map((command) => `http://{addresses}:{port}/cm?user=*&password=*&cmnd=${command}`),
+      // Only to resolve names: the driver may bind no socket.
+      "{addresses}:{port}/udp",
+    ],
+  },
   timeouts: { power: "20s", setPower: "20s", check: "20s" },
+  traits: { switchTime: "4s", failsWith: "nothing" },
   settleTime: "2s",
   minOffTime: "5s",
   ...plugFunctions((address, ctx: Context) => new Tasmota(address, ctx)),

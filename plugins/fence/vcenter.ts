@@ -2,7 +2,8 @@
 // Source: the reference of the vSphere Automation API (Session, VM, Power, Host).
 
 import { AgentError, defineFenceDevice, type FenceTarget, Type } from "systole/sdk";
-import { parameters, type Session, withSession } from "./shared/vcenter-session.ts";
+import { KnownIds } from "./shared/known-ids.ts";
+import { type Context, parameters, type Session, withSession } from "./shared/vcenter-session.ts";
 
 const Machines = Type.Array(Type.Object({ vm: Type.String(), name: Type.String() }));
 const Hosts = Type.Array(Type.Object({ host: Type.String() }));
@@ -12,7 +13,7 @@ const PowerState = Type.Object({ state: Type.String() });
 const HOSTS_PER_QUERY = 50;
 
 /** Returns the machine's ID. vCenter refuses to list more than a few thousand machines, so it has to search. */
-async function findMachine(session: Session, target: string): Promise<string> {
+async function findMachine(session: Session, target: string, ctx: Context): Promise<string> {
   const named = await session.get("/vm", Machines, { names: [target] });
   const byId = /^vm-\d+$/.test(target) ? await session.get("/vm", Machines, { vms: [target] }) : [];
   const found = [...named, ...byId].filter(({ vm, name }) => name === target || vm === target);
@@ -25,7 +26,14 @@ async function findMachine(session: Session, target: string): Promise<string> {
       "not-configured",
       `"${target}" matches several machines (${[id, ...others].join(", ")}). Write a unique name or ID in pcmk_host_map.`,
     );
+
+  if (id !== target) await new KnownIds(ctx, ctx.params.address, target).adopt(id, (vm) => mayRun(session, vm));
   return id;
+}
+
+async function mayRun(session: Session, vm: string): Promise<boolean> {
+  const exists = (await session.get("/vm", Machines, { vms: [vm] })).length > 0;
+  return exists && (await stateOf(session, vm)) !== "POWERED_OFF";
 }
 
 async function connectedHosts(session: Session): Promise<string[]> {
@@ -70,10 +78,12 @@ export default defineFenceDevice({
   parameters,
   permissions: { net: PATHS.map((path) => `https://{address}:{port}${path}`) },
   timeouts: { power: "60s", setPower: "60s", check: "60s" },
+  // A login through single sign-on, and a task on the host.
+  traits: { switchTime: "10s", failsWith: "host" },
 
   power: (target, ctx) =>
     withSession(ctx, async (session) => {
-      const vm = await findMachine(session, target);
+      const vm = await findMachine(session, target, ctx);
       await requireConnectedHost(session, vm);
       const state = await stateOf(session, vm);
       // A suspended machine would resume with its services.
@@ -82,7 +92,7 @@ export default defineFenceDevice({
 
   setPower: (target, want, ctx) =>
     withSession(ctx, async (session) => {
-      const vm = await findMachine(session, target);
+      const vm = await findMachine(session, target, ctx);
       // A stop discards the memory of a suspended machine, so that the start boots it.
       if (want === "off" || (await stateOf(session, vm)) === "SUSPENDED") await session.switchPower(vm, "stop");
       if (want === "on") await session.switchPower(vm, "start");

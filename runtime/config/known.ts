@@ -395,6 +395,8 @@ export interface Devices {
     readonly version?: "1" | "2c";
     /** Timeout of the first attempt; each retry waits longer. Default: 1s */
     readonly answerTimeout?: Duration;
+    /** An outlet whose meter shows more watts than this is not off; 1 if unset */
+    readonly maxOffWatts?: Numeric;
     /** The device with the highest priority is tried first. */
     readonly priority?: Numeric;
     readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
@@ -469,6 +471,8 @@ export interface Devices {
     readonly password?: string;
     /** Timeout of each request. Default: 8s */
     readonly answerTimeout?: Duration;
+    /** An outlet whose meter shows more watts than this is not off; 1 if unset */
+    readonly maxOffWatts?: Numeric;
     /** The device with the highest priority is tried first. */
     readonly priority?: Numeric;
     readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
@@ -485,6 +489,8 @@ export interface Devices {
     readonly password?: string;
     /** Timeout of each request. Default: 8s */
     readonly answerTimeout?: Duration;
+    /** An outlet whose meter shows more watts than this is not off; 1 if unset */
+    readonly maxOffWatts?: Numeric;
     /** The device with the highest priority is tried first. */
     readonly priority?: Numeric;
     readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;

@@ -49,3 +49,9 @@ test("only numbers of outlets reach the command line", async () => {
     await assert.rejects(device.spec.setPower(target, "off", world.context(parameters)), { code: "not-configured" });
   assert.deepEqual(world.commands, []);
 });
+
+test("a PDU with a menu is refused at once", async () => {
+  const sshpass: ScriptedRun = () => ({ stdout: "------- Control Console -------\r\n> ", onInput: () => ({}) });
+  const world = createFakeWorld({ commands: { sshpass } });
+  await assert.rejects(device.spec.power("1", world.context(parameters)), { code: "not-configured" });
+});

@@ -31,6 +31,8 @@ export default defineFenceDevice({
   // ctx has only the capabilities that are declared here. Placeholders refer to parameters.
   permissions: { net: ["{url}/plugs/*"] },
   timeouts: { power: "5s", setPower: "10s" },
+  // How long "off" takes to act, and the outage in which the device cannot fence: "power" for a BMC.
+  traits: { switchTime: "4s", failsWith: "nothing" },
   // A power supply bridges short gaps: the node counts as fenced 2 s after its plug reads "off", and a reboot keeps it
   // off for 5 s. Omit both for a device that knows the machine's own state, such as a BMC.
   settleTime: "2s",

@@ -4,7 +4,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createFakeWorld, testFenceDevice } from "systole/sdk/testing";
-import ec2 from "../../plugins/fence/ec2/mod.ts";
+import { ASSET_TAG } from "../../plugins/fence/ec2/stop-checks.ts";
+import ec2 from "../../plugins/fence/ec2.ts";
 import { driverOf } from "../devices/driver.ts";
 import { EC2_KEY, EC2_ROLE, FakeEc2 } from "../devices/ec2.ts";
 import { inNamespaces } from "../lab/namespaces.ts";
@@ -13,12 +14,12 @@ const [ID, OTHER_ID, THIRD_ID] = ["i-0123456789abcdef0", "i-0123456789abcdef1", 
 const PLACE = { region: "xx-test-1", endpoint: "https://127.0.0.1:8443" };
 const ROLE = { metadataEndpoint: "http://127.0.0.1:8080" };
 
-function setUp(login: object = EC2_KEY) {
+function setUp(login: object = EC2_KEY, files = {}) {
   const mock = new FakeEc2(PLACE.region, { [OTHER_ID]: "bystander", [THIRD_ID]: "a <b> & c", [ID]: "victim" });
   const [other, , instance] = mock.instances;
   assert.ok(other && instance);
   const origins = { [PLACE.endpoint]: mock.respond, [ROLE.metadataEndpoint]: mock.metadata };
-  return { mock, instance, other, origins, ...driverOf(ec2, { origins, parameters: { ...PLACE, ...login } }) };
+  return { mock, instance, other, origins, ...driverOf(ec2, { origins, files, parameters: { ...PLACE, ...login } }) };
 }
 
 function testStates(): void {
@@ -73,6 +74,84 @@ function testStates(): void {
   });
 }
 
+function testNames(): void {
+  test("a terminated namesake is not off, even if it once was the node", async () => {
+    const { mock, instance, set, power } = setUp();
+    await power("victim");
+    instance.state = "terminated";
+    await assert.rejects(power("victim"), { code: "not-configured" });
+    await assert.rejects(set("victim", "off"), { code: "not-configured" });
+
+    mock.disrupted.add(OTHER_ID);
+    await assert.rejects(power("victim"), { ec2Code: "Unavailable" });
+  });
+
+  test("a stopped namesake is not off while the instance that had the name runs", async () => {
+    const { mock, instance, other, power } = setUp();
+    await power("victim");
+    [instance.name, other.name] = ["renamed", "victim"];
+    mock.outlets.switch(OTHER_ID, "off");
+    await assert.rejects(power("victim"), { code: "not-configured" });
+
+    instance.state = "terminated";
+    assert.equal(await power("victim"), "off");
+  });
+
+  test("a disrupted zone does not prevent the stop, and only that of the target prevents the reading", async () => {
+    for (const target of ["victim", ID]) {
+      const { mock, set, power, world } = setUp();
+      await power(target);
+      mock.disrupted.add(ID).add(OTHER_ID);
+      await set(target, "off");
+      assert.deepEqual([mock.stops.map((fields) => fields["InstanceId.1"]), world.nowMs()], [[ID], 0]);
+      await assert.rejects(power(target), { ec2Code: "Unavailable" });
+
+      mock.disrupted.delete(ID);
+      assert.equal(await power(target), "off");
+    }
+  });
+
+  test("a remembered ID is not used once its name is ambiguous or gone", async () => {
+    for (const isAmbiguous of [true, false]) {
+      const { mock, instance, other, set, power } = setUp();
+      await power("victim");
+      if (isAmbiguous) other.name = "victim";
+      else instance.name = "renamed";
+      await assert.rejects(power("victim"));
+
+      mock.disrupted.add(THIRD_ID);
+      await assert.rejects(set("victim", "off"));
+      assert.deepEqual(mock.stops, []);
+    }
+  });
+}
+
+function testStopChecks(): void {
+  test("an instance that is being stopped does not stop its peer", async () => {
+    for (const { mock, other, set } of [setUp(ROLE), setUp(EC2_KEY, { [ASSET_TAG]: `${OTHER_ID}\n` })]) {
+      mock.callerId = OTHER_ID;
+      other.state = "stopping";
+      await assert.rejects(set(ID, "off"));
+      assert.equal(mock.stops.length, 0);
+
+      other.state = "running";
+      await set(ID, "off");
+      assert.equal(mock.stops.length, 1);
+    }
+  });
+
+  test("a reading reveals a missing right, and stops nothing even where DryRun is ignored", async () => {
+    const { mock, power } = setUp();
+    for (const knowsDryRun of [false, true]) {
+      mock.knowsDryRun = knowsDryRun;
+      assert.deepEqual([await power(ID), mock.stops], ["on", []]);
+    }
+
+    mock.mayStop = false;
+    await assert.rejects(power(ID), { code: "not-configured" });
+  });
+}
+
 function testRequests(): void {
   test("throttled requests are repeated with backoff, until the deadline", async () => {
     const { mock, power, world } = setUp();
@@ -116,5 +195,7 @@ inNamespaces("the ec2 driver", {}, () => {
     },
   });
   testStates();
+  testNames();
+  testStopChecks();
   testRequests();
 });

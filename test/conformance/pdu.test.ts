@@ -5,8 +5,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Static } from "systole/sdk";
 import { createFakeWorld } from "systole/sdk/testing";
-import pdu from "../../plugins/fence/pdu/mod.ts";
 import { MODELS } from "../../plugins/fence/pdu/models.ts";
+import pdu from "../../plugins/fence/pdu.ts";
 import { Random } from "../../runtime/sim/random.ts";
 import { FakePdu } from "../../runtime/testing/devices/pdu.ts";
 import { MUTATIONS, mutated } from "./mutated.ts";
@@ -45,6 +45,17 @@ test("each model is detected, and the intended outlets are switched", async () =
         assert.equal(await pdu.spec.power(target, contextWith(device)), want, mib);
       }
     }
+  }
+});
+
+test("an outlet that draws power is not off", async () => {
+  for (const [model, { mib, watts }] of MODELS.entries()) {
+    if (watts === undefined) continue;
+    const device = new FakePdu({ model, watts: [0, 185] });
+    await pdu.spec.setPower("1,2", "off", contextWith(device));
+
+    assert.equal(await pdu.spec.power("1", contextWith(device)), "off", mib);
+    await assert.rejects(pdu.spec.power("1,2", contextWith(device)), /185 W/, mib);
   }
 });
 

@@ -41,7 +41,7 @@ import dummyDevice from "../../plugins/fence/dummy.ts";
 import http from "../../plugins/fence/http.ts";
 import ipmi from "../../plugins/fence/ipmi/mod.ts";
 import libvirt from "../../plugins/fence/libvirt.ts";
-import pdu from "../../plugins/fence/pdu/mod.ts";
+import pdu from "../../plugins/fence/pdu.ts";
 import processPower from "../../plugins/fence/process-power.ts";
 import proxmox from "../../plugins/fence/proxmox.ts";
 import redfish from "../../plugins/fence/redfish.ts";

@@ -9,6 +9,9 @@ import { filledParameters } from "../../sdk/testing/parameters.ts";
 export interface DriverSetup {
   readonly origins: Readonly<Record<string, ScriptedOrigin>>;
   readonly parameters: Readonly<Record<string, unknown>>;
+  readonly files?: Readonly<Record<string, string>>;
+  /** The addresses of every host name. */
+  readonly resolved?: readonly string[];
   /** How long the server takes for a request. */
   readonly delayMs?: (method: string, url: string) => number;
 }
@@ -17,7 +20,7 @@ export interface DriverSetup {
 const DEFAULT_TIMEOUT_MS = 30_000;
 
 export function driverOf({ spec }: Plugin<"fence-device", FenceDeviceSpec>, setup: DriverSetup) {
-  const world = createFakeWorld({ origins: setup.origins });
+  const world = createFakeWorld({ origins: setup.origins, files: setup.files ?? {} });
   const context = () => {
     const ctx = world.context(filledParameters(spec.parameters, setup.parameters));
     const fetch: typeof ctx.fetch = async (url, options = {}) => {
@@ -27,7 +30,7 @@ export function driverOf({ spec }: Plugin<"fence-device", FenceDeviceSpec>, setu
       if (delayMs > timeoutMs) throw new AgentError("generic", `${url} did not answer.`, { systemCode: "ETIMEDOUT" });
       return await ctx.fetch(url, options);
     };
-    return { ...ctx, fetch };
+    return { ...ctx, fetch, udp: { ...ctx.udp, resolve: async () => setup.resolved ?? [] } };
   };
 
   return {

@@ -62,6 +62,12 @@ export class FakeEc2 {
   skewMs = 0;
   knowsSkipOsShutdown = true;
   hasRole = true;
+  knowsDryRun = true;
+  mayStop = true;
+  /** The instance that asks the metadata service. */
+  callerId: string | undefined;
+  /** The instances of a disrupted zone. They cannot be described, and nothing can without an ID. */
+  readonly disrupted = new Set<string>();
   /** Instances that are searched for one page. Filters apply afterwards, so a page can be empty. */
   pageSize = 1_000;
 
@@ -83,6 +89,8 @@ export class FakeEc2 {
         ? { text: "imds-token" }
         : { status: 400 };
     if (headers["x-aws-ec2-metadata-token"] !== "imds-token") return { status: 401 };
+
+    if (url.pathname === "/latest/meta-data/instance-id" && this.callerId) return { text: this.callerId };
 
     const roles = "/latest/meta-data/iam/security-credentials/";
     if (!this.hasRole) return { status: 404 };
@@ -141,6 +149,11 @@ export class FakeEc2 {
     const instance = this.instances.find((one) => one.id === id);
     if (id !== undefined && instance === undefined) return refusal(400, "InvalidInstanceID.NotFound");
     if (id !== undefined && "MaxResults" in fields) return refusal(400, "InvalidParameterCombination");
+    if (action === "StopInstances" && !this.mayStop) return refusal(403, "UnauthorizedOperation");
+    if (fields["DryRun"] === "true" && this.knowsDryRun) return refusal(412, "DryRunOperation");
+
+    const isDisrupted = id === undefined ? this.disrupted.size > 0 : this.disrupted.has(id);
+    if (action === "DescribeInstances" && isDisrupted) return refusal(503, "Unavailable");
     if (action === "DescribeInstances") return this.#describe(instance ? [instance] : this.instances, fields);
     if (instance === undefined || !["StopInstances", "StartInstances"].includes(action))
       return refusal(400, "InvalidAction");

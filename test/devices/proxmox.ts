@@ -19,7 +19,7 @@ export interface Guest {
   isPaused?: boolean;
   /** A shutdown that the guest ignores holds the lock of its configuration. */
   isShuttingDown?: boolean;
-  haState?: string;
+  haState?: string | null;
   /** Overrides the status in the list of guests, which is cached. */
   cachedStatus?: string;
 }
@@ -43,6 +43,8 @@ export class FakeProxmox {
   /** By address: hosts that see every guest as stopped. */
   readonly withoutQuorum = new Set<string>();
   knowsOverrule = true;
+  /** The privilege Sys.Modify. */
+  mayAbortTasks = false;
   needsSecondFactor = false;
   /** Requests for which a ticket is valid. */
   ticketUses = Number.POSITIVE_INFINITY;
@@ -69,8 +71,11 @@ export class FakeProxmox {
     if (path === "/cluster/resources") return data(this.guests.map((guest) => this.#resourceOf(guest)));
     if (path === "/nodes") return data(this.guests.map(({ node }) => ({ node })));
 
+    if (method === "DELETE") return this.#abortBackup(path);
+
     const [, node = "", type, id = "", rest] = /^\/nodes\/([^/]+)\/(\w+)(?:\/([^/]+)\/(.+))?$/.exec(path) ?? [];
     if (this.offlineNodes.has(node)) return refusal(595, "No route to host");
+    if (type === "tasks" && id === "") return data(this.#backups());
     if (type === "tasks") return this.#taskStatus(id);
     const local = this.guests.filter((one) => one.node === node && one.type === type);
     if (id === "") return data(local.map((guest) => this.#resourceOf(guest)));
@@ -90,6 +95,30 @@ export class FakeProxmox {
         return refusal(501, `Method '${method} ${path}' not implemented`);
     }
   };
+
+  #backups() {
+    return this.guests
+      .filter(({ lock }) => lock === "backup")
+      .map(({ node, vmid }) => ({
+        upid: `UPID:${node}:1:2:3:vzdump:${vmid}:root@pam:`,
+        type: "vzdump",
+        id: vmid,
+        starttime: 3,
+      }));
+  }
+
+  #abortBackup(path: string): Answer {
+    if (!this.mayAbortTasks) return refusal(403, "Permission check failed (/nodes, Sys.Modify)");
+    const id = this.#backups().find(({ upid }) => path.endsWith(`/tasks/${upid}`))?.id;
+    const guest = this.guests.find(({ vmid }) => vmid === id);
+    if (guest === undefined) return refusal(500, "no such task");
+
+    this.#startTask(guest, "cleanup", () => {
+      delete guest.lock;
+      return "OK";
+    });
+    return data(null);
+  }
 
   #runs({ vmid }: Guest): boolean {
     return this.outlets.reportedPower(vmid) === "on";
@@ -132,7 +161,7 @@ export class FakeProxmox {
 
   #stop(guest: Guest, form: URLSearchParams, user: string): Answer {
     const [overrules, skipsLock] = [form.has("overrule-shutdown"), form.has("skiplock")];
-    if ((overrules && !this.knowsOverrule) || (skipsLock && user !== "root@pam"))
+    if ((overrules && (!this.knowsOverrule || guest.haState !== undefined)) || (skipsLock && user !== "root@pam"))
       return refusal(400, "Parameter verification failed.");
     if (guest.type === "lxc" && !this.#runs(guest)) return refusal(500, `CT ${guest.vmid} not running`);
 

@@ -29,6 +29,9 @@ export class FakeShelly {
   /** How many of the next requests for a nonce are throttled. */
   throttled = 0;
   wrongPasswords = 0;
+  /** The watts that its meters show. */
+  meters: readonly number[] = [];
+  hasTimers = true;
 
   constructor({
     generation = 2,
@@ -92,7 +95,8 @@ export class FakeShelly {
 
   #firstGeneration({ pathname, searchParams }: URL): Answer {
     const relay = (channel: string) => ({ ison: this.#isOn(channel), has_timer: this.timers.has(channel) });
-    if (pathname === "/status") return json({ relays: this.outlets.names.map(relay) });
+    if (pathname === "/status")
+      return json({ relays: this.outlets.names.map(relay), meters: this.meters.map((power) => ({ power })) });
 
     const [, settings, channel = ""] = /^(\/settings)?\/relay\/(\d+)$/.exec(pathname) ?? [];
     if (!this.outlets.names.includes(channel)) return { status: 404, text: "Not Found" };
@@ -106,7 +110,7 @@ export class FakeShelly {
   #rpc({ pathname, searchParams }: URL): Answer {
     const status = (channel: string) => {
       const timer = this.timers.has(channel) ? { timer_started_at: 1, timer_duration: 60 } : {};
-      return { id: Number(channel), output: this.#isOn(channel), ...timer };
+      return { id: Number(channel), output: this.#isOn(channel), apower: this.meters[Number(channel)], ...timer };
     };
     const switches = this.outlets.names.map((channel) => [`switch:${channel}`, status(channel)]);
     if (pathname === "/rpc/Shelly.GetStatus") return json({ "input:7": {}, sys: {}, ...Object.fromEntries(switches) });
@@ -114,7 +118,8 @@ export class FakeShelly {
     const channel = searchParams.get("id") ?? "";
     if (!this.outlets.names.includes(channel)) return json({ code: -105, message: "Bad id" }, 500);
     if (pathname === "/rpc/Switch.GetStatus") return json(status(channel));
-    if (pathname === "/rpc/Switch.GetConfig") return json({ name: null, auto_on: this.autoOn.has(channel) });
+    if (pathname === "/rpc/Switch.GetConfig")
+      return json({ name: null, auto_on: this.hasTimers ? this.autoOn.has(channel) : undefined });
     if (pathname !== "/rpc/Switch.Set") return { status: 404, text: "Not Found" };
 
     const wasOn = this.#isOn(channel);

@@ -13,6 +13,10 @@ export class FakeTasmota {
   /** Commands that its firmware lacks, in lower case. */
   readonly unknownCommands = new Set<string>();
   readonly #password: string | undefined;
+  /** The watts that its meters show. */
+  meters: readonly number[] = [];
+  /** Its address, if requests name it by an alias. */
+  address: string | undefined;
   powerOnState = 3;
   stateTexts = { off: "OFF", on: "ON" };
   /** Older firmware has 200. */
@@ -25,7 +29,8 @@ export class FakeTasmota {
 
   readonly respond = ({ url, headers }: ReceivedRequest): Partial<FetchResult> => {
     // As with SetOption128 0.
-    if (this.outlets.faults.silent || !headers["referer"]?.includes(url.hostname)) throw new Error("No answer.");
+    if (this.outlets.faults.silent || !headers["referer"]?.includes(this.address ?? url.hostname))
+      throw new Error("No answer.");
     if (url.pathname !== "/cm") return { status: 404 };
 
     const { user, password, cmnd = "" } = Object.fromEntries(url.searchParams);
@@ -50,6 +55,8 @@ export class FakeTasmota {
     const [, name = "", index, value] = /^([a-z]+)(\d*)(?: (.*))?$/.exec(command) ?? [];
     const relay = index || "1";
     if (this.unknownCommands.has(name)) return undefined;
+    if (name === "status" && value === "10")
+      return { StatusSNS: { ENERGY: { Power: this.meters.length > 1 ? this.meters : this.meters[0] } } };
     if (name === "status" && value === "11")
       return { StatusSTS: Object.assign({ UptimeSec: 9 }, ...this.outlets.names.map((one) => this.#state(one))) };
     if (name === "status" && value === undefined) return { Status: this.#settings() };

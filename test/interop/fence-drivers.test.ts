@@ -37,6 +37,9 @@ const METADATA_PORT = 8080;
 /** Serves the mocks, and returns the outlet of n3 behind each device. */
 async function serveMocks(t: TestContext, tls: NonNullable<ServeOptions["tls"]>) {
   const proxmox = new FakeProxmox(["101", "102", "103"]);
+  // The fence has to abort a backup, within the driver's permissions.
+  proxmox.mayAbortTasks = true;
+  for (const guest of proxmox.guests) guest.lock = "backup";
   const vcenter = new FakeVcenter(["machine1", "machine2", "machine3"]);
   const ec2 = new FakeEc2("eu-central-1", { "i-00000001": "node1", "i-00000002": "node2", "i-00000003": "node3" });
   const shelly = new FakeShelly({ channels: 2, password: PLUG_PASSWORD });

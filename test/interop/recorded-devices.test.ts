@@ -18,8 +18,8 @@ import {
   Tag,
   textItem,
 } from "../../plugins/fence/pdu/ber.ts";
-import pdu from "../../plugins/fence/pdu/mod.ts";
 import { Kind } from "../../plugins/fence/pdu/request.ts";
+import pdu from "../../plugins/fence/pdu.ts";
 import redfish from "../../plugins/fence/redfish.ts";
 
 const DATA = join(import.meta.dirname, "../../../shared/cases/devices/data");

@@ -9,6 +9,7 @@ import {
   type FetchResult,
   matchesSchema,
   parseJson,
+  type ReadFiles,
   retryWhileBusy,
   Secret,
   type Static,
@@ -36,11 +37,14 @@ export const parameters = Type.Object({
   answerTimeout: Duration("Timeout of each request", { defaultMs: 20_000 }),
 });
 
-export type Context = BaseContext<Static<typeof parameters>> & { readonly fetch: Fetch };
+export type Context = BaseContext<Static<typeof parameters>> & { readonly fetch: Fetch; readonly fs: ReadFiles };
+type RequestContext = Pick<Context, "fetch" | "params" | "sleep" | "remainingMs">;
 
 const VERSION = "2016-11-15";
 /** AWS refuses signatures that are more than five minutes off. */
 const MAX_SKEW_MS = 60_000;
+/** For a request that a fence can do without. Three of them fit into the 10 s of a regular reading. */
+const BRIEF_TIMEOUT_MS = 3_000;
 const QUOTED_CHARACTERS = 300;
 /** An instance that is starting cannot be stopped yet. */
 const TRANSIENT = ["RequestLimitExceeded", "IncorrectInstanceState"];
@@ -73,8 +77,14 @@ function isBusy({ status, text }: FetchResult): boolean {
   return status >= 500 || status === 429 || (status >= 400 && TRANSIENT.includes(errorOf(text, "Code")));
 }
 
-/** IMDSv2. The credentials are read at each call, so they are never outdated, and never stored. */
-async function roleCredentials(ctx: Context, endpoint: string): Promise<Credentials> {
+/** A context whose requests time out soon, and have no time left for a retry. */
+export function briefContext(ctx: RequestContext): RequestContext {
+  const params = { ...ctx.params, answerTimeout: Math.min(ctx.params.answerTimeout, BRIEF_TIMEOUT_MS) };
+  return { fetch: ctx.fetch, sleep: ctx.sleep, params, remainingMs: () => 0 };
+}
+
+/** Opens a session of IMDSv2, and returns a reader of its paths. */
+export async function openMetadata(ctx: RequestContext, endpoint: string): Promise<(path: string) => Promise<string>> {
   const request = async (path: string, options: FetchOptions): Promise<string> => {
     const send = () => ctx.fetch(`${endpoint}/latest/${path}`, { ...options, timeoutMs: ctx.params.answerTimeout });
     const { status, text } = await retryWhileBusy(ctx, send);
@@ -86,10 +96,15 @@ async function roleCredentials(ctx: Context, endpoint: string): Promise<Credenti
     method: "PUT",
     headers: { "x-aws-ec2-metadata-token-ttl-seconds": "300" },
   });
-  const headers = { "x-aws-ec2-metadata-token": token };
+  return (path) => request(path, { headers: { "x-aws-ec2-metadata-token": token } });
+}
+
+/** The credentials are read at each call, so they are never outdated, and never stored. */
+async function roleCredentials(ctx: Context, endpoint: string): Promise<Credentials> {
+  const read = await openMetadata(ctx, endpoint);
   const roles = "meta-data/iam/security-credentials/";
-  const role = await request(roles, { headers });
-  const found = /^[\w+=,.@-]+$/.test(role) ? parseJson(await request(roles + role, { headers })) : undefined;
+  const role = await read(roles);
+  const found = /^[\w+=,.@-]+$/.test(role) ? parseJson(await read(roles + role)) : undefined;
 
   if (!matchesSchema(RoleCredentials, found))
     throw new AgentError("generic", "The metadata service has no credentials. Check the role of the instance.");
@@ -97,14 +112,19 @@ async function roleCredentials(ctx: Context, endpoint: string): Promise<Credenti
 }
 
 export class Api {
-  readonly #ctx: Context;
+  readonly #ctx: RequestContext;
   readonly #credentials: Credentials;
   /** How far the clock of AWS is ahead of this machine's. */
   #skewMs = 0;
 
-  constructor(ctx: Context, credentials: Credentials) {
+  constructor(ctx: RequestContext, credentials: Credentials) {
     this.#ctx = ctx;
     this.#credentials = credentials;
+  }
+
+  /** The client for requests that must not hold up a fence. */
+  get brief(): Api {
+    return new Api(briefContext(this.#ctx), this.#credentials);
   }
 
   /** Returns the root element of the response. */

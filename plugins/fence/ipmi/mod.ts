@@ -67,8 +67,8 @@ export default defineFenceDevice({
   parameters,
   permissions: { net: ["{addresses}:{port}/udp", "0.0.0.0:0/udp", "[::]:0/udp"] },
   timeouts: { power: "20s", setPower: "20s", check: "20s" },
+  traits: { switchTime: "4s", failsWith: "power" },
   bmcParameter: "addresses",
-  traits: { sharesPower: true },
   power: (target, ctx) => withSession(ctx, accountFor(target, ctx.params), readPower),
   async setPower(target, want, ctx) {
     await withSession(ctx, accountFor(target, ctx.params), async (session) => {

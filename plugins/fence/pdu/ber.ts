@@ -8,6 +8,7 @@ export const Tag = {
   Null: 0x05,
   Oid: 0x06,
   Sequence: 0x30,
+  Gauge: 0x42,
 } as const;
 
 /** `content` is a view into the decoded bytes. */

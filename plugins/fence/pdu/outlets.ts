@@ -58,6 +58,17 @@ class Outlets {
     return await this.#read(outlet, await this.#indexOf(outlet));
   }
 
+  /** Undefined or negative if the outlet has no meter. */
+  async watts(outlet: string): Promise<number | undefined> {
+    const oid = this.#model.watts?.(await this.#indexOf(outlet));
+    if (oid === undefined) return undefined;
+
+    const { error, variable } = await this.#channel.request({ kind: Kind.Get, oid });
+    if (error !== 0 || variable?.oid !== oid) return undefined;
+    const { item } = variable;
+    return readNumber(item.tag === Tag.Gauge ? { ...item, tag: Tag.Integer } : item);
+  }
+
   async switch(outlet: string, want: "on" | "off"): Promise<void> {
     const index = await this.#indexOf(outlet);
     const { column, value } = this.#model[want];

@@ -2,6 +2,7 @@
 // these with commas, for a machine with several power supplies.
 
 import { AgentError, Duration, type Power, powerOfAll, Secret, type Static, Type, Words } from "systole/sdk";
+import { type MeterContext, meterParameters, requireNoLoad } from "./meter.ts";
 
 export const plugParameters = Type.Object({
   addresses: Words("IP addresses or host names of the plugs; pcmk_host_map maps the nodes to them"),
@@ -9,9 +10,10 @@ export const plugParameters = Type.Object({
   username: Type.String({ description: "User of the plugs", default: "admin" }),
   password: Type.Optional(Secret("Password of that user")),
   answerTimeout: Duration("Timeout of each request", { defaultMs: 8_000 }),
+  ...meterParameters,
 });
 
-export interface PlugContext {
+export interface PlugContext extends MeterContext {
   readonly params: Static<typeof plugParameters>;
   readonly signal: AbortSignal;
 }
@@ -23,11 +25,22 @@ export interface Plug {
   /** Rejects if a setting would undo a switch, so that the regular readings reveal it before a node must be fenced. */
   read(channel: number): Promise<Power>;
   set(channel: number, want: "on" | "off"): Promise<void>;
+  /** The load of a relay that is off, in watts. Undefined if it has no meter. */
+  watts(channel: number): Promise<number | undefined>;
+}
+
+/** The load of the relay at `index`. Meters that do not belong to one relay each count only while all relays are off. */
+export function wattsOfRelay(meters: readonly number[], areOn: readonly boolean[], index: number): number | undefined {
+  // A meter that is wired in reverse shows a negative load.
+  const loads = meters.map(Math.abs);
+  if (loads.length === areOn.length) return loads[index];
+  return loads.length === 0 || areOn.includes(true) ? undefined : Math.max(...loads);
 }
 
 /** The relay of a plug that feeds a node. */
 interface Relay {
   readonly plug: Plug;
+  readonly address: string;
   readonly channel: number;
 }
 
@@ -35,7 +48,7 @@ async function relayOf(plug: Plug, address: string, written: string | undefined)
   const channels = await plug.channels();
   // With several relays, no default is safe: it could be another node's.
   const [channel, ...others] = channels.filter((one) => written === undefined || written === `${one}`);
-  if (channel !== undefined && others.length === 0) return { plug, channel };
+  if (channel !== undefined && others.length === 0) return { plug, address, channel };
   throw new AgentError(
     "not-configured",
     `The plug at ${address} has the channels ${channels.join(", ") || "none"}. Write ${address}/CHANNEL in pcmk_host_map, with one of them.`,
@@ -68,10 +81,15 @@ async function awaitAll({ signal }: PlugContext, work: readonly Promise<unknown>
 export function plugFunctions<Context extends PlugContext>(connect: (address: string, ctx: Context) => Plug) {
   return {
     async power(target: string, ctx: Context): Promise<Power> {
+      const relays = await relaysOf(target, ctx, (address) => connect(address, ctx));
       const powers: Power[] = [];
-      for (const { plug, channel } of await relaysOf(target, ctx, (address) => connect(address, ctx)))
-        powers.push(await plug.read(channel));
-      return powerOfAll(powers);
+      for (const { plug, channel } of relays) powers.push(await plug.read(channel));
+      const power = powerOfAll(powers);
+      if (power !== "off") return power;
+
+      for (const { plug, address, channel } of relays)
+        await requireNoLoad(ctx, `The relay ${address}/${channel}`, () => plug.watts(channel));
+      return "off";
     },
 
     async setPower(target: string, want: "on" | "off", ctx: Context): Promise<void> {

@@ -61,14 +61,28 @@ export class Api {
 
   /** GETs the data of a path, or POSTs `form`. */
   async call<Schema extends TSchema>(path: string, schema: Schema, form?: Record<string, string>) {
-    const send = () => retryWhileBusy(this.#ctx, () => this.#send(path, form));
-    let response = await send();
+    const post: FetchOptions = form === undefined ? {} : { method: "POST", body: `${new URLSearchParams(form)}` };
+    const response = await this.#request(path, post);
+
+    const body = parseJson(response.text);
+    const data = matchesSchema(Type.Object({}), body) && "data" in body ? body.data : undefined;
+    if (response.status === 200 && matchesSchema(schema, data)) return data;
+    throw this.#failure(path, response);
+  }
+
+  async delete(path: string): Promise<void> {
+    const response = await this.#request(path, { method: "DELETE" });
+    if (response.status !== 200) throw this.#failure(path, response);
+  }
+
+  async #request(path: string, options: FetchOptions): Promise<FetchResult> {
+    const send = () => retryWhileBusy(this.#ctx, () => this.#send(path, options));
+    const response = await send();
+    if (response.status !== 401 || !("cookie" in this.#credentials)) return response;
+
     // The ticket has expired.
-    if (response.status === 401 && "cookie" in this.#credentials) {
-      await this.logIn();
-      response = await send();
-    }
-    return this.#dataOf(path, schema, response);
+    await this.logIn();
+    return await send();
   }
 
   async logIn(): Promise<void> {
@@ -94,34 +108,28 @@ export class Api {
 
   /** Whether the host responds quickly. This path needs no login. */
   async isResponsive(): Promise<boolean> {
-    const response = await this.#send("/access/ticket", undefined, PROBE_TIMEOUT_MS).catch(() => undefined);
+    const response = await this.#send("/access/ticket", {}, PROBE_TIMEOUT_MS).catch(() => undefined);
     return response !== undefined;
   }
 
-  #send(path: string, form?: Record<string, string>, timeoutMs = this.#ctx.params.answerTimeout): Promise<FetchResult> {
+  #send(path: string, options: FetchOptions, timeoutMs = this.#ctx.params.answerTimeout): Promise<FetchResult> {
     const { addresses, port, ca, fingerprints } = this.#ctx.params;
     const url = `${originOf("https", this.#address, port)}/api2/json${path}`;
     const headers = { ...this.#credentials, "content-type": "application/x-www-form-urlencoded" };
-    const post: FetchOptions = form === undefined ? {} : { method: "POST", body: `${new URLSearchParams(form)}` };
     const fingerprint = fingerprints?.[addresses.indexOf(this.#address)];
-    return fetchTrusted(this.#ctx.fetch, url, { ...post, headers, timeoutMs }, { ca, fingerprint });
+    return fetchTrusted(this.#ctx.fetch, url, { ...options, headers, timeoutMs }, { ca, fingerprint });
   }
 
-  #dataOf<Schema extends TSchema>(path: string, schema: Schema, response: FetchResult): Static<Schema> {
-    const { status, statusText = "", text } = response;
-    const body = parseJson(text);
-    const data = matchesSchema(Type.Object({}), body) && "data" in body ? body.data : undefined;
-    if (status === 200 && matchesSchema(schema, data)) return data;
-
+  #failure(path: string, { status, statusText = "" }: FetchResult): AgentError {
     const name = `Proxmox VE at ${this.#address}`;
     const { username } = this.#ctx.params;
-    if (status === 200) throw new AgentError("generic", `${name} sent an unexpected response to ${path}.`);
-    if (status === 401) throw new AgentError("not-configured", `${name} refuses ${username} or its password.`);
+    if (status === 200) return new AgentError("generic", `${name} sent an unexpected response to ${path}.`);
+    if (status === 401) return new AgentError("not-configured", `${name} refuses ${username} or its password.`);
 
     // The reason is in the status line.
     const message = `${name} answered ${path} with ${status}: ${statusText.slice(0, QUOTED_CHARACTERS)}`;
-    if (status === 400) throw new ParameterError("generic", message);
-    throw new AgentError(status === 403 ? "not-configured" : "generic", message);
+    if (status === 400) return new ParameterError("generic", message);
+    return new AgentError(status === 403 ? "not-configured" : "generic", message);
   }
 }
 

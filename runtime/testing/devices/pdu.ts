@@ -28,6 +28,8 @@ export interface PduOptions {
   readonly model?: number;
   /** Outlet names. */
   readonly names?: readonly string[];
+  /** What the meter of each outlet shows. Default: no meters. */
+  readonly watts?: readonly number[];
   /** Simulates a reboot: rejects one message as not in the time window. */
   readonly hasStarted?: boolean;
 }
@@ -141,13 +143,18 @@ export class FakePdu {
 
   /** Sorted by OID. */
   #variables(): Readonly<Record<string, Uint8Array>> {
-    const { state, names } = this.#model;
+    const { state, names, watts } = this.#model;
     const powers = OUTLETS.map((name) => this.outlets.reportedPower(name) ?? "on");
     const rows = powers.map((power, at) => [`${state.column}.${at + 1}`, numberItem(state[power])] as const);
     const nameRows = powers.map(
       (_, at) => [`${names}.${at + 1}`, textItem(this.#options.names?.[at] ?? `outlet${at + 1}`)] as const,
     );
-    return Object.fromEntries([...rows, ...nameRows].sort(([one], [other]) => (isAfter(one, other) ? 1 : -1)));
+    const meterRows = (this.#options.watts ?? []).flatMap((load, at) =>
+      watts === undefined ? [] : [[watts(`${at + 1}`), numberItem(load).with(0, Tag.Gauge)] as const],
+    );
+    return Object.fromEntries(
+      [...rows, ...nameRows, ...meterRows].sort(([one], [other]) => (isAfter(one, other) ? 1 : -1)),
+    );
   }
 
   #set(oid: string, value: number | undefined): boolean {

@@ -50,6 +50,23 @@ for (const [name, driver, first, create] of [
       }
     });
 
+    test("a relay that draws power is not off, whatever its neighbour draws", async () => {
+      const plug = create(2, { password });
+      const { power, set } = setUp(driver, [plug]);
+      const target = `${A}/${two}`;
+      assert.equal(await power(target), "on");
+
+      await set(target, "off");
+      for (const watts of [85, -85]) {
+        plug.meters = [0, watts];
+        await assert.rejects(power(target), /85 W/);
+      }
+      assert.equal(await setUp(driver, [plug], { password, maxOffWatts: 90 }).power(target), "off");
+
+      plug.meters = [85, 0.3];
+      assert.equal(await power(target), "off");
+    });
+
     test("a channel that is missing or unknown switches nothing", async () => {
       const plug = create(2, { password });
       const { set } = setUp(driver, [plug]);
@@ -133,4 +150,29 @@ test("the status 200 of a Tasmota is no success", async () => {
 
   plug.refusalStatus = 200;
   await assert.rejects(setUp(tasmota, [plug], {}).power(A), /refuses the login/);
+});
+
+test("a meter for several relays counts only while all are off", async () => {
+  const plug = new FakeTasmota({ relays: 2 });
+  const { power, set } = setUp(tasmota, [plug]);
+  plug.meters = [85];
+  await set(`${A}/1`, "off");
+  assert.equal(await power(`${A}/1`), "off");
+
+  await set(`${A}/2`, "off");
+  await assert.rejects(power(`${A}/2`), /85 W/);
+});
+
+test("a Shelly without timers is read", async () => {
+  const plug = new FakeShelly({});
+  plug.hasTimers = false;
+  assert.equal(await setUp(shelly, [plug]).power(A), "on");
+});
+
+test("a Tasmota that is named by an alias gets its own address as the Referer", async () => {
+  const plug = new FakeTasmota({});
+  plug.address = A;
+  const origins = { "http://alias": plug.respond };
+  const { power } = driverOf(tasmota, { origins, parameters: { addresses: ["alias"] }, resolved: [B, A] });
+  assert.equal(await power("alias"), "on");
 });

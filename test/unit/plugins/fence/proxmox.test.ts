@@ -103,6 +103,15 @@ test("a failed task fails the switch, and only root stops a locked guest", async
   await assert.rejects(root.power("101"), /locked \(backup\)/);
 });
 
+test("with the privilege, a fence aborts the backup that has locked its guest, and no other", async () => {
+  const { mock, guest, set, power } = setUp();
+  mock.mayAbortTasks = true;
+  for (const locked of mock.guests) locked.lock = "backup";
+
+  await set("102", "off");
+  assert.deepEqual([await power("102"), guest.lock], ["off", "backup"]);
+});
+
 test("a stop overrules a pending shutdown, and works on a release that cannot", async () => {
   for (const isOld of [false, true]) {
     const { mock, guest, actual, set } = setUp();
@@ -120,7 +129,7 @@ test("a guest of the HA manager is off only when that has stopped it", async () 
   assert.equal(await power("101"), "on");
 
   mock.outlets.switch("101", "off");
-  for (const state of ["started", "request_stop", "fence", "recovery", "migrate"]) {
+  for (const state of [null, "started", "request_stop", "fence", "recovery", "migrate"]) {
     guest.haState = state;
     await assert.rejects(power("101"), /HA manager/);
   }

@@ -54,6 +54,19 @@ for (const api of ["/api", "/rest"]) {
       }
     });
 
+    test("a copy that takes the name of a running machine is not the node until it runs", async () => {
+      const { mock, machine, other, power } = setUp();
+      await power("web");
+      [machine.name, other.name] = ["web-old", "web"];
+      mock.outlets.switch("mail", "off");
+      await assert.rejects(power("web"), { code: "not-configured" });
+
+      for (const want of ["on", "off"] as const) {
+        mock.outlets.switch("mail", want);
+        assert.equal(await power("web"), want);
+      }
+    });
+
     test("a suspended machine is not off, and never resumes", async () => {
       for (const want of ["off", "on"] as const) {
         const { mock, machine, set, power } = setUp();

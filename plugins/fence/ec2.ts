@@ -3,8 +3,9 @@
 // metadata.
 
 import { AgentError, defineFenceDevice, type Power } from "systole/sdk";
-import { type Api, connect, Ec2Error, parameters } from "./api.ts";
-import { elementsAt, textAt, type XmlElement } from "./xml.ts";
+import { type Api, type Context, connect, Ec2Error, parameters } from "./ec2/api.ts";
+import { describe, findInstance, findInstanceToStop, type Instance, PAGE } from "./ec2/instances.ts";
+import { ASSET_TAG, requireRunningCaller, requireStoppable } from "./ec2/stop-checks.ts";
 
 /** Not "stopping" and "shutting-down": the instance may still run. */
 const POWERS: ReadonlyMap<string, Power> = new Map([
@@ -13,50 +14,6 @@ const POWERS: ReadonlyMap<string, Power> = new Map([
   ["stopped", "off"],
   ["terminated", "off"],
 ]);
-/** Keeps a page below the size limit of a response. */
-const PAGE = { MaxResults: "50" };
-
-function instanceOf(item: XmlElement) {
-  const tag = elementsAt(item, "tagSet/item").find((one) => textAt(one, "key") === "Name");
-  return {
-    id: textAt(item, "instanceId"),
-    name: textAt(tag, "value"),
-    state: textAt(item, "instanceState/name"),
-    reason: textAt(item, "stateReason/code"),
-  };
-}
-
-type Instance = ReturnType<typeof instanceOf>;
-
-/** Reads all pages. One can be empty although more follow. */
-async function describe(api: Api, fields: Readonly<Record<string, string>>): Promise<Instance[]> {
-  const instances: Instance[] = [];
-  let NextToken = "";
-  do {
-    const page = await api.call("DescribeInstances", NextToken === "" ? fields : { ...fields, NextToken });
-    instances.push(...elementsAt(page, "reservationSet/item/instancesSet/item").map(instanceOf));
-    NextToken = textAt(page, "nextToken");
-  } while (NextToken !== "");
-  return instances;
-}
-
-async function findInstance(api: Api, target: string): Promise<Instance> {
-  const isId = /^i-([0-9a-f]{8}|[0-9a-f]{17})$/.test(target);
-  const query = isId
-    ? { "InstanceId.1": target }
-    : { ...PAGE, "Filter.1.Name": "tag:Name", "Filter.1.Value.1": target };
-  // In a filter, * and ? are wildcards.
-  const found = (await describe(api, query)).filter(({ id, name }) => (isId ? id : name) === target);
-
-  // A terminated instance stays listed for a while, beside its replacement.
-  const alive = found.filter(({ state }) => state !== "terminated");
-  const [instance] = [...alive, ...found];
-  if (instance === undefined)
-    throw new AgentError("not-configured", `EC2 has no instance "${target}". Check region and pcmk_host_map.`);
-  if (alive.length > 1)
-    throw new AgentError("not-configured", `Several instances are named "${target}". Write the ID in pcmk_host_map.`);
-  return instance;
-}
 
 function powerOf({ id, state, reason }: Instance): Power {
   if (state === "stopped" && reason.includes("Hibernate"))
@@ -67,8 +24,9 @@ function powerOf({ id, state, reason }: Instance): Power {
   return POWERS.get(state) ?? "unknown";
 }
 
-async function stop(api: Api, { id, state }: Instance): Promise<void> {
+async function stop(api: Api, { id, state }: Instance, ctx: Context): Promise<void> {
   if (state === "shutting-down" || state === "terminated") return;
+  await requireRunningCaller(api, id, ctx);
 
   // Force alone first waits minutes for the operating system.
   const forced = { "InstanceId.1": id, Force: "true" };
@@ -100,15 +58,25 @@ export default defineFenceDevice({
       "{endpoint}/",
       "{metadataEndpoint}/latest/api/token",
       "{metadataEndpoint}/latest/meta-data/iam/security-credentials/*",
+      "{metadataEndpoint}/latest/meta-data/instance-id",
     ],
+    read: [ASSET_TAG],
   },
   timeouts: { power: "30s", setPower: "60s", check: "30s" },
+  // AWS states no limit. If a stop takes longer, `requireRunningCaller` decides the fence race.
+  traits: { switchTime: "60s", failsWith: "zone" },
 
-  power: async (target, ctx) => powerOf(await findInstance(await connect(ctx), target)),
+  async power(target, ctx) {
+    const api = await connect(ctx);
+    const instance = await findInstance(api, target, ctx);
+    if (instance.state === "running") await requireStoppable(api, instance.id);
+    return powerOf(instance);
+  },
 
   async setPower(target, want, ctx) {
     const api = await connect(ctx);
-    await (want === "on" ? start : stop)(api, await findInstance(api, target));
+    if (want === "on") await start(api, await findInstance(api, target, ctx));
+    else await stop(api, await findInstanceToStop(api, target, ctx), ctx);
   },
 
   async list(ctx) {

@@ -12,9 +12,10 @@ import {
   type Static,
   Type,
 } from "systole/sdk";
-import type { Access } from "./access.ts";
-import { connect, type Deps } from "./outlets.ts";
-import { CIPHERS, HASHES } from "./security.ts";
+import type { Access } from "./pdu/access.ts";
+import { connect, type Deps } from "./pdu/outlets.ts";
+import { CIPHERS, HASHES } from "./pdu/security.ts";
+import { meterParameters, requireNoLoad } from "./shared/meter.ts";
 
 const DEFAULT_PORT = 161;
 
@@ -31,6 +32,7 @@ const parameters = Type.Object({
   community: Type.Optional(Secret("Without a user: the write community of version 1 or 2c")),
   version: Type.Enum(["1", "2c"], { description: "Version of SNMP for a community", default: "1" }),
   answerTimeout: Duration("Timeout of the first attempt; each retry waits longer", { defaultMs: 1_000 }),
+  ...meterParameters,
 });
 
 type Settings = Static<typeof parameters>;
@@ -61,7 +63,12 @@ async function readPower(target: string, ctx: Deps & { readonly params: Settings
   const outlets = await connect(ctx, accessOf(ctx.params));
   const powers: Power[] = [];
   for (const outlet of outletsOf(target)) powers.push(await outlets.power(outlet));
-  return powerOfAll(powers);
+  const power = powerOfAll(powers);
+  if (power !== "off") return power;
+
+  for (const outlet of outletsOf(target))
+    await requireNoLoad(ctx, `Outlet ${outlet} of ${ctx.params.address}`, () => outlets.watts(outlet));
+  return "off";
 }
 
 export default defineFenceDevice({
@@ -70,6 +77,7 @@ export default defineFenceDevice({
   parameters,
   permissions: { net: ["{address}:{port}/udp", "0.0.0.0:0/udp", "[::]:0/udp"] },
   timeouts: { power: "20s", setPower: "20s", check: "20s" },
+  traits: { switchTime: "4s", failsWith: "nothing" },
   settleTime: "2s",
   minOffTime: "5s",
   /** The outlet lookup is repeated too, because it can also be corrupted. */
