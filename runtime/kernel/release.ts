@@ -36,6 +36,8 @@ export const FEATURES = {
   /** `increment` in a request for an attribute. */
   attributeRequests: 6,
 
+  /** A coordinator retries a failed fence from the other nodes. */
+  fenceRetries: 7,
   /** A node records and obeys the traits of added plugins. */
   traits: 7,
 } as const;

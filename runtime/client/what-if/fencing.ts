@@ -1,6 +1,7 @@
 // Predicts whether the remaining nodes can fence a lost one: by the fencer's device selection, and by what the devices
 // read just now.
 
+import { FEATURES } from "../../kernel/release.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { isConnected } from "../../model/cib/remote-nodes.ts";
 import { UNFENCED_REMEDY } from "../../model/two-nodes.ts";
@@ -59,7 +60,12 @@ export function deviceProspect(input: FenceInput, target: LostNode, survivors: S
   const { levels, gap } = usableLevels(cib, moment, target.name, callers);
   if (gap !== undefined) return withoutDevices(gap.code, `${target.name} cannot be fenced. ${gap.text}`);
 
-  const checks = levels.map((level) => level.map((device) => checkDevice(input, device, target, callers)));
+  const checkRound = (isRetry: boolean) =>
+    levels.map((level) => level.map((device) => checkDevice(input, device, target, callers, isRetry)));
+  const firstRound = checkRound(false);
+  const allFail = firstRound.every((level) => level.some(({ failure }) => failure !== undefined));
+  const checks = allFail && retriesFromOthers(survivors) ? checkRound(true) : firstRound;
+
   const failures = checks.map((level) => level.find(({ failure }) => failure !== undefined)?.failure);
   const at = failures.indexOf(undefined);
   const level = levels[at];
@@ -112,6 +118,10 @@ function callersInOrder({ nodes, standing }: Survivors): string[] {
   return nodes.toSorted((one, other) => rank(one) - rank(other)).map(({ name }) => name);
 }
 
+function retriesFromOthers({ standing: { view, coordinator } }: Survivors): boolean {
+  return view.members.some(({ id, featureLevel }) => id === coordinator && featureLevel >= FEATURES.fenceRetries);
+}
+
 /** Whether a storage device reads "off" for a member that was unfenced. */
 function isCutOff({ report, board }: FenceInput, device: string, node: string | undefined): boolean {
   const member = membersOf(report).find(({ name }) => name === node);
@@ -126,6 +136,7 @@ function checkDevice(
   device: FenceDevice,
   target: LostNode,
   callers: readonly string[],
+  isRetry: boolean,
 ): { readonly failure?: string; readonly warning?: Finding; readonly doubt?: Finding } {
   const { report, board, observations = [] } = input;
   const { id } = device;
@@ -140,11 +151,17 @@ function checkDevice(
   const status = board.nodes.find(({ name }) => name === target.name)?.devices.find((one) => one.id === id);
   if (status?.machine === "other")
     return { failure: `${id} would switch another machine. Correct its pcmk_host_map, or its address.` };
-  const [caller, ...others] = callers.filter((name) => mayCall(name, device, target.name, "off"));
+
   const isOn = mustBeOn(input, id, target);
   const readings = (status?.readings ?? [])
     .map((reading) => ({ ...reading, rating: rateReading(reading, isOn) }))
     .filter(({ rating }) => rating !== "skipped");
+
+  const eligible = callers.filter((name) => mayCall(name, device, target.name, "off"));
+  const ratingOf = (name: string) =>
+    device.cutsOff && isCutOff(input, id, name) ? "fails" : readings.find(({ from }) => from === name)?.rating;
+  const substitute = isRetry ? eligible.find((name) => (ratingOf(name) ?? "fails") !== "fails") : undefined;
+  const caller = substitute ?? eligible[0];
 
   const own = readings.find(({ from }) => from === caller);
   if (own?.rating === "wrongly-off")
@@ -160,9 +177,7 @@ function checkDevice(
     return { warning: { code: "device-unread", text }, doubt: { code: "device-unread", text } };
   }
 
-  const names = readings
-    .filter(({ from, rating }) => rating !== "works" && others.includes(from))
-    .map(({ from }) => from);
+  const names = eligible.filter((name) => (ratingOf(name) ?? "works") !== "works");
   if (names.length === 0) return {};
   const text = `${id} works from ${caller}, but fails from ${names.join(", ")}. "systole fencing" says why.`;
   return { warning: { code: "device-partly-failing", text } };

@@ -34,7 +34,8 @@ test("a node is not ready exactly if what-if predicts that its fence fails", () 
     [read("power", "on", "on"), ["ready", true, "ready"]],
     [read("power", "on", undefined), ["at risk", false, "ready"]],
     [read("power", "on", "off"), ["at risk", false, "ready"]],
-    [read("power", "unknown", "on"), ["not ready", false, "device-failing"]],
+    [read("power", "unknown", "on"), ["at risk", false, "ready"]],
+    [read("power", "unknown", undefined), ["not ready", false, "device-failing"]],
     [read("power", "off", "off"), ["not ready", false, "device-failing"]],
     [{ ...read("power", "on", "on"), machine: "other" }, ["not ready", false, "device-failing"]],
   ] as const) {

@@ -132,7 +132,7 @@ test("any fence device can declare that it shares its target's power", OPTIONS, 
   assert.deepEqual(warnings, [[], ["bmc-only"]]);
 });
 
-test("the reading of the node that would call a device decides", OPTIONS, () => {
+test("the readings of the nodes that would call a device decide", OPTIONS, () => {
   const cluster = settledCluster({ ...WEB, devices: device("bmc") + device("pdu"), sections: TOPOLOGY("bmc", "pdu") });
   type Reading = { readonly power: "on" | "off" } | { readonly problem: string };
   const [on, broken] = [{ power: "on" }, { problem: "no route" }] as const;
@@ -153,7 +153,8 @@ test("the reading of the node that would call a device decides", OPTIONS, () => 
   assert.equal(outcome([on, on], [on, on]), "ready bmc");
   assert.equal(outcome([on, broken], [on, on]), "ready bmc device-partly-failing");
   assert.equal(outcome([broken, on], [on, on]), "ready pdu level-failing");
-  assert.equal(outcome([broken, on], [{ power: "off" }, on]), "device-failing");
+  assert.equal(outcome([broken, on], [{ power: "off" }, on]), "ready bmc device-partly-failing");
+  assert.equal(outcome([broken, broken], [{ power: "off" }, on]), "device-failing");
   assert.equal(outcome([{ problem: NO_TIME }, on], [on, on]), "ready bmc device-unread");
   assert.equal(outcome([on, on], [on, on], [`${formatFalseOff("bmc", "n3")}.`]), "ready pdu level-failing");
 });
