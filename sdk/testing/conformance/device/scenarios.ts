@@ -128,6 +128,8 @@ const FAULTS = {
       const refused = result.call.requests.find((request, at) => fault(at, request) !== undefined);
       if ("error" in result.outcome || refused === undefined) return result;
       const seen = `\`setPower\` reported success although \`${formatCall(refused)}\` was refused`;
+      // The refused request may have been optional, and the switch may take a while.
+      await device.pollPower("off", { isTrial: true });
       if ((await device.actualPower(device.victim)) !== "off")
         throw new Violation("tells-refusals", seen, refused.trace, device.spec.setPower);
       return result;
