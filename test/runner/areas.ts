@@ -20,7 +20,6 @@ export const AREAS = {
       "interop/libvirt",
       "interop/fence-drivers",
       "interop/ec2-moto",
-      "conformance/ec2",
       "interop/shared-disk",
       "process/storage-fencing",
       "process/plugin-host/classes/fence-agents",

@@ -7,8 +7,13 @@ import type { NodeIncarnation } from "../../kernel/messages.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { Cause } from "../transition.ts";
-import type { RaceDelays } from "./fence-race.ts";
 import type { DevicesInUse, FenceAction, FenceOrder, FenceRecord, FencerMessage, StillAlive } from "./types.ts";
+
+/** For the lower and the higher id. */
+export interface RaceDelays {
+  readonly lowerMs: number;
+  readonly higherMs: number;
+}
 
 export interface FencerConfig {
   readonly self: NodeId;

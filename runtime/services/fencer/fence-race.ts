@@ -18,6 +18,7 @@ import type { Moment } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { runsMoreServices } from "../even-split.ts";
 import { mayCall } from "./callers.ts";
+import type { RaceDelays } from "./contract.ts";
 import { deviceDelayMs, deviceOn, type FenceDevice, readDevices, serves, USUAL_SWITCH_MS } from "./devices.ts";
 import { levelsFor } from "./fence.ts";
 
@@ -28,12 +29,6 @@ export interface RaceSetup {
   readonly cib: Element;
   readonly nodes: readonly { readonly name: string }[];
   readonly detectionTimeoutMs: number;
-}
-
-/** For the lower and the higher id. */
-export interface RaceDelays {
-  readonly lowerMs: number;
-  readonly higherMs: number;
 }
 
 export interface FenceRaceConfig {
