@@ -19,6 +19,7 @@ export const AREAS = {
       "interop/redfish",
       "interop/libvirt",
       "interop/fence-drivers",
+      "interop/ec2-moto",
       "interop/shared-disk",
       "process/storage-fencing",
       "process/plugin-host/classes/fence-agents",
