@@ -6,6 +6,7 @@ import { AgentError, defineFenceDevice, type Power } from "systole/sdk";
 import { type Api, type Context, connect, Ec2Error, parameters } from "./ec2/api.ts";
 import { describe, findInstance, findInstanceToStop, type Instance, PAGE } from "./ec2/instances.ts";
 import { ASSET_TAG, requireRunningCaller, requireStoppable } from "./ec2/stop-checks.ts";
+import { PROXY_GRANT } from "./shared/https.ts";
 
 /** Not "stopping" and "shutting-down": the instance may still run. */
 const POWERS: ReadonlyMap<string, Power> = new Map([
@@ -56,6 +57,7 @@ export default defineFenceDevice({
     net: [
       "https://ec2.{region}.amazonaws.com/",
       "{endpoint}/",
+      PROXY_GRANT,
       "{metadataEndpoint}/latest/api/token",
       "{metadataEndpoint}/latest/meta-data/iam/security-credentials/*",
       "{metadataEndpoint}/latest/meta-data/instance-id",

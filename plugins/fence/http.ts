@@ -10,6 +10,7 @@ import {
   type Static,
   Type,
 } from "systole/sdk";
+import { PROXY_GRANT, ProxyUrl, proxyOption } from "./shared/https.ts";
 import { LegacyTls, obsoleteTls } from "./shared/legacy-tls.ts";
 
 const TARGET = "{target}";
@@ -46,6 +47,7 @@ const parameters = Type.Object({
   ),
   fingerprint: Type.Optional(Type.String({ description: "SHA-256 fingerprint that pins the switch's certificate" })),
   legacyTls: LegacyTls,
+  proxy: ProxyUrl,
 });
 
 type Settings = Static<typeof parameters>;
@@ -69,7 +71,7 @@ async function request({ fetch, params }: Deps, path: string, change: { method?:
     ...(fingerprint === undefined ? {} : { pinSha256: fingerprint }),
     ...(legacyTls ? { legacy: true } : {}),
   };
-  const options = { ...change, headers, ...(Object.keys(tls).length === 0 ? {} : { tls }) };
+  const options = { ...change, headers, ...proxyOption(params), ...(Object.keys(tls).length === 0 ? {} : { tls }) };
   const { status, text } = await fetch(`${server}${path}`, options).catch((error: unknown) => {
     throw obsoleteTls(error, "Update the firmware of the switch") ?? error;
   });
@@ -115,7 +117,7 @@ export default defineFenceDevice({
   name: "http",
   summary: "Switches plugs of any HTTP power switch, as described by the parameters",
   parameters,
-  permissions: { net: ["{server}/*"], legacyTls: true },
+  permissions: { net: ["{server}/*", PROXY_GRANT], legacyTls: true },
   timeouts: { power: "10s", setPower: "10s", check: "10s" },
   traits: { switchTime: "4s", failsWith: "nothing" },
   settleTime: "2s",

@@ -2,6 +2,7 @@
 // Source: the Proxmox VE API viewer, and the chapter "High Availability" of its administration guide.
 
 import { AgentError, backoff, defineFenceDevice, matchesSchema, type Power, pollUntil, Type } from "systole/sdk";
+import { PROXY_GRANT } from "./shared/https.ts";
 import { type Api, type Context, connect, ParameterError, parameters } from "./shared/proxmox-api.ts";
 
 const Text = Type.Optional(Type.String());
@@ -142,7 +143,7 @@ export default defineFenceDevice({
   name: "proxmox",
   summary: "Switches virtual machines and containers of Proxmox VE",
   parameters,
-  permissions: { net: PATHS.map((path) => `https://{addresses}:{port}/api2/json${path}`) },
+  permissions: { net: [...PATHS.map((path) => `https://{addresses}:{port}/api2/json${path}`), PROXY_GRANT] },
   timeouts: { power: "30s", setPower: "60s", check: "30s" },
   // The HA manager needs two rounds of 10 s before it stops a guest.
   traits: { switchTime: "30s", failsWith: "host" },

@@ -19,7 +19,7 @@ import {
   Type,
   Words,
 } from "systole/sdk";
-import { originOf } from "./shared/https.ts";
+import { originOf, PROXY_GRANT, ProxyUrl, proxyOption } from "./shared/https.ts";
 import { LegacyTls, obsoleteTls } from "./shared/legacy-tls.ts";
 
 const ROOT = "/redfish/v1";
@@ -55,6 +55,7 @@ const parameters = Type.Object({
     Type.String({ description: "Certificate authorities in PEM that are trusted instead of this machine's" }),
   ),
   legacyTls: LegacyTls,
+  proxy: ProxyUrl,
   answerTimeout: Duration("Timeout of each request", { defaultMs: 8_000 }),
 });
 
@@ -175,7 +176,7 @@ class Bmc {
   async #send(method: string, url: string, body?: object): Promise<FetchResult> {
     const { fetch, sleep, params } = this.#deps;
     const headers = { accept: "application/json", "content-type": "application/json", ...this.#login };
-    const options = { method, headers, timeoutMs: params.answerTimeout, ...this.#tls };
+    const options = { method, headers, timeoutMs: params.answerTimeout, ...this.#tls, ...proxyOption(params) };
     for (let attempt = 1; ; attempt += 1) {
       const request = { ...options, ...(body === undefined ? {} : { body: JSON.stringify(body) }) };
       const response = await fetch(url, request).catch((error: unknown) => {
@@ -307,7 +308,7 @@ export default defineFenceDevice({
   name: "redfish",
   summary: "Switches servers through their BMC, by Redfish over HTTPS",
   parameters,
-  permissions: { net: ["https://{addresses}:{port}/redfish/*"], legacyTls: true },
+  permissions: { net: ["https://{addresses}:{port}/redfish/*", PROXY_GRANT], legacyTls: true },
   timeouts: { power: "30s", setPower: "30s", check: "30s" },
   traits: { switchTime: "4s", failsWith: "power" },
   bmcParameter: "addresses",

@@ -2,6 +2,7 @@
 // Source: the reference of the vSphere Automation API (Session, VM, Power, Host).
 
 import { AgentError, defineFenceDevice, type FenceTarget, Type } from "systole/sdk";
+import { PROXY_GRANT } from "./shared/https.ts";
 import { KnownIds } from "./shared/known-ids.ts";
 import { type Context, parameters, type Session, withSession } from "./shared/vcenter-session.ts";
 
@@ -76,7 +77,7 @@ export default defineFenceDevice({
   name: "vcenter",
   summary: "Switches virtual machines of VMware vCenter",
   parameters,
-  permissions: { net: PATHS.map((path) => `https://{address}:{port}${path}`) },
+  permissions: { net: [...PATHS.map((path) => `https://{address}:{port}${path}`), PROXY_GRANT] },
   timeouts: { power: "60s", setPower: "60s", check: "60s" },
   // A login through single sign-on, and a task on the host.
   traits: { switchTime: "10s", failsWith: "host" },

@@ -301,6 +301,8 @@ export interface Devices {
     readonly sessionToken?: string;
     /** URL of the API, if it is not https://ec2.REGION.amazonaws.com */
     readonly endpoint?: string;
+    /** HTTP proxy for the requests, such as http://proxy.example.net:3128 */
+    readonly proxy?: string;
     /** Timeout of each request. Default: 20s */
     readonly answerTimeout?: Duration;
     /** The device with the highest priority is tried first. */
@@ -339,6 +341,8 @@ export interface Devices {
     readonly fingerprint?: string;
     /** Also accept TLS 1.0 and 1.1, small keys and unsafe renegotiation, for old firmware */
     readonly legacyTls?: Flag;
+    /** HTTP proxy for the requests, such as http://proxy.example.net:3128 */
+    readonly proxy?: string;
     /** The device with the highest priority is tried first. */
     readonly priority?: Numeric;
     readonly [OfTheCluster: `pcmk_${string}`]: string | number | boolean | undefined;
@@ -431,6 +435,8 @@ export interface Devices {
     readonly ca?: string;
     /** SHA-256 fingerprints that pin the certificates of the hosts, in the order of their addresses */
     readonly fingerprints?: string;
+    /** HTTP proxy for the requests, such as http://proxy.example.net:3128 */
+    readonly proxy?: string;
     /** Timeout of each request. Default: 20s */
     readonly answerTimeout?: Duration;
     /** The device with the highest priority is tried first. */
@@ -453,6 +459,8 @@ export interface Devices {
     readonly ca?: string;
     /** Also accept TLS 1.0 and 1.1, small keys and unsafe renegotiation, for old firmware */
     readonly legacyTls?: Flag;
+    /** HTTP proxy for the requests, such as http://proxy.example.net:3128 */
+    readonly proxy?: string;
     /** Timeout of each request. Default: 8s */
     readonly answerTimeout?: Duration;
     /** The device with the highest priority is tried first. */
@@ -509,6 +517,8 @@ export interface Devices {
     readonly ca?: string;
     /** SHA-256 fingerprint that pins the certificate of vCenter */
     readonly fingerprint?: string;
+    /** HTTP proxy for the requests, such as http://proxy.example.net:3128 */
+    readonly proxy?: string;
     /** Timeout of each request. Default: 40s */
     readonly answerTimeout?: Duration;
     /** The device with the highest priority is tried first. */

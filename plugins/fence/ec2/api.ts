@@ -15,6 +15,7 @@ import {
   type Static,
   Type,
 } from "systole/sdk";
+import { ProxyUrl, proxyOption } from "../shared/https.ts";
 import { type Credentials, signedHeaders } from "./signature.ts";
 import { parseXml, textAt, type XmlElement } from "./xml.ts";
 
@@ -34,6 +35,7 @@ export const parameters = Type.Object({
   endpoint: Type.Optional(
     Type.String({ description: "URL of the API, if it is not https://ec2.REGION.amazonaws.com", pattern: ORIGIN }),
   ),
+  proxy: ProxyUrl,
   answerTimeout: Duration("Timeout of each request", { defaultMs: 20_000 }),
 });
 
@@ -86,6 +88,7 @@ export function briefContext(ctx: RequestContext): RequestContext {
 /** Opens a session of IMDSv2, and returns a reader of its paths. */
 export async function openMetadata(ctx: RequestContext, endpoint: string): Promise<(path: string) => Promise<string>> {
   const request = async (path: string, options: FetchOptions): Promise<string> => {
+    // Never through the proxy, which would reach the metadata service of its own instance.
     const send = () => ctx.fetch(`${endpoint}/latest/${path}`, { ...options, timeoutMs: ctx.params.answerTimeout });
     const { status, text } = await retryWhileBusy(ctx, send);
     if (status === 200) return text.trim();
@@ -149,7 +152,13 @@ export class Api {
     const { region, endpoint = `https://ec2.${region}.amazonaws.com`, answerTimeout } = this.#ctx.params;
     const request = { host: new URL(endpoint).host, region, body, timeMs: Date.now() + this.#skewMs };
     const headers = await signedHeaders(request, this.#credentials);
-    return await this.#ctx.fetch(`${endpoint}/`, { method: "POST", headers, body, timeoutMs: answerTimeout });
+    return await this.#ctx.fetch(`${endpoint}/`, {
+      method: "POST",
+      headers,
+      body,
+      timeoutMs: answerTimeout,
+      ...proxyOption(this.#ctx.params),
+    });
   }
 }
 

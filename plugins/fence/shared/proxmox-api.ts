@@ -16,7 +16,7 @@ import {
   Type,
   Words,
 } from "systole/sdk";
-import { fetchTrusted, originOf } from "./https.ts";
+import { fetchTrusted, originOf, ProxyUrl } from "./https.ts";
 
 export const parameters = Type.Object({
   addresses: Words("IP addresses or host names of the hosts of one Proxmox VE cluster"),
@@ -30,6 +30,7 @@ export const parameters = Type.Object({
   fingerprints: Type.Optional(
     Words("SHA-256 fingerprints that pin the certificates of the hosts, in the order of their addresses"),
   ),
+  proxy: ProxyUrl,
   answerTimeout: Duration("Timeout of each request", { defaultMs: 20_000 }),
 });
 
@@ -113,11 +114,11 @@ export class Api {
   }
 
   #send(path: string, options: FetchOptions, timeoutMs = this.#ctx.params.answerTimeout): Promise<FetchResult> {
-    const { addresses, port, ca, fingerprints } = this.#ctx.params;
+    const { addresses, port, ca, fingerprints, proxy } = this.#ctx.params;
     const url = `${originOf("https", this.#address, port)}/api2/json${path}`;
     const headers = { ...this.#credentials, "content-type": "application/x-www-form-urlencoded" };
     const fingerprint = fingerprints?.[addresses.indexOf(this.#address)];
-    return fetchTrusted(this.#ctx.fetch, url, { ...options, headers, timeoutMs }, { ca, fingerprint });
+    return fetchTrusted(this.#ctx.fetch, url, { ...options, headers, timeoutMs }, { ca, fingerprint, proxy });
   }
 
   #failure(path: string, { status, statusText = "" }: FetchResult): AgentError {

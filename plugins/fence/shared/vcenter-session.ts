@@ -15,7 +15,7 @@ import {
   type TSchema,
   Type,
 } from "systole/sdk";
-import { fetchTrusted, originOf } from "./https.ts";
+import { fetchTrusted, originOf, ProxyUrl } from "./https.ts";
 
 export const parameters = Type.Object({
   address: Type.String({ description: "Host name or IP address of vCenter" }),
@@ -24,6 +24,7 @@ export const parameters = Type.Object({
   password: Secret("Password of that user"),
   ca: Type.Optional(Type.String({ description: "Certificate authority of vCenter, in PEM" })),
   fingerprint: Type.Optional(Type.String({ description: "SHA-256 fingerprint that pins the certificate of vCenter" })),
+  proxy: ProxyUrl,
   answerTimeout: Duration("Timeout of each request", { defaultMs: 40_000 }),
 });
 
