@@ -28,6 +28,8 @@ export const ORPHAN_TIMEOUT = "systole-stop-timeout";
 export const ORPHAN_ON_FAIL = "systole-stop-on-fail";
 /** An attribute of <node_state>: the resources that may replace an orphan that the node leaves running. */
 export const SUCCESSORS = "systole-successors";
+/** An attribute of <node_state> while the node runs an orphan: its services, each after those that it depended on. */
+export const START_ORDER = "systole-start-order";
 
 export const STATUS = {
   pending: -1,

@@ -2,11 +2,13 @@
 //
 // - The timeout and on-fail of its stop. With the defaults, a slow database would get its node fenced for a rename.
 // - The resources that were added with its deletion or later. Any of them may be its successor.
+// - Its place in the order of the starts on its node.
 //
-// Both are written to the status, so that all who plan from the CIB agree.
+// All are written to the status, so that all who plan from the CIB agree.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { reverted } from "../../../kernel/cib/history.ts";
+import { CIB_LIMITS } from "../../../kernel/limits.ts";
 import type { CibEdit, LogSnapshot } from "../../../kernel/messages.ts";
 import { idOf } from "../../../model/cib/elements.ts";
 import { OCF } from "../../../model/cib/ocf-codes.ts";
@@ -18,14 +20,16 @@ import {
   ORPHAN_ON_FAIL,
   ORPHAN_TIMEOUT,
   recordedResult,
+  START_ORDER,
   SUCCESSORS,
 } from "../../../model/history/entries.ts";
 import { remoteState } from "../../remote/node-state.ts";
-import { define, operationOf } from "../../scheduler/read.ts";
+import { operationOf, readCluster } from "../../scheduler/read.ts";
 import { type ControllerContext, configurationOf } from "../effects.ts";
-import { activeResources, historyPath } from "../status/history.ts";
+import { activeResources, historyPath, isActive } from "../status/history.ts";
 import { isDown } from "../status/node-states.ts";
 import { isConfigured } from "./kept-services.ts";
+import { type Prerequisites, prerequisitesIn, startOrder } from "./start-order.ts";
 import { unmanagedServices } from "./unmanaged.ts";
 
 /** So many of the longest ids fit into one value. */
@@ -37,6 +41,7 @@ interface LastDefinition {
   readonly stop: Readonly<Record<string, string | null>>;
   /** The primitives of that time. */
   readonly contemporaries: ReadonlySet<string>;
+  readonly prerequisites: Prerequisites;
 }
 
 /** By the id of the primitive. Undefined for one that the history does not reach back to. */
@@ -47,7 +52,9 @@ export function describeOrphans(context: ControllerContext): void {
   const { working } = context.writer;
   const states = nodeStates(working)
     .map((state) => ({ state, orphans: orphansOn(working, state) }))
-    .filter(({ state, orphans }) => orphans.length > 0 || SUCCESSORS in state.attributes);
+    .filter(
+      ({ state, orphans }) => orphans.length > 0 || SUCCESSORS in state.attributes || START_ORDER in state.attributes,
+    );
   const log = states.length === 0 ? undefined : context.config.storedLog?.();
   if (log === undefined) return;
 
@@ -56,6 +63,7 @@ export function describeOrphans(context: ControllerContext): void {
   const edits = states.flatMap(({ state, orphans }) => [
     ...orphans.flatMap((orphan) => stopEdits(state, orphan, last)),
     ...successorEdits(state, last, context),
+    ...orderEdits(state, orphans, last),
   ]);
   // A report is dropped at a view change, after which the history may be gone.
   if (edits.length > 0) context.writer.report(edits, undefined);
@@ -83,9 +91,23 @@ function successorEdits(state: Element, last: LastDefinitions, context: Controll
 
   const configured = primitivesIn(configSection(cib, "resources")).map(idOf);
   const added = configured.filter((id) => eras.some((contemporaries) => !contemporaries.has(id)));
-  const list = added.slice(0, MAX_SUCCESSORS).join(" ");
-  if (list === (state.attributes[SUCCESSORS] ?? "")) return [];
-  return [{ edit: "set", path: nodeStatePath(nodeId), attributes: { [SUCCESSORS]: list || null } }];
+  return listEdits(state, SUCCESSORS, added.slice(0, MAX_SUCCESSORS).join(" "));
+}
+
+function orderEdits(state: Element, orphans: readonly Element[], last: LastDefinitions): CibEdit[] {
+  const eras = new Set(
+    orphans.filter(isActive).flatMap((orphan) => last.get(baseId(idOf(orphan)))?.prerequisites ?? []),
+  );
+  const services = historiesOf(state).filter(
+    (history) => isActive(history) && history.attributes["class"] !== "stonith",
+  );
+  const list = eras.size > 0 && services.length > 1 ? startOrder(services, [...eras]).join(" ") : "";
+  return listEdits(state, START_ORDER, list.length > CIB_LIMITS.attributeCharacters ? "" : list);
+}
+
+function listEdits(state: Element, name: string, list: string): CibEdit[] {
+  if (list === (state.attributes[name] ?? "")) return [];
+  return [{ edit: "set", path: nodeStatePath(idOf(state)), attributes: { [name]: list || null } }];
 }
 
 function hasFailedToStop({ children }: Element): boolean {
@@ -125,13 +147,15 @@ function lastDefinitions(ids: readonly string[], log: LogSnapshot, context: Cont
     document = earlier;
     if (![...wanted].some((id) => isConfigured(earlier, id))) continue;
 
-    const definitions = define(earlier, options);
+    const cluster = readCluster(earlier, options);
+    const { definitions } = cluster;
+    const prerequisites = prerequisitesIn(cluster);
     const contemporaries = new Set(definitions.primitives.map(({ id }) => id));
     for (const primitive of definitions.primitives) {
       if (!wanted.delete(primitive.id)) continue;
       const { timeoutMs, meta } = operationOf(definitions, primitive, "stop", 0);
       const stop = { [ORPHAN_TIMEOUT]: `${timeoutMs}ms`, [ORPHAN_ON_FAIL]: meta.get("on-fail") ?? null };
-      known.set(primitive.id, { stop, contemporaries });
+      known.set(primitive.id, { stop, contemporaries, prerequisites });
     }
   }
   return known;

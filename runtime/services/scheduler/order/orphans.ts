@@ -1,6 +1,7 @@
 // The order between an orphan and the resources that may replace it, or may have depended on it.
 
 import { append, groupBy, NONE } from "../../../kernel/objects.ts";
+import { START_ORDER } from "../../../model/history/entries.ts";
 import { factOn } from "../observe/queries.ts";
 import type { Node } from "../observe/state.ts";
 import { agentOf, configuredAs, mayReplace, startedAs } from "../observe/successors.ts";
@@ -70,7 +71,12 @@ function orderByStarts({ agenda, draft }: Context, nodes: ReadonlySet<Node>): vo
   for (const [node, steps] of groupBy(endings, (step) => step.node)) {
     if (agenda.cluster.distrusted.has(node)) continue;
 
-    const latestFirst = steps.map((step) => ({ step, call: startCallOf(step) })).sort((a, b) => b.call - a.call);
+    // The coordinator's list is missing in a preview, and beyond the history of the configuration.
+    const listed = new Map(node.state?.attributes[START_ORDER]?.split(" ").map((id, rank) => [id, rank]));
+    const rankOf = (step: RoleStep) =>
+      listed.get(factOn(step.instance, node)?.historyId ?? "") ?? listed.size + startCallOf(step);
+
+    const latestFirst = steps.map((step) => ({ step, rank: rankOf(step) })).sort((a, b) => b.rank - a.rank);
     let lastOrphan: readonly RoleStep[] = NONE;
     let sinceOrphan: RoleStep[] = [];
     for (const { step } of latestFirst) {

@@ -345,3 +345,41 @@ test("a deleted clone stops although its demotions fail, and none is repeated", 
     "demote db n3",
   ]);
 });
+
+for (const [name, forget] of Object.entries({
+  "a cleanup": (rig: Rig) => rig.cleanUp(),
+  "a cleanup of one member": (rig: Rig) => rig.cleanUp({ resource: "db" }),
+  "a crash of all processes": (rig: Rig) => rig.restartAll(),
+})) {
+  const members = ["fs", "db", "ip"].map((id) => primitive(id, SCRIPT, id));
+  const assertReverseOrder = (rig: Rig) => {
+    assert.deepEqual(rig.done, ["stop ip n3", "stop db n3", "stop fs n3"]);
+    assert.ok(rig.gapMs >= 2000);
+  };
+
+  test(`a deleted group stops in reverse order after ${name}`, () => {
+    const rig = new Rig(`<group id="g">${members.join("")}</group>`, "n3");
+    rig.agentMs.set("stop ip", 2000);
+    forget(rig);
+    rig.run(SETTLE_MS);
+    rig.configure("", "n3");
+    assertReverseOrder(rig);
+  });
+
+  test(`orphans stop in the order of their former constraints, if their probes after ${name} are slow`, () => {
+    const rig = new Rig(members.toReversed().join(""), "n3");
+    const set = ["fs", "db", "ip"].map((id) => `<resource_ref id="${id}"/>`).join("");
+    const element = parseXml(`<rsc_order id="chain"><resource_set id="set">${set}</resource_set></rsc_order>`);
+    const edits = [{ edit: "put", parent: [{ name: "configuration" }, { name: "constraints" }], element }] as const;
+    rig.input(1, { type: "change", request: { id: "order", who: "test", why: "", edits } });
+    rig.run(SETTLE_MS);
+    rig.configure("", "n3", { "stop-orphan-resources": "false" });
+
+    rig.agentMs.set("stop ip", 2000).set("monitor db", 30_000);
+    forget(rig);
+    rig.run(100);
+    rig.configure("", "n3");
+    rig.run(60_000);
+    assertReverseOrder(rig);
+  });
+}

@@ -1,0 +1,56 @@
+// Reconstructs the order in which the services of a node have started. The operation history loses it with a cleanup, a
+// restart or a reload, but the groups and constraints that have caused it are in the history of the configuration.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import { append } from "../../../kernel/objects.ts";
+import { idOf } from "../../../model/cib/elements.ts";
+import { baseId } from "../../../model/cib/resources.ts";
+import { componentsOf } from "../../../model/values/components.ts";
+import type { Cluster, Instance } from "../../scheduler/mod.ts";
+import { callIdOf } from "../status/history.ts";
+
+/** The primitives of a configuration, in its order, each with those that must run longer. */
+export type Prerequisites = ReadonlyMap<string, readonly string[]>;
+
+export function prerequisitesIn({ definitions, services, orderings }: Cluster): Prerequisites {
+  const prerequisites = new Map(definitions.primitives.map(({ id }): [string, string[]] => [id, []]));
+  const add = (dependent: Instance | undefined, prerequisite: Instance | undefined): void => {
+    if (dependent && prerequisite) append(prerequisites, dependent.primitive.id, prerequisite.primitive.id);
+  };
+
+  for (const { instances } of services.flatMap(({ rows }) => rows))
+    for (const [index, instance] of instances.entries()) add(instance, instances[index - 1]);
+
+  for (const { first, then, kind } of orderings) {
+    const isStart = then.verb === "start" || then.verb === "promote";
+    for (const { subject } of kind === "serialize" ? [] : first) {
+      const [dependent, prerequisite] = isStart ? [then.subject, subject] : [subject, then.subject];
+      for (const row of dependent.rows) add(row[0], prerequisite.rows[0]?.at(-1));
+    }
+  }
+  return prerequisites;
+}
+
+/** The call that gave a service its role. 0 if a probe has found it. */
+function startCallOf({ children }: Element): number {
+  const calls = children.filter(
+    ({ attributes: { interval, operation } }) => interval === "0" && operation !== "monitor",
+  );
+  return Math.max(0, ...calls.map(callIdOf));
+}
+
+/** The ids of the histories. Unrelated services are in the order of their calls, or else of the configuration. */
+export function startOrder(histories: readonly Element[], eras: readonly Prerequisites[]): string[] {
+  const primitiveOf = (history: Element) => baseId(idOf(history));
+  const started = histories.toSorted((a, b) => startCallOf(a) - startCallOf(b));
+  const configured = eras.flatMap((era) => [...era.keys()]);
+  const hasAllCalls = started.every((history) => startCallOf(history) > 0);
+
+  const ids = [...(hasAllCalls ? [] : configured), ...started.map(primitiveOf), ...configured];
+  const edges = new Map(ids.map((id) => [id, eras.flatMap((era) => era.get(id) ?? [])]));
+  const sorted = [...componentsOf(edges.keys(), (id, edge) => edges.get(id)?.[edge])].flat();
+
+  const ranks = new Map(sorted.map((id, rank) => [id, rank]));
+  const rankOf = (history: Element) => ranks.get(primitiveOf(history)) ?? 0;
+  return started.sort((a, b) => rankOf(a) - rankOf(b)).map(idOf);
+}
