@@ -40,6 +40,7 @@ import { Redactor } from "./node/diagnostics/redactor.ts";
 import { endIfOutdated, followVirtualIps, restartForOlderPeers, watchPeers } from "./node/essential-listeners.ts";
 import { EventLog } from "./node/events/event-log.ts";
 import { refuseBeforeReset } from "./node/fencing/watchdog-device.ts";
+import { restoreRecords } from "./node/lost-records.ts";
 import { openNetwork } from "./node/network/address-wait.ts";
 import { networkStart } from "./node/network/worker-settings.ts";
 import { NodeHost } from "./node/node-host.ts";
@@ -358,6 +359,7 @@ async function assemble(
   const store = await openNodeStore(config, log, closers);
   const planner = openPlanner(log, closers);
   const { observers, ...shared } = openObservers(parts, closers);
+  const bootMemory = restoreRecords(config, self.name, log);
   const machine = createMachine(config, start, store.initial, planner, observers);
   secrets.track(machine);
   const files = await loadSecretFiles(config, log, secrets);
@@ -383,8 +385,10 @@ async function assemble(
     onDiagnosis: (callId, text) => host.agents.diagnose(callId, secrets.redact(text)),
     replaceRecord: (resource, expected, value) => host.agents.replaceRecord(resource, expected, value),
     cluster,
+    bootMemory,
     ocfParameters: (call) => remotes.containerParameters(call),
     readSecret: (name, owner) => clusterSecrets.replica.read(name, owner),
+    storedSecrets: (name) => clusterSecrets.replica.revisions(name),
   });
   closers.push(() => plugins.close());
   plugins.trust.lockChanged(machine.cib);

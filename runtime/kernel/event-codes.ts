@@ -25,6 +25,7 @@ export const EVENT_CODES = [
   "remote-connected",
   "remote-left",
   "remote-lost",
+  "record-restored",
   "remote-unsaved",
   "shutdown",
   "slept",

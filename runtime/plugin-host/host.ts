@@ -9,7 +9,7 @@ import type { PluginDescription } from "../model/plugins/schema.ts";
 import type { DropIn, PluginsStatus } from "../model/status/schema.ts";
 import { unlessAborted, withDeadline } from "../os/deadline.ts";
 import { realTimers } from "../os/timers.ts";
-import type { DeviceCall } from "../services/calls.ts";
+import type { DeviceCall, ResourceIdentity } from "../services/calls.ts";
 import type { DeviceUse } from "../services/fencer/types.ts";
 import { AgentCalls } from "./calls/agents.ts";
 import { AlertCalls } from "./calls/alert-sinks.ts";
@@ -21,7 +21,6 @@ import type { InstanceDeps } from "./calls/instance.ts";
 import { PreflightCalls } from "./calls/preflight.ts";
 import { CallRecorder } from "./calls/recorder.ts";
 import { ReportPublisher } from "./calls/report-publisher.ts";
-import { openStartRecords, startedParameters } from "./calls/started.ts";
 import { deferringStartup } from "./calls/startup.ts";
 import { Watches } from "./calls/watches.ts";
 import { ownAttribute } from "./capabilities/cluster.ts";
@@ -30,12 +29,11 @@ import { openLimits } from "./capabilities/limits.ts";
 import { warmFetch } from "./capabilities/network/fetch.ts";
 import { openStateStore, type StateStore } from "./capabilities/state.ts";
 import { describePlugin } from "./catalogue/describe.ts";
-import { describeFenceAgent, describeInstalled } from "./catalogue/describe-installed.ts";
 import type { FenceAgentLookup } from "./catalogue/fence-agent-check.ts";
 import type { FoundPlugin } from "./catalogue/loader.ts";
 import { strayTimeout } from "./catalogue/manifest.ts";
 import { type AgentSources, redactArbiter, secretNames } from "./catalogue/secret-names.ts";
-import { checkUse, type Lookup, preferring } from "./catalogue/use-check.ts";
+import type { Lookup } from "./catalogue/use-check.ts";
 import { agentEnvironment } from "./classes/agent-environment.ts";
 import { builtInClasses } from "./classes/built-in.ts";
 import type { FenceAgents } from "./classes/fence-agents.ts";
@@ -48,7 +46,9 @@ import { NOBODY } from "./sandbox/program.ts";
 import { Residency } from "./sandbox/residency.ts";
 import type { AgreedPlugins } from "./trust/agreed.ts";
 import { OwnPlugins } from "./trust/own-plugins.ts";
+import { PinnedCode } from "./trust/pinned-code.ts";
 import { Probes } from "./trust/probes.ts";
+import { bundleDirectory, openBundleStore } from "./trust/store.ts";
 import { openAgreed, withAgreed } from "./trust/with-agreed.ts";
 import type { NodeAccess, PluginHost, PluginHostOptions } from "./types.ts";
 
@@ -104,7 +104,7 @@ export function openInstanceDeps(
   const { nodeName, log, onEvent, onAttribute, cluster, replaceRecord, onRecheck, onDiagnosis } = options;
   const childEnvironment = { ...options.childEnvironment, SYSTOLE_NODE: nodeName };
   const daemons = openDaemons({ states, outputFolder: join(directory, "output"), childEnvironment });
-  const { audit, readSecret } = options;
+  const { audit, readSecret, storedSecrets, bootMemory } = options;
   const deps: InstanceDeps = {
     nodeName,
     states,
@@ -113,7 +113,7 @@ export function openInstanceDeps(
     log,
     onEvent,
     onAttribute,
-    ...given({ cluster, readSecret, replaceRecord, onRecheck, onDiagnosis }),
+    ...given({ cluster, readSecret, storedSecrets, bootMemory, replaceRecord, onRecheck, onDiagnosis }),
     limits: openLimits(onEvent),
     onNetworkUser: () => warmSoon(log),
     ...(audit === undefined ? {} : { onUse: (use) => audit.write(use) }),
@@ -166,12 +166,49 @@ function withProcess(plugins: Pick<PluginPool, "load">): Pick<PluginPool, "load"
   };
 }
 
-function agentPlanner(agents: AgentCalls, probes: Probes, residency: Residency): Planners["resource-agent"] {
-  return (call, options) => {
+interface AgentParts {
+  readonly plugins: Pick<PluginPool, "load" | "start">;
+  readonly scripts: ScriptAgents;
+  readonly probes: Probes;
+  readonly residency: Residency;
+}
+
+function openAgents(
+  options: PluginHostOptions,
+  deps: InstanceDeps,
+  { plugins, scripts, probes, residency }: AgentParts,
+) {
+  const source = new PinnedCode(plugins, openBundleStore(bundleDirectory(options.stateDirectory)));
+  const watches = new Watches((resource, afterMs) => options.onRecheck?.(resource, afterMs, true));
+  const calls = new AgentCalls(source, deps, scripts, watches);
+  const pinnedCode = () => calls.records.all().flatMap(([, { code }]) => code ?? []);
+
+  const plan: Planners["resource-agent"] = (call, planOptions) => {
     probes.noteAgent(call);
     // Nothing has announced this move. The rest of a group need not wait for its agents in turn.
     if (call.isPartOfStart === true && residency.isIdle(call.resource)) residency.expectResources();
-    return agents.plan(call, options);
+
+    const planned = calls.plan(call, planOptions);
+    if (calls.records.of(call.resource.id)?.code === undefined) return planned;
+    return { ...planned, perform: (signal) => planned.perform(signal).finally(() => source.release(pinnedCode)) };
+  };
+  const load = ({ id, type }: ResourceIdentity) =>
+    source.load("resource-agent", type, undefined, calls.records.of(id)?.code);
+  return { calls, watches, plan, load, pinnedDigests: () => pinnedCode().map(({ sha512 }) => sha512) };
+}
+
+function openStates({ bootMemory }: PluginHostOptions, directory: string) {
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  return openStateStore(join(directory, "state"), {
+    holdsLazyValues: true,
+    onSaved: (instance, values) => bootMemory?.copy(instance, values),
+  });
+}
+
+function checkerOf({ lookup, installed }: AgentSources, fenceAgent: FenceAgentLookup): PluginHost["check"] {
+  return async (configuration, transport, candidates = []) => {
+    const { checkUse, preferring } = await import("./catalogue/use-check.ts");
+    return await checkUse(configuration, preferring(candidates, lookup), installed, fenceAgent, transport);
   };
 }
 
@@ -184,6 +221,8 @@ async function describeNamed(
 ): Promise<readonly PluginDescription[]> {
   const found = (await plugins.all((one) => matchesName(name, one))).map(describePlugin);
   if (found.length > 0) return found;
+
+  const { describeFenceAgent, describeInstalled } = await import("./catalogue/describe-installed.ts");
   return [...(await describeInstalled(name, installed)), ...(await describeFenceAgent(name, fenceAgent))];
 }
 
@@ -243,18 +282,17 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const recorder = new CallRecorder();
   const options = withRecordedLog(settings, recorder);
   const directory = join(options.stateDirectory, "plugins");
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
   const { onEvent } = options;
-  const states = openStateStore(join(directory, "state"), { holdsLazyValues: true });
+  const states = openStates(options, directory);
   const { deps: untracedDeps, daemons } = openInstanceDeps(options, directory, states);
   const reports = openReports(options);
   const deps = withTracing(untracedDeps, recorder, reports);
-  const residency: Residency = new Residency(options.timers ?? realTimers, (agent) => agents.hasResources(agent));
+  const residency: Residency = new Residency(options.timers ?? realTimers, (name) => agents.calls.hasResources(name));
   const pool = openPool(options, directory, residency);
   const closing = new AbortController();
   const enqueue: Bmcs["enqueue"] = (call, plan) => devices.bmcs.enqueue(call, plan);
   const probes = new Probes({ deps: untracedDeps, enqueue, arbiter: options.arbiter, signal: closing.signal });
-  const agreed = openAgreed(options, pool, probes);
+  const agreed: AgreedPlugins = openAgreed(options, pool, probes, () => agents.pinnedDigests());
   const plugins = withAgreed(pool, agreed);
   const dropIns = openDropIns(options, directory, pool, agreed);
   const { resourceClasses, fenceAgents, installed } = builtInClasses(options, deps.childEnvironment);
@@ -264,17 +302,17 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   // A node needs the arbiter to get the quorum that tells it which secrets are current.
   const arbiter = new ArbiterCalls(options.arbiter, plugins, { ...deps, readSecret: undefined });
   const named = options.arbiter === undefined ? [] : [{ kind: "arbiter", name: options.arbiter.plugin } as const];
-  const watches = new Watches((resource, afterMs) => options.onRecheck?.(resource, afterMs, true));
   const scripts = new ScriptAgents(resourceClasses, deps);
   const preflights = new PreflightCalls(plugins, untracedDeps, scripts);
-  const agents = new AgentCalls(withProcess(plugins), deps, scripts, watches);
+  const started = { ...withProcess(plugins), start: pool.start };
+  const agents = openAgents(options, deps, { plugins: started, scripts, probes, residency });
   const planners: Planners = {
-    "resource-agent": agentPlanner(agents, probes, residency),
+    "resource-agent": agents.plan,
     "fence-device": devices.plan,
     alert: (call) => alerts.plan(call),
     arbiter: (call) => arbiter.plan(call),
   };
-  const deferring = deferringStartup(planners, withProcess(plugins));
+  const deferring = deferringStartup(planners, started, agents.load);
   const calls = createCalls((resource, text) =>
     onEvent({ kind: "plugin", code: "plugin-hangs", text, severity: "warning", resource }),
   );
@@ -294,8 +332,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     list: async () => (await plugins.all()).map(describePlugin),
     describe: (name) => describeNamed(name, plugins, installed, devices.agent),
     hintFor: (name) => hintFor(name, plugins),
-    check: (configuration, transport, candidates = []) =>
-      checkUse(configuration, preferring(candidates, sources.lookup), sources.installed, devices.agent, transport),
+    check: checkerOf(sources, devices.agent),
     secretNames: (configuration) => secretNames(configuration, sources),
     shownArbiter: (setting) => redactArbiter(setting, sources),
     keepReady(used) {
@@ -304,9 +341,10 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     },
     expectResources: () => residency.expectResources(),
     isIdle: (resource) => residency.isIdle(resource),
-    startedResources: () => openStartRecords(states).resources(),
-    startedParameters: () => startedParameters(deps.states),
-    followMovedSecrets: (configuredValue) => agents.followMovedSecrets(configuredValue),
+    startedResources: () => agents.calls.records.resources(),
+    startedParameters: () => new Map(agents.calls.records.all().map(([id, { parameters }]) => [id, parameters])),
+    neededSecrets: () => agents.calls.neededSecrets(),
+    followMovedSecrets: (configuredValue) => agents.calls.followMovedSecrets(configuredValue),
     output: daemons.output,
     expireOutput: daemons.expireOutput,
     inFlight: () => calls.inFlight(),
@@ -317,7 +355,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     async close({ stopDaemons = false } = {}) {
       await calls.close(CLOSE_GRACE_MS);
       states.flush();
-      watches.close();
+      agents.watches.close();
       reports.close();
       closing.abort();
       await dropIns.close();

@@ -1,5 +1,6 @@
 // The plugin host, as a node runs it.
 
+export { BootMemory, bootDirectory } from "./calls/boot-memory.ts";
 export { recordedResources } from "./calls/started.ts";
 export { reserveSocket } from "./capabilities/network/reserved-sockets.ts";
 export { createPluginHost } from "./host.ts";

@@ -18,7 +18,7 @@ import type { DropIn, PluginsStatus } from "../model/status/schema.ts";
 import type { Problem } from "../model/validate/problem.ts";
 import type { AgentCall, CalledKind, CallId, PluginCalls } from "../services/calls.ts";
 import type { DeviceUse } from "../services/fencer/types.ts";
-import type { ConfiguredValue } from "./calls/moved-secrets.ts";
+import type { BootMemory } from "./calls/boot-memory.ts";
 import type { TracedCalls } from "./calls/recorder.ts";
 import type { Audit } from "./capabilities/audit.ts";
 import type { DaemonOutput } from "./capabilities/daemons.ts";
@@ -69,6 +69,9 @@ export interface SandboxPolicy {
   readonly deno?: string;
 }
 
+/** The value of a resource's parameter in the configuration. */
+export type ConfiguredValue = (resource: string, parameter: string) => string | undefined;
+
 type Awaitable<Value> = Value | Promise<Value>;
 
 /** Reads the cluster's state for plugins. A remote node has to ask a member. */
@@ -104,6 +107,10 @@ export interface NodeAccess {
   readonly onAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
   /** Without it, `secret:cluster:NAME` cannot be resolved. */
   readonly readSecret?: ReadSecret | undefined;
+  /** The revisions of a secret of the cluster that this node stores, the current one first. */
+  readonly storedSecrets?: (name: string) => readonly { readonly revision: string; readonly value: string }[];
+  /** Without it, only the state directory outlasts the process. */
+  readonly bootMemory?: BootMemory;
   /** Without it, `ctx.cluster` is refused. */
   readonly cluster?: ClusterReader;
   /**
@@ -234,6 +241,8 @@ export interface PluginHost {
   startedResources(): readonly AgentCall["resource"][];
   /** The parameters of the start records, by instance, with their references unresolved. */
   startedParameters(): ReadonlyMap<string, AgentCall["parameters"]>;
+  /** The revisions of secrets that a start record pins, or a running call may pin. */
+  neededSecrets(): ReadonlySet<string>;
   /**
    * Puts the configured text into the start records where it means the same as the recorded one, by a secret of the
    * cluster.

@@ -4,6 +4,7 @@ import { given } from "../kernel/objects.ts";
 import { pluginSettings } from "../node/config/plugin-settings.ts";
 import type { RemoteConfig } from "../node/config/remote-config.ts";
 import { refuseBeforeReset } from "../node/fencing/watchdog-device.ts";
+import { restoreRecords } from "../node/lost-records.ts";
 import { exitForBug } from "../node/node-process.ts";
 import { scheduleRemoteOutputExpiry } from "../node/output-expiry.ts";
 import { readRemoteKey } from "../node/remote/key-file.ts";
@@ -138,6 +139,7 @@ function openPlugins({ config, log, owner, cluster, host }: Parts, audit: Audit 
   return createPluginHost({
     ...pluginSettings(config, config.node),
     ...given({ audit }),
+    bootMemory: restoreRecords(config, config.node, log),
     cluster,
     onEvent,
     log: ({ level, text, plugin, resource }) => log.write(level, text, { plugin, resource }),

@@ -11,6 +11,7 @@ import { formatXml } from "../../runtime/formats/xml.ts";
 import { systemCode } from "../../runtime/os/errors.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration, pairs } from "../lab/cluster.ts";
+import { eraseMachine } from "../lab/lost-machine.ts";
 import { type RunOptions, systole } from "../unit/cli/fake-node.ts";
 import { callTool } from "../unit/pacemaker-tools/call-tool.ts";
 import { memberAddArgs, mustRun, stop } from "./three-of-four.ts";
@@ -152,6 +153,17 @@ test("a rotated secret outlives the node that took it, and reaches absent and ne
     [],
   );
 
+  // Nor do mistakes, even across a restart of the node.
+  for (const stdin of ["kiwi-7", "kiwi-8"]) await run(two, "secret set word", { stdin });
+  await mustRun(cluster, three, "stop", "--keep-services");
+  await cluster.ended(three);
+  cluster.start(three);
+  await monitored();
+  await eventually(() => storedOn(three).sort().join() === "kiwi-2,kiwi-8", "n3 keeps only the pinned value too");
+  await run(two, "secret set word", { stdin: "kiwi-2" });
+  await mustRun(cluster, two, "resource", "cleanup", "power");
+  assert.equal(readFileSync(at("transitions"), "utf8"), "start\n");
+
   // Neither an old file nor an undo brings the former value back.
   await cluster.give(one, old);
   const { changes } = await cluster.client(one).call("cib-history", { limit: 100 });
@@ -194,7 +206,8 @@ test("a rotated secret outlives the node that took it, and reaches absent and ne
   await cluster.startAll();
   await cluster.runs(two, "db", (on) => on === "n3");
 
-  for (const node of cluster.nodes) assert.deepEqual(storedOn(node), ["kiwi-3"], node.name);
+  for (const node of cluster.nodes)
+    await eventually(() => storedOn(node).join() === "kiwi-3", `${node.name} has erased the former values`);
   await assertNoLeak(cluster, two, printed);
 });
 
@@ -304,7 +317,7 @@ test("what lacks its secret after a restore starts when it is set, and can be st
   assert.deepEqual((await run(node, `backup ${at("backup")}`)).omittedSecrets, ["word"]);
   await cluster.powerOff(node);
   await cluster.ended(node);
-  rmSync(join(node.directory, "state"), { recursive: true });
+  eraseMachine(node);
   assert.deepEqual((await run(node, `restore ${at("backup")} ${node.configPath}`)).missingSecrets, ["word"]);
   const since = cluster.watch.events.length;
   await cluster.startAll();

@@ -1,10 +1,11 @@
 // Tests the restore of a cluster whose service needs an added plugin, on a machine that lacks its code.
 
 import assert from "node:assert/strict";
-import { rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Cluster, configuration } from "../lab/cluster.ts";
+import { eraseMachine } from "../lab/lost-machine.ts";
 import { systole } from "../unit/cli/fake-node.ts";
 
 const AGENT = `import { defineResourceAgent, Type } from "systole/sdk";
@@ -40,7 +41,7 @@ test("a missing plugin is named and fails no stop, and its service starts once i
 
   await cluster.powerOff(node);
   await cluster.ended(node);
-  rmSync(join(node.directory, "state"), { recursive: true });
+  eraseMachine(node);
   assert.deepEqual((await run("restore", backup, node.configPath)).missingPlugins, ["lamp"]);
 
   // The probe times out, and a stop follows. Its failure would get the node fenced.

@@ -80,6 +80,7 @@ const SERVES_RESOURCES =
 
 /** Files there that may use the system directly, and for what. No resource names these paths. */
 const DIRECT_ACCESS: Readonly<Record<string, string>> = {
+  "runtime/plugin-host/calls/boot-memory.ts": "/run and the state directory",
   "runtime/plugin-host/capabilities/audit.ts": "the audit file",
   "runtime/plugin-host/capabilities/state.ts": "the state directory",
   "runtime/plugin-host/classes/systemd-units.ts": "/run/systemd",

@@ -28,6 +28,7 @@ const SYNCHRONOUS: Readonly<Record<string, readonly string[]>> = {
     "node/events/event-history.ts",
     "node/store/backup.ts",
     "os/state-directory.ts",
+    "plugin-host/calls/boot-memory.ts",
     "plugin-host/capabilities/state.ts",
     "plugin-host/host.ts",
     "run-node.ts",

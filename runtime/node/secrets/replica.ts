@@ -24,7 +24,7 @@ import { poll } from "../../os/poll.ts";
 import type { PluginHost, SecretLookup } from "../../plugin-host/contracts.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 import type { RpcResult } from "../../protocol/peer/rpc.ts";
-import { SECRETS_PER_RESPONSE } from "../../protocol/peer/secrets.ts";
+import { SECRETS_PER_RESPONSE, type Secret } from "../../protocol/peer/secrets.ts";
 import type { PeerRpc } from "../rpc/peer-rpc.ts";
 import type { SecretFiles } from "./files.ts";
 
@@ -42,7 +42,7 @@ export interface ReplicaDeps {
     bug(error: unknown): void;
   };
   readonly files: SecretFiles;
-  readonly plugins: Pick<PluginHost, "startedParameters">;
+  readonly plugins: Pick<PluginHost, "startedParameters" | "neededSecrets">;
   readonly timers: Pick<Timers, "after">;
   /** A call for `owner` did not get the current value. */
   readonly onMiss: (name: string, owner: string) => void;
@@ -103,6 +103,14 @@ export class SecretReplica {
     this.#deps.onMiss(name, owner);
     const problem = `${this.#describeMissing(name)} Run "${setCommand(name)}".`;
     return { problem, ...given({ former: this.#former(name, owner) }) };
+  }
+
+  /** What this node has of a secret, the current revision first. */
+  revisions(name: string): Secret[] {
+    const { host, files } = this.#deps;
+    const current = files.get(storedRecords(host.cib).get(name)?.revision ?? "");
+    const others = files.all.filter((secret) => secret.name === name && secret !== current);
+    return current === undefined ? others : [current, ...others];
   }
 
   /** For the health check. */
@@ -239,7 +247,11 @@ export class SecretReplica {
     const dead = files.all.filter(
       ({ name, revision, base }) => records.get(name)?.revision !== revision && compareVersions(base, version) < 0,
     );
-    const unneeded = dead.filter(({ name }) =>
+    if (dead.length === 0) return true;
+
+    const pinned = this.#deps.plugins.neededSecrets();
+    const unpinned = dead.filter(({ revision }) => !pinned.has(revision));
+    const unneeded = unpinned.filter(({ name }) =>
       records.has(name) ? this.#isStored(name) : this.#startedWith(name).length === 0,
     );
 

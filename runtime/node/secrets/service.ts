@@ -28,7 +28,7 @@ export async function loadSecretFiles(config: NodeConfig, log: Log, known: Known
 }
 
 export interface SecretServiceDeps extends Pick<RecoveryDeps, "self" | "machine">, Pick<ReplicaDeps, "files"> {
-  readonly plugins: Pick<PluginHost, "startedParameters" | "followMovedSecrets">;
+  readonly plugins: Pick<PluginHost, "startedParameters" | "neededSecrets" | "followMovedSecrets">;
   readonly host: NodeHost;
   readonly config: OperationsDeps["config"];
 }

@@ -50,7 +50,7 @@ function registryDirectory(): string {
 }
 
 /** True if no other user can write there. A user who can may get any process killed. */
-function isOurs(directory: string): boolean {
+export function isOurs(directory: string): boolean {
   const facts = lstatSync(directory, { throwIfNoEntry: false });
   return facts?.isDirectory() === true && facts.uid === process.geteuid?.() && (facts.mode & 0o022) === 0;
 }

@@ -12,14 +12,17 @@ import { type Dispatch, Dispatcher } from "../../services/start-records/dispatch
 import type { Attempt, Invocation, Obstacle } from "../../services/start-records/invocation.ts";
 import { readingOf } from "../../services/start-records/readings.ts";
 import { agentName, type StartRecords } from "../../services/start-records/records.ts";
-import { type ResolvedParameters, ResourceSecrets } from "../catalogue/secret-references.ts";
+import type { ResolvedParameters } from "../catalogue/secret-references.ts";
+import type { ConfiguredValue } from "../types.ts";
 import type { CallPlan, PlanOptions } from "./calls.ts";
 import { type DescribeService, TimeoutDiagnosis, withCause } from "./failure-cause.ts";
 import type { InstanceDeps } from "./instance.ts";
-import { type ConfiguredValue, followMovedSecrets } from "./moved-secrets.ts";
+import { followMovedSecrets } from "./moved-secrets.ts";
 import { isNodeBroken } from "./obstacles.ts";
 import { type AgentSource, failureOutcome, PluginAgents } from "./plugin-agents.ts";
+import { SecretValues, type Values } from "./secret-values.ts";
 import { openStartRecords } from "./started.ts";
+import { withinShare } from "./time-share.ts";
 import type { Watched, Watches } from "./watches.ts";
 
 /** Runs the agents of the built-in classes. */
@@ -33,7 +36,7 @@ export interface ScriptRunner {
 }
 
 /** Verbs after which the service is not meant to run here. */
-const ENDING: ReadonlySet<AgentCall["verb"]> = new Set(["stop", "migrateTo", "release"]);
+const ENDING: ReadonlySet<AgentCall["verb"]> = new Set(["stop", "migrateTo"]);
 
 const LOST_WITH_SPAWNER: StillStarting = {
   outcome: "timeout",
@@ -48,9 +51,7 @@ export class AgentCalls {
   readonly #plugins: PluginAgents;
   readonly #scripts: ScriptRunner | undefined;
   readonly #watches: Watches | undefined;
-  readonly #secrets: ResourceSecrets;
-  /** The missing secret that was last reported as an event, by resource. */
-  readonly #warnings = new Map<string, string>();
+  readonly #secrets: SecretValues;
   readonly #warnedOfWatch = new Set<string>();
   /**
    * The plugin that was last invoked for each resource that may run. Its record may lack that name, or be missing on
@@ -60,8 +61,8 @@ export class AgentCalls {
 
   constructor(plugins: AgentSource, deps: InstanceDeps, scripts?: ScriptRunner, watches?: Watches) {
     this.#deps = deps;
-    this.#secrets = new ResourceSecrets(deps.readSecret);
     this.#records = openStartRecords(deps.states);
+    this.#secrets = new SecretValues(this.#records, deps);
     this.#dispatcher = new Dispatcher(this.#records, (resource) => deps.cluster?.operationParameters?.(resource));
     this.#plugins = new PluginAgents(plugins, deps);
     this.#scripts = scripts;
@@ -80,7 +81,15 @@ export class AgentCalls {
   }
 
   followMovedSecrets(configuredValue: ConfiguredValue): Promise<void> {
-    return followMovedSecrets(this.#records, configuredValue, this.#deps.readSecret);
+    return followMovedSecrets(this.#records, configuredValue, this.#secrets);
+  }
+
+  get records(): Pick<StartRecords, "of" | "all" | "resources"> {
+    return this.#records;
+  }
+
+  neededSecrets(): ReadonlySet<string> {
+    return this.#secrets.needed();
   }
 
   plan(call: AgentCall, options?: PlanOptions): CallPlan<AgentOutcome> {
@@ -96,7 +105,7 @@ export class AgentCalls {
         const describe: DescribeService = async () =>
           this.#scripts?.describe(id) ?? (await this.#deps.daemons.describe(id));
         diagnosis.watch(call, signal, describe, (cause) => this.#deps.onDiagnosis?.(call.id, cause));
-        return this.#perform(call, dispatch, signal, isRepeatable);
+        return this.#secrets.during(id, (values) => this.#perform(call, dispatch, values, signal, isRepeatable));
       },
       failed: failureOutcome,
       timedOut: (reason) => {
@@ -110,19 +119,25 @@ export class AgentCalls {
   async #perform(
     call: AgentCall,
     { steps }: Dispatch,
+    values: Values,
     signal: AbortSignal,
     isRepeatable: boolean,
   ): Promise<AgentOutcome> {
     const { id } = call.resource;
     const endsMs = performance.now() + call.timeoutMs;
     const hadFailedReload = this.#records.of(id)?.failedReload !== undefined;
-    if (ENDING.has(call.verb)) this.#watches?.end(id);
-    else if (call.verb !== "monitor" && call.verb !== "notify") this.#watches?.invalidate(id);
 
     const { lostSpawners } = resourceStarts;
     let step = steps.next();
     while (step.done !== true) {
-      const attempt = await this.#attempt({ ...step.value, isRepeatable }, signal, endsMs);
+      if (!("call" in step.value)) {
+        const readings = await this.#secrets.read(id, step.value, values);
+        if (signal.aborted) return failureOutcome(signal.reason);
+        step = steps.next(readings);
+        continue;
+      }
+
+      const attempt = await this.#attempt({ ...step.value, isRepeatable }, values, signal, endsMs);
       // The next operation may have begun, and a late answer must not change its record.
       if (signal.aborted) return attempt.outcome;
       // Whatever its outcome: an agent may have taken a lost program for a negative answer.
@@ -140,8 +155,6 @@ export class AgentCalls {
       this.#watches?.end(id);
       this.#plugins.forget(id);
       this.#invoked.delete(id);
-      this.#secrets.forget(id);
-      this.#warnings.delete(id);
     }
 
     const { daemons } = this.#deps;
@@ -152,49 +165,58 @@ export class AgentCalls {
   }
 
   /** Whatever fails before the agent begins is an obstacle. */
-  async #attempt(invocation: Invocation, signal: AbortSignal, endsMs: number): Promise<Attempt> {
+  async #attempt(invocation: Invocation, values: Values, signal: AbortSignal, endsMs: number): Promise<Attempt> {
+    const { verb, resource } = invocation.call;
     let hasBegun = false;
-    const begin: Invocation["begin"] = (...terms) => {
-      invocation.begin(...terms);
+    const begin: Invocation["begin"] = (terms) => {
+      invocation.begin(terms);
       hasBegun = true;
+      // Not earlier: a service whose agent cannot be called stays watched.
+      if (ENDING.has(verb)) this.#watches?.end(resource.id);
+      else if (verb !== "monitor" && verb !== "notify") this.#watches?.invalidate(resource.id);
     };
 
-    const attempt = await this.#run({ ...invocation, begin }, signal, endsMs);
+    const resolved = this.#secrets.resolve(invocation, values);
+    const attempt = await withinShare({ ...invocation, begin }, signal, endsMs, (...run) =>
+      this.#run(resolved, ...run),
+    );
+    if (signal.aborted) return attempt;
+
     const { outcome } = attempt;
     const isError = outcome.outcome === "unknown" || (outcome.outcome === "error" && outcome.code !== "unimplemented");
-    if (!isError || (hasBegun && attempt.obstacle === undefined)) return attempt;
-    return { ...attempt, obstacle: await this.#obstacleTo(invocation.call, outcome.reason, signal) };
+    if (isError && (!hasBegun || attempt.obstacle !== undefined))
+      return { ...attempt, obstacle: await this.#obstacleTo(invocation.call, outcome.reason, signal) };
+    return invocation.mayBeBlind ? { ...attempt, hasDied: await this.#hasDied(resource.id, signal) } : attempt;
   }
 
   async #obstacleTo({ verb, resource: { id } }: AgentCall, reason: string, signal: AbortSignal): Promise<Obstacle> {
     if (verb !== "monitor" || !this.mayRun(id)) return "agent";
-
-    const { daemons } = this.#deps;
-    const daemon = daemons.has(id) ? await daemons.of(id, signal).adopt() : undefined;
-    const hasDied = daemon === undefined ? this.#watches?.hasLost(id) : daemon.identity === undefined;
-    if (hasDied) return "dead-service";
+    if (await this.#hasDied(id, signal)) return "dead-service";
     return (await isNodeBroken(reason, signal)) ? "broken-node" : "agent";
   }
 
-  async #run(invocation: Invocation, signal: AbortSignal, endsMs: number): Promise<Attempt> {
-    const { resource, parameters } = invocation.call;
+  async #hasDied(id: string, signal: AbortSignal): Promise<boolean> {
+    const { daemons } = this.#deps;
+    if (this.#watches?.hasLost(id)) return true;
+    if (!daemons.has(id) || this.#watches?.outlivesDaemon(id)) return false;
+    return (await daemons.of(id, signal).adopt()).identity === undefined;
+  }
+
+  async #run(
+    resolved: ResolvedParameters<string>,
+    invocation: Invocation,
+    signal: AbortSignal,
+    endsMs: number,
+  ): Promise<Attempt> {
+    const { resource } = invocation.call;
     if (isNative(resource)) this.#invoked.set(resource.id, resource.type);
     try {
-      const { missing, ...resolved } = await this.#secrets.resolve(resource.id, parameters);
-      signal.throwIfAborted();
-      if (missing !== undefined && !invocation.isLenient)
-        throw new AgentError("not-installed", `${resource.id}: ${missing}`);
-      this.#warnOfSecret(resource.id, missing);
-
       const { listWatches, ...attempt } = isNative(resource)
         ? await this.#plugins.run(invocation, resolved, signal, endsMs)
         : await this.#runScript(invocation, resolved, signal);
       if (invocation.call.verb === "monitor" && readingOf(attempt.outcome) === "active")
         await this.#watch(resource, listWatches, signal);
-      if (missing === undefined) return attempt;
-
-      const isSecretOmitted = Object.keys(parameters).some((name) => !Object.hasOwn(resolved.given, name));
-      return { ...attempt, missingSecret: missing, isSecretOmitted };
+      return attempt;
     } catch (error) {
       // The system has refused to start the script.
       const isUnstarted = isAgentError(error) && error.systemCode !== undefined;
@@ -241,15 +263,6 @@ export class AgentCalls {
     if (this.#scripts?.serves(resource) === true) return this.#scripts;
     const text = `${resource.id}: this node cannot run ${agentName(resource)}. \`systole plugin list\` shows the available plugins.`;
     throw new AgentError("not-installed", text);
-  }
-
-  #warnOfSecret(resource: string, missing: string | undefined): void {
-    if (missing === undefined) this.#warnings.delete(resource);
-    if (missing === undefined || this.#warnings.get(resource) === missing) return;
-
-    this.#warnings.set(resource, missing);
-    const text = `${resource} on ${this.#deps.nodeName}: ${missing}`;
-    this.#deps.onEvent({ kind: "plugin", code: "secret-missing", text, severity: "warning", resource });
   }
 
   /** A report lasts until the next monitor or stop, whatever its outcome. */

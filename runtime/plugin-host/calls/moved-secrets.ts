@@ -2,36 +2,38 @@
 // be monitored and stopped with a password that no rotation reaches, or with a secret that was deleted.
 
 import { referencedSecret } from "../../model/records/cluster-secrets.ts";
-import type { StartRecords } from "../../services/start-records/records.ts";
-import { type ReadSecret, resolveSecrets } from "../catalogue/secret-references.ts";
-
-/** The value of a resource's parameter in the configuration. */
-export type ConfiguredValue = (resource: string, parameter: string) => string | undefined;
+import { type StartRecords, secretKey } from "../../services/start-records/records.ts";
+import type { ConfiguredValue } from "../types.ts";
+import type { SecretValues, Values } from "./secret-values.ts";
 
 export async function followMovedSecrets(
   records: StartRecords,
   configuredValue: ConfiguredValue,
-  readSecret: ReadSecret | undefined,
+  secrets: SecretValues,
 ): Promise<void> {
-  const follow = async (id: string, name: string, started: string): Promise<void> => {
-    const configured = configuredValue(id, name) ?? started;
-    if (configured === started || (referencedSecret(started) ?? referencedSecret(configured)) === undefined) return;
-
-    const resolve = async (value: string) =>
-      (await resolveSecrets({ [name]: value }, undefined, id, readSecret)).given[name];
-    const [was, is] = await Promise.all([resolve(started), resolve(configured)]);
+  const move = async (id: string, name: string, started: string, configured: string, values: Values) => {
+    const read = async (text: string) => {
+      const [reading] = await secrets.read(id, { parameters: { [name]: text } }, values);
+      return { revision: reading?.current, value: reading === undefined ? text : values.get(reading.current ?? "") };
+    };
+    const [was, is] = await Promise.all([read(started), read(configured)]);
 
     // The service may have been stopped or started meanwhile.
     const record = records.of(id);
-    if (was === undefined || was !== is || record?.parameters[name] !== started) return;
-    records.update(id, { ...record, parameters: { ...record.parameters, [name]: configured } });
+    if (was.value === undefined || was.value !== is.value || record?.parameters[name] !== started) return;
+
+    const { [secretKey(name, started)]: pin = was.revision, ...pins } = record.secrets ?? {};
+    if (is.revision !== undefined)
+      pins[secretKey(name, configured)] = pin === undefined || pin === was.revision ? is.revision : pin;
+    records.update(id, { ...record, parameters: { ...record.parameters, [name]: configured }, secrets: pins });
   };
 
-  await Promise.all(
-    records
-      .resources()
-      .flatMap(({ id }) =>
-        Object.entries(records.of(id)?.parameters ?? {}).map(([name, value]) => follow(id, name, value)),
-      ),
+  const moves = records.all().flatMap(([id, { parameters }]) =>
+    Object.entries(parameters).map(async ([name, started]) => {
+      const configured = configuredValue(id, name) ?? started;
+      if (configured === started || (referencedSecret(started) ?? referencedSecret(configured)) === undefined) return;
+      await secrets.during(id, (values) => move(id, name, started, configured, values));
+    }),
   );
+  await Promise.all(moves);
 }

@@ -6,6 +6,7 @@ import { runCommand } from "../../os/programs/run.ts";
 
 /** Disk errors, a file system that hangs, and the lack of processes, memory or descriptors. */
 const FAULTS_OF_NODE = /\b(EIO|EROFS|EUCLEAN|ESTALE|EAGAIN|ENOMEM|EMFILE|ENFILE)\b|file system does not respond/;
+/** Far longer than a shell needs on a busy machine, and well within a monitor's usual timeout. */
 const TRIAL_TIMEOUT_MS = 5_000;
 
 /** `reason`: why the agent did not run. A sandbox that cannot fork gives no such code, so a process is tried too. */

@@ -10,8 +10,9 @@ import { oneLine } from "../../model/one-line.ts";
 import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import { errorText } from "../../os/errors.ts";
 import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
-import { isStarting } from "../../services/start-records/dispatcher.ts";
 import type { Attempt, Invocation } from "../../services/start-records/invocation.ts";
+import { asUnstartable } from "../../services/start-records/readings.ts";
+import { isStarting } from "../../services/start-records/starts.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { readParameters, readUsableParameters, usableParameters } from "../catalogue/parameters.ts";
 import { type ResolvedParameters, resolveSecrets } from "../catalogue/secret-references.ts";
@@ -21,13 +22,18 @@ import { GuestFailure, GuestGone } from "../sandbox/session.ts";
 import { exclusiveRefusal, performVerb } from "./agent-verbs.ts";
 import { bindInstance, type Instance, type InstanceDeps, promotionAttribute } from "./instance.ts";
 
+export interface LoadedAgent {
+  readonly manifest: Manifest;
+  readonly pluginProcess: Pick<PluginProcess, "call">;
+  /** For the start record. */
+  readonly code?: Invocation["code"];
+  /** Why the pinned code stands in for the plugin. */
+  readonly problem?: string;
+}
+
 /** Loads agents. On a node, each has its own process. */
 export interface AgentSource {
-  load(
-    kind: "resource-agent",
-    name: string,
-    signal?: AbortSignal,
-  ): Promise<{ readonly manifest: Manifest; readonly pluginProcess: Pick<PluginProcess, "call"> }>;
+  load(kind: "resource-agent", name: string, signal?: AbortSignal, pinned?: Invocation["code"]): Promise<LoadedAgent>;
 }
 
 function isAgentErrorCode(code: string): code is AgentErrorCode {
@@ -135,7 +141,8 @@ export class PluginAgents {
     let restart: readonly string[] | undefined;
 
     try {
-      const { manifest, pluginProcess } = await this.#plugins.load("resource-agent", type, signal);
+      const loaded = await this.#plugins.load("resource-agent", type, signal, invocation.code);
+      const { manifest, pluginProcess, code, problem } = loaded;
       signal.throwIfAborted();
       restart = restartParameters(manifest);
       const refusal = exclusiveRefusal(manifest, call);
@@ -143,10 +150,8 @@ export class PluginAgents {
 
       bound = this.#instance(invocation, resolved, manifest);
       const { instance } = bound;
-      invocation.begin(
-        { ...manifest.permissions },
-        defaultsAmong(manifest.parameters, instance.params, resolved.given),
-      );
+      const defaults = defaultsAmong(manifest.parameters, instance.params, resolved.given);
+      invocation.begin({ permissions: { ...manifest.permissions }, defaults, ...given({ code }) });
 
       const caller = instance.caller(signal, endsMs, { intervalMs: call.intervalMs, isRepeatable });
       const invoke = (path: string, args: readonly unknown[]) => pluginProcess.call(path, args, 0, caller);
@@ -158,7 +163,7 @@ export class PluginAgents {
       if (call.verb === "stop" && result.outcome.outcome === "done" && manifest.permissions.promotionScore === true)
         this.#deps.onAttribute(promotionAttribute(id), null);
       attempt = {
-        ...result,
+        ...asUnstartable(result, problem),
         ...(call.verb === "reload" && { renames: renamesOf(manifest.parameters) }),
         ...(manifest.functions.includes("watch") && { listWatches }),
         ...given({
@@ -229,7 +234,9 @@ async function changedNames(
   try {
     const resolved = await resolveSecrets(configured, id, id, readSecret);
     const { values } = readParameters(schema, withRecordedDefaults(schema, resolved.given, defaults), "");
-    const names = Object.keys(schema.properties);
+    // The instance may have the pinned value of a secret.
+    const isKept = (name: string) => name in configured && configured[name] === call.parameters[name];
+    const names = Object.keys(schema.properties).filter((name) => !isKept(name));
     return names.filter((name) => !isDeepStrictEqual(values[name], params[name])).sort();
   } catch {
     return [];

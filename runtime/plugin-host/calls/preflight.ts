@@ -16,7 +16,13 @@ import { followTrustedLinks } from "../capabilities/files/links.ts";
 import { readOnlyContext } from "../capabilities/read-only.ts";
 import { readParameters } from "../catalogue/parameters.ts";
 import { redact } from "../catalogue/redact.ts";
-import { type ResolvedParameters, ResourceSecrets } from "../catalogue/secret-references.ts";
+import {
+  formatMissing,
+  lookUpSecrets,
+  type ResolvedParameters,
+  referencedFile,
+  withSecrets,
+} from "../catalogue/secret-references.ts";
 import { PluginError, ResourceError } from "../plugin-error.ts";
 import { GuestFailure } from "../sandbox/session.ts";
 import type { PreflightCall } from "../types.ts";
@@ -112,13 +118,17 @@ export class PreflightCalls {
 
   async #resultOf(call: PreflightCall, signal: AbortSignal): Promise<PreflightResult> {
     const { resource, parameters } = call;
-    const secrets = new ResourceSecrets(this.#deps.readSecret);
-    const { missing, missingFile: path, ...resolved } = await secrets.resolve(resource.id, parameters);
-    if (missing !== undefined) {
-      const notReady = capitalized(missing);
-      return path === undefined ? { notReady, cause: "local" } : { notReady, cause: "file", path };
+    const values = new Map<string, string>();
+    for (const [name, found] of await lookUpSecrets(parameters, resource.id, this.#deps.readSecret)) {
+      if ("problem" in found) {
+        const notReady = capitalized(formatMissing(name, found.problem));
+        const path = referencedFile(parameters[name] ?? "");
+        return path === undefined ? { notReady, cause: "local" } : { notReady, cause: "file", path };
+      }
+      values.set(name, found.secret);
     }
 
+    const resolved = withSecrets(parameters, values);
     const checking = isNative(resource)
       ? this.#askPlugin(call, resolved, signal)
       : this.#askScript(call, resolved, signal);

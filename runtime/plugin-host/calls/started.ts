@@ -2,17 +2,12 @@
 
 import { join } from "node:path";
 import { bootId } from "../../os/processes/proc.ts";
-import type { AgentCall, ResourceIdentity } from "../../services/calls.ts";
+import type { ResourceIdentity } from "../../services/calls.ts";
 import { StartRecords } from "../../services/start-records/records.ts";
 import { openStateStore, type StateStore } from "../capabilities/state.ts";
 
 export function openStartRecords(states: StateStore): StartRecords {
   return new StartRecords(states, bootId() ?? "");
-}
-
-export function startedParameters(states: StateStore): ReadonlyMap<string, AgentCall["parameters"]> {
-  const records = openStartRecords(states);
-  return new Map(records.resources().map(({ id }) => [id, records.of(id)?.parameters ?? {}]));
 }
 
 /**

@@ -19,6 +19,8 @@ interface Plugins {
   load(...args: Parameters<PluginPool["load"]>): Promise<unknown>;
 }
 
+type LoadAgent = (resource: AgentCall["resource"]) => Promise<unknown>;
+
 function deferred<Outcome>(
   plan: CallPlan<Outcome | StillStarting>,
   timeoutMs: number,
@@ -39,10 +41,10 @@ function deferred<Outcome>(
 }
 
 /** Operations only: no executor would retry an operator's request. */
-function deferAgentCall(call: AgentCall, plan: CallPlan<AgentOutcome>, plugins: Plugins): CallPlan<AgentOutcome> {
+function deferAgentCall(call: AgentCall, plan: CallPlan<AgentOutcome>, load: LoadAgent): CallPlan<AgentOutcome> {
   const { resource, verb, timeoutMs } = call;
   if (!isNative(resource) || verb === "action" || verb === "veto") return plan;
-  return deferred(plan, timeoutMs, () => plugins.load("resource-agent", resource.type));
+  return deferred(plan, timeoutMs, () => load(resource));
 }
 
 /** For the start, probe and monitor of a fence device. A fence keeps its deadline: other nodes count on it. */
@@ -56,10 +58,10 @@ function deferDeviceCall(
 }
 
 /** Wraps planners so that operations do not wait long for a sandbox. */
-export function deferringStartup(planners: Planners, plugins: Plugins): Planners {
+export function deferringStartup(planners: Planners, plugins: Plugins, loadAgent: LoadAgent): Planners {
   return {
     ...planners,
-    "resource-agent": (call) => deferAgentCall(call, planners["resource-agent"](call, { mayDefer: true }), plugins),
+    "resource-agent": (call) => deferAgentCall(call, planners["resource-agent"](call, { mayDefer: true }), loadAgent),
     "fence-device": (call) => deferDeviceCall(call, planners["fence-device"](call), plugins),
   };
 }

@@ -35,7 +35,9 @@ interface Subscription {
   readonly list: string;
   /** The parts of the service that are gone. */
   readonly lost: Set<Watch>;
-  readonly hasDaemon: boolean;
+  /** Those without which the agent has called it running. */
+  readonly dispensable: Set<Watch>;
+  readonly daemon: Watched["daemon"];
   isOutdated: boolean;
 }
 
@@ -92,7 +94,8 @@ export class Watches {
   /** Whether `follow` has to be called after a monitor that has found the service running. */
   isDue(resource: string, hasDaemon: boolean): boolean {
     const subscription = this.#subscriptions.get(resource);
-    return subscription === undefined || subscription.isOutdated || subscription.hasDaemon !== hasDaemon;
+    if (subscription === undefined || subscription.isOutdated) return true;
+    return (typeof subscription.daemon === "object") !== hasDaemon;
   }
 
   /** What is watched already keeps its subscription, so that a condition that stays broken is reported once. */
@@ -111,13 +114,7 @@ export class Watches {
 
     const cancels = before?.list === list ? before.cancels : watches.map(subscribeTo);
     if (cancels !== before?.cancels) for (const cancel of before?.cancels ?? []) cancel?.();
-    this.#subscriptions.set(resource, {
-      cancels,
-      list,
-      lost,
-      hasDaemon: typeof daemon === "object",
-      isOutdated: false,
-    });
+    this.#subscriptions.set(resource, { cancels, list, lost, dispensable: new Set(lost), daemon, isOutdated: false });
 
     this.#daemons.get(resource)?.();
     this.#daemons.delete(resource);
@@ -132,7 +129,13 @@ export class Watches {
 
   /** A process, unit, address or mount of the service is gone. That counts only while its agent cannot be called. */
   hasLost(resource: string): boolean {
-    return (this.#subscriptions.get(resource)?.lost.size ?? 0) > 0;
+    const { lost = [], dispensable } = this.#subscriptions.get(resource) ?? {};
+    return [...lost].some((watch) => !dispensable?.has(watch));
+  }
+
+  /** The agent has called the service running after the end of its daemon, which may have forked. */
+  outlivesDaemon(resource: string): boolean {
+    return this.#subscriptions.get(resource)?.daemon === "ended";
   }
 
   /** After an operation that may have changed what there is to watch. */

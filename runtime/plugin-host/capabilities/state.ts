@@ -162,22 +162,28 @@ function pluginValues(record: ReadonlyMap<string, string>): (readonly [string, s
   return [...record].filter(([key]) => !key.startsWith(HOST_KEYS));
 }
 
+interface StoreOptions {
+  readonly holdsLazyValues?: boolean;
+  /** Receives the content of each file that was written or removed. */
+  readonly onSaved?: (instance: string, values: ReadonlyMap<string, string>) => void;
+}
+
 class StoredState implements InstanceState {
   readonly #directory: string;
   readonly #instance: string;
   readonly #file: string;
-  readonly #holdsLazyValues: boolean;
+  readonly #options: StoreOptions;
   /** The store's states that have values, or a file to remove. */
   readonly #occupied: Set<StoredState>;
   #record: Map<string, string>;
   /** The file differs from `#record`. */
   #isUnsaved = false;
 
-  constructor(directory: string, instance: string, holdsLazyValues: boolean, occupied: Set<StoredState>) {
+  constructor(directory: string, instance: string, options: StoreOptions, occupied: Set<StoredState>) {
     this.#directory = directory;
     this.#instance = instance;
     this.#file = join(directory, `${instanceFileName(instance)}.json`);
-    this.#holdsLazyValues = holdsLazyValues;
+    this.#options = options;
     this.#occupied = occupied;
     this.#record = readRecord(this.#file);
     if (this.#record.size > 0) occupied.add(this);
@@ -197,7 +203,7 @@ class StoredState implements InstanceState {
   }
 
   setLazily(key: string, value: string): void {
-    if (!this.#holdsLazyValues) this.set(key, value);
+    if (!this.#options.holdsLazyValues) this.set(key, value);
     if (this.#record.get(key) === value) return;
 
     const changed = new Map(this.#record).set(key, value);
@@ -229,6 +235,7 @@ class StoredState implements InstanceState {
       else {
         removeFile(this.#file);
         this.#occupied.delete(this);
+        this.#options.onSaved?.(this.#instance, this.#record);
       }
       this.#isUnsaved = false;
     } catch {
@@ -255,6 +262,7 @@ class StoredState implements InstanceState {
     this.#record = changed;
     this.#isUnsaved = false;
     this.#occupied.add(this);
+    this.#options.onSaved?.(this.#instance, changed);
   }
 
   #replace(text: string): void {
@@ -271,7 +279,7 @@ class StoredState implements InstanceState {
 }
 
 /** The directory is created on the first write. With `holdsLazyValues`, call `flush` before the process exits. */
-export function openStateStore(directory: string, { holdsLazyValues = false } = {}): StateStore & { flush(): void } {
+export function openStateStore(directory: string, options: StoreOptions = {}): StateStore & { flush(): void } {
   // Every resource that was ever probed has an empty state. That lasts only while a caller has it, who may yet write.
   const open = new Map<string, WeakRef<StoredState>>();
   const occupied = new Set<StoredState>();
@@ -284,7 +292,7 @@ export function openStateStore(directory: string, { holdsLazyValues = false } = 
       const known = open.get(instance)?.deref();
       if (known !== undefined) return known;
 
-      const state = new StoredState(directory, instance, holdsLazyValues, occupied);
+      const state = new StoredState(directory, instance, options, occupied);
       open.set(instance, new WeakRef(state));
       collected.register(state, instance);
       return state;

@@ -38,12 +38,6 @@ export interface ResolvedParameters<Value> {
   readonly secrets: readonly string[];
 }
 
-interface MissingSecret {
-  readonly text: string;
-  /** The file that the parameter names, if it does. */
-  readonly file: string | undefined;
-}
-
 /**
  * `who` begins the error message; without it, unresolvable parameters are omitted. `owner` is the id of the resource or
  * device, if `who` is not. Throws AgentError `not-installed`: another node may have the secret.
@@ -54,74 +48,14 @@ export async function resolveSecrets<Value>(
   owner = who ?? "",
   readSecret?: ReadSecret,
 ): Promise<ResolvedParameters<Value>> {
-  return await resolveWith(given, async (name, value) => {
-    const found = await lookUp(value, name, owner, { readSecret, pacemakerDirectory: PACEMAKER_SECRETS_DIRECTORY });
-    if (found === undefined || "secret" in found) return found;
-    if (found.former !== undefined) return { secret: found.former };
-    if (who !== undefined) throw new AgentError("not-installed", `${who}: ${formatMissing(name, found.problem)}`);
-    return found;
-  });
-}
-
-/**
- * Resolves the secrets of running resources. It keeps their last values, in memory only, so that a service can still be
- * stopped when one is gone.
- */
-export class ResourceSecrets {
-  readonly #sources: Sources;
-  /**
-   * By resource, then by parameter and reference: the last value, and the one before it, which the service may still
-   * print.
-   */
-  readonly #values = new Map<string, Map<string, readonly string[]>>();
-
-  constructor(readSecret?: ReadSecret, pacemakerDirectory = PACEMAKER_SECRETS_DIRECTORY) {
-    this.#sources = { readSecret, pacemakerDirectory };
+  const found = await lookUpSecrets(given, owner, readSecret);
+  const values = new Map<string, string | undefined>();
+  for (const [name, lookup] of found) {
+    if ("problem" in lookup && lookup.former === undefined && who !== undefined)
+      throw new AgentError("not-installed", `${who}: ${formatMissing(name, lookup.problem)}`);
+    values.set(name, "secret" in lookup ? lookup.secret : lookup.former);
   }
-
-  /**
-   * `missing` describes the first secret that could not be read, and `missingFile` is its file. Such a parameter has
-   * its last value, or is omitted from `given`.
-   */
-  async resolve(
-    resource: string,
-    given: Readonly<Record<string, string>>,
-  ): Promise<ResolvedParameters<string> & { readonly missing?: string; readonly missingFile?: string | undefined }> {
-    const problems: MissingSecret[] = [];
-    const former: string[] = [];
-
-    const resolved = await resolveWith(given, async (name, value) => {
-      const found = await lookUp(value, name, resource, this.#sources);
-      if (found === undefined) return undefined;
-      if ("problem" in found) problems.push({ text: formatMissing(name, found.problem), file: referencedFile(value) });
-
-      const [secret = "problem" in found ? found.former : undefined, before] = this.#remember(
-        resource,
-        `${name}=${value}`,
-        "secret" in found ? found.secret : undefined,
-      );
-      if (before) former.push(before);
-      return secret === undefined ? found : { secret };
-    });
-
-    const all = { given: resolved.given, secrets: [...resolved.secrets, ...former] };
-    const [missing] = problems;
-    return missing === undefined ? all : { ...all, missing: missing.text, missingFile: missing.file };
-  }
-
-  forget(resource: string): void {
-    this.#values.delete(resource);
-  }
-
-  #remember(resource: string, key: string, secret: string | undefined): readonly string[] {
-    const ofResource = this.#values.get(resource) ?? new Map<string, readonly string[]>();
-    const known = ofResource.get(key) ?? [];
-    if (secret === undefined || secret === known[0]) return known;
-
-    const values = [secret, ...known.slice(0, 1)];
-    this.#values.set(resource, ofResource.set(key, values));
-    return values;
-  }
+  return withSecrets(given, values);
 }
 
 interface Sources {
@@ -129,36 +63,40 @@ interface Sources {
   readonly pacemakerDirectory: string;
 }
 
-/** `find` returns undefined for a value that is no reference. */
-async function resolveWith<Value>(
-  given: Readonly<Record<string, Value>>,
-  find: (name: string, value: string) => Promise<SecretLookup | undefined>,
-): Promise<ResolvedParameters<Value>> {
-  const values: [string, Value | string][] = [];
-  const secrets: string[] = [];
-  // All at once, so that their timeouts do not add up.
-  const entries = Object.entries(given);
-  const all = await Promise.all(
-    entries.map(([name, value]) => (typeof value === "string" ? find(name, value) : undefined)),
-  );
-  for (const [index, [name, value]] of entries.entries()) {
-    const found = all[index];
-    if (found === undefined) values.push([name, value]);
-    else if ("secret" in found) {
-      values.push([name, found.secret]);
-      if (found.secret !== "") secrets.push(found.secret);
-    }
-  }
-
-  const marked = values.flatMap(([, value]) => (typeof value === "string" ? embeddedPasswords(value) : []));
-  return { given: Object.fromEntries(values), secrets: [...secrets, ...marked.filter(isDistinctive)] };
+/** By the name of each parameter that is a reference. All at once, so that their timeouts do not add up. */
+export async function lookUpSecrets(
+  given: Readonly<Record<string, unknown>>,
+  owner: string,
+  readSecret: ReadSecret | undefined,
+  pacemakerDirectory = PACEMAKER_SECRETS_DIRECTORY,
+): Promise<(readonly [string, SecretLookup])[]> {
+  const lookups = Object.entries(given).map(async ([name, value]) => {
+    const found = typeof value === "string" && (await lookUp(value, name, owner, { readSecret, pacemakerDirectory }));
+    return found ? [[name, found] as const] : [];
+  });
+  return (await Promise.all(lookups)).flat();
 }
 
-function formatMissing(name: string, problem: string): string {
+/** Replaces the parameters that `secrets` names. One without a value is left out. */
+export function withSecrets<Value>(
+  given: Readonly<Record<string, Value>>,
+  secrets: ReadonlyMap<string, string | undefined>,
+): ResolvedParameters<Value> {
+  const values = Object.entries(given).flatMap(([name, value]): [string, Value | string][] => {
+    const secret = secrets.get(name);
+    return secrets.has(name) && secret === undefined ? [] : [[name, secret ?? value]];
+  });
+
+  const referenced = [...secrets.values()].flatMap((secret) => secret || []);
+  const marked = values.flatMap(([, value]) => (typeof value === "string" ? embeddedPasswords(value) : []));
+  return { given: Object.fromEntries(values), secrets: [...referenced, ...marked.filter(isDistinctive)] };
+}
+
+export function formatMissing(name: string, problem: string): string {
   return `the secret of parameter ${name} cannot be used here: ${problem}`;
 }
 
-function referencedFile(value: string): string | undefined {
+export function referencedFile(value: string): string | undefined {
   const [, kind, where = ""] = REFERENCE.exec(value) ?? [];
   return kind !== "env" && isAbsolute(where) ? where : undefined;
 }

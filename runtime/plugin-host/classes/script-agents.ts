@@ -119,7 +119,7 @@ export class ScriptAgents implements ScriptRunner {
     if ("code" in command) return { outcome: "exit", ...command };
 
     signal.throwIfAborted();
-    invocation.begin({});
+    invocation.begin({ permissions: {} });
     const { path, notes } = command;
     const hidden = [...secrets, ...secretValues(parameters, notes)];
     const result: CommandResult = command.result ?? (await this.#runScript(resource.id, command, deps, hidden));

@@ -16,7 +16,7 @@ import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
 import type { OwnPlugins } from "../trust/own-plugins.ts";
 import { type SignatureRules, verifySignatures } from "../trust/signature.ts";
 import type { PluginEvent } from "../types.ts";
-import { bundleDropIn, type DropInBundle, DropInRefusal } from "./bundle.ts";
+import type { DropInBundle } from "./bundle.ts";
 import { type DropInEntry, scanDirectory } from "./scan.ts";
 
 const POLL_INTERVAL_MS = 3_000;
@@ -175,6 +175,8 @@ export class DropIns {
 
   async #evaluate({ path, problem }: DropInEntry): Promise<Outcome> {
     if (problem !== undefined) return { problem: `The reason: ${problem}.` };
+
+    const { bundleDropIn, DropInRefusal } = await import("./bundle.ts");
     try {
       const bundle = await bundleDropIn(path, this.#options.scratch, this.#closing.signal);
       const source = { shown: `Plugin ${path}`, module: "", text: Buffer.from(bundle.bytes).toString("utf8") };

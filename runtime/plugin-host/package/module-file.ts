@@ -3,6 +3,7 @@
 import { createHash, randomUUID } from "node:crypto";
 import { mkdir, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { errorText } from "../../os/errors.ts";
 import { PluginError } from "../plugin-error.ts";
 
@@ -14,8 +15,14 @@ export interface PluginSource {
   readonly text: string;
   /** Comments to append for a debugger. */
   readonly debugComments?: string;
-  /** It was granted full trust: `module` is not closed, and `text` only imports it. Set by trusted.ts alone. */
+  /** It was granted full trust: `module` is not closed, and `text` only imports it. Set by `fullTrustSource`. */
   readonly fullTrust?: true;
+}
+
+/** Only for a module that `trustedPlugins` names, or named at the start of a service that still runs. */
+export function fullTrustSource(shown: string, module: string): PluginSource {
+  const text = `export { default } from ${JSON.stringify(pathToFileURL(module).href)};`;
+  return { shown, module, text, fullTrust: true };
 }
 
 /** Returns the path of the file. Throws PluginError `plugin-unreadable`. */

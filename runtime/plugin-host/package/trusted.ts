@@ -9,7 +9,7 @@ import { pathToFileURL } from "node:url";
 import type { OnLoadResult, OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from "esbuild";
 import { errorText } from "../../os/errors.ts";
 import { PluginError } from "../plugin-error.ts";
-import { type PluginSource, writeModule } from "./module-file.ts";
+import { fullTrustSource, type PluginSource, writeModule } from "./module-file.ts";
 import { buildProblem } from "./own-file.ts";
 import { ownershipProblem } from "./ownership.ts";
 import { sdkModule } from "./release-module.ts";
@@ -42,8 +42,7 @@ export async function trustedSource(
   const problem = checksOwners ? firstOwnershipProblem(source.directory, files) : undefined;
   if (problem !== undefined) throw new PluginError("plugin-writable", `${shown} gets no full trust: ${problem}.`);
   const module = await writeModule(directory, basename(source.directory), bytes);
-  const text = `export { default } from ${JSON.stringify(pathToFileURL(module).href)};`;
-  return { shown, module, text, fullTrust: true };
+  return fullTrustSource(shown, module);
 }
 
 /** Of the files, and of the directories between them and the plugin's. */

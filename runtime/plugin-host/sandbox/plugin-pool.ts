@@ -34,6 +34,8 @@ const NO_SANDBOX = "there is no Deno for this platform, and requireSandbox is se
 export interface RunningPlugin {
   readonly manifest: Manifest;
   readonly pluginProcess: PluginProcess;
+  /** What the process runs. Present for a plugin that was loaded by its name. */
+  readonly source?: PluginSource;
 }
 
 export interface PluginPool {
@@ -133,7 +135,8 @@ function createStarter({ directory, policy, apis, log, onEvent, debugging, resid
     return found;
   };
 
-  const start = async ({ shown, text, module, debugComments, fullTrust }: PluginSource): Promise<RunningPlugin> => {
+  const start = async (source: PluginSource): Promise<RunningPlugin> => {
+    const { shown, text, module, debugComments, fullTrust } = source;
     if (!fullTrust) allowed(shown);
     const pluginProcess = new PluginProcess(shown, text, {
       program: fullTrust ? (heapMiB) => trustedProgram(module, heapMiB, debugging) : program,
@@ -152,7 +155,7 @@ function createStarter({ directory, policy, apis, log, onEvent, debugging, resid
     const manifest = await pluginProcess.describe();
     if (fullTrust) trusted.add(referenceOf(manifest.kind, manifest.name));
     else if (residency !== undefined) allowIdleExit(residency, { pluginProcess, manifest });
-    return { pluginProcess, manifest };
+    return { pluginProcess, manifest, source };
   };
 
   const confinement = (): Omit<PluginsStatus, "used"> => ({
@@ -243,14 +246,15 @@ export function openPluginPool(options: PluginPoolOptions): PluginPool {
     const plugin = referenceOf(kind, name);
     if (!wanted.has(key)) wanted.set(key, { plugin, state: "starting" });
     try {
-      const { pluginProcess, manifest } = await loadFound(kind, name, key);
+      const found = await loadFound(kind, name, key);
+      const { pluginProcess, manifest } = found;
       wanted.set(key, {
         plugin,
         state: "running",
         pluginProcess,
         ...given({ cloneMeta: manifest.cloneMeta }),
       });
-      return { pluginProcess, manifest };
+      return found;
     } catch (error) {
       // A plugin that only a preview named is not a problem of this node.
       if (inUse.has(key)) wanted.set(key, { plugin, state: "refused", problem: errorText(error) });

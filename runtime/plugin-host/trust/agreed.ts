@@ -36,7 +36,6 @@ import { KnownVersions } from "./known-versions.ts";
 import type { OwnPlugins } from "./own-plugins.ts";
 import { verifySignatures } from "./signature.ts";
 import type { PluginTrust, ProofRequest } from "./types.ts";
-import { verifyPlugin } from "./verify.ts";
 
 /** Retry delay for a missing bundle, or a version that failed the comparison. */
 const RETRY_MS = 3_000;
@@ -46,6 +45,8 @@ const RETRY_DEVICE_MS = 60_000;
 export interface AgreedOptions extends CandidateOptions {
   readonly lockFile: string;
   readonly own: OwnPlugins;
+  /** The digests that start records name. */
+  readonly pinned: () => readonly string[];
   /** Supported plugin API versions. */
   readonly apis: readonly number[];
   readonly log: (line: PluginLogLine) => void;
@@ -189,7 +190,7 @@ export class AgreedPlugins implements PluginTrust {
     if (agreed.present?.pluginProcess === undefined) await agreed.work;
     const { present } = agreed;
     if (present?.pluginProcess !== undefined)
-      return { manifest: present.granted, pluginProcess: present.pluginProcess };
+      return { manifest: present.granted, pluginProcess: present.pluginProcess, source: present.source };
     throw (
       agreed.problem ??
       new PluginError("plugin-lock", `${displayName(agreed.locked)} does not run on ${this.#options.nodeName}.`)
@@ -276,6 +277,7 @@ export class AgreedPlugins implements PluginTrust {
   }
 
   async verify(): Promise<readonly PluginVerification[]> {
+    const { verifyPlugin } = await import("./verify.ts");
     const { nodeName, store, rules } = this.#options;
     const tools = {
       nodeName,
@@ -469,7 +471,7 @@ export class AgreedPlugins implements PluginTrust {
     for (const property of properties) this.#unreadable.add(property);
   }
 
-  /** Removes bundles that the lock no longer names. */
+  /** Removes bundles that neither the lock nor a start record names. */
   #prune(): void {
     const versions = [...this.#plugins.values()].flatMap(({ locked, present }) => [
       locked.current,
@@ -477,7 +479,7 @@ export class AgreedPlugins implements PluginTrust {
       ...(present === undefined ? [] : [present.version]),
     ]);
     try {
-      this.#options.store.prune(new Set(versions.map(({ sha512 }) => sha512)));
+      this.#options.store.prune(new Set([...versions.map(({ sha512 }) => sha512), ...this.#options.pinned()]));
     } catch (error) {
       this.#options.log({ level: "warn", text: `Old bundles cannot be removed: ${errorText(error)}` });
     }

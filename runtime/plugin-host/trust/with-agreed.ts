@@ -11,7 +11,12 @@ import { OwnPlugins } from "./own-plugins.ts";
 import type { Probes } from "./probes.ts";
 import { bundleDirectory, openBundleStore } from "./store.ts";
 
-export function openAgreed(options: PluginHostOptions, pool: PluginPool, probes: Probes): AgreedPlugins {
+export function openAgreed(
+  options: PluginHostOptions,
+  pool: PluginPool,
+  probes: Probes,
+  pinned: () => readonly string[],
+): AgreedPlugins {
   const { nodeName, stateDirectory, signatures, fetchBundle, log, onEvent } = options;
   return new AgreedPlugins({
     nodeName,
@@ -21,6 +26,7 @@ export function openAgreed(options: PluginHostOptions, pool: PluginPool, probes:
     rules: signatures ?? { policy: "off", keys: [] },
     start: pool.start,
     probes,
+    pinned,
     own: new OwnPlugins(pool, nodeName),
     trust: pool.trust,
     fetch: fetchBundle ?? (async () => undefined),

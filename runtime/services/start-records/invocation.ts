@@ -5,6 +5,34 @@ import type { Report } from "../../model/records/resource-report.ts";
 import type { AgentCall, AgentOutcome } from "../calls.ts";
 import type { StartRecord } from "./records.ts";
 
+/** By `secretKey`. A revision stands for a value, which only the host has. */
+export type Revisions = NonNullable<StartRecord["secrets"]>;
+
+/** In place of a revision: the parameter is left out. */
+export const OMITTED = "";
+
+/** The part of a record that comes from the agent. */
+export type Terms = Pick<StartRecord, "permissions" | "defaults" | "code">;
+
+/** Asks for a reading of each secret among the parameters. Their revisions stay usable until the call ends. */
+export interface SecretQuery {
+  readonly parameters: AgentCall["parameters"];
+  /** Absent if the parameters are not those of a record. */
+  readonly pins?: Revisions;
+}
+
+export interface SecretReading {
+  readonly key: string;
+  /** The newest revision that the node has. */
+  readonly current?: string;
+  /** Why the current value is missing. */
+  readonly problem?: string;
+  /** The pinned revision, if the host has its value. */
+  readonly pinned?: string;
+  /** The pinned value is gone, and is not the current one. */
+  readonly isPinLost?: boolean;
+}
+
 /** One run of an agent's function or script. */
 export interface Invocation {
   /** With the agent and the parameters to use. */
@@ -13,17 +41,21 @@ export interface Invocation {
   readonly permissions: StartRecord["permissions"];
   /** Those of the start, which replace a plugin's current ones. */
   readonly defaults?: StartRecord["defaults"];
-  /** The resource may be running, so neither a missing secret nor an invalid parameter may prevent the call. */
+  /** Serves the call if the node no longer has the plugin. */
+  readonly code?: StartRecord["code"];
+  readonly secrets: Revisions;
+  /** The part of the call's remaining time after which the host ends this run, with a timeout. */
+  readonly timeShare?: number;
+  /** The agent may be unable to log in, so the host adds `hasDied`. */
+  readonly mayBeBlind?: boolean;
+  /** The resource may be running, so an invalid parameter must not prevent the call. */
   readonly isLenient: boolean;
   /** Set by the host: it has the call repeated if one of its programs is lost. */
   readonly isRepeatable?: boolean;
   /** The configured parameters, if they differ from those of `call`. */
   readonly configured?: AgentCall["parameters"];
-  /**
-   * Must be called just before the agent runs, with its current permissions and the defaults that it gets. If it
-   * throws, the agent must not run.
-   */
-  begin(permissions: StartRecord["permissions"], defaults?: StartRecord["defaults"]): void;
+  /** Must be called just before the agent runs. If it throws, the agent must not run. */
+  begin(terms: Terms): void;
 }
 
 /** What the host knows without the agent: that the node is broken, that the service has died, or neither. */
@@ -38,10 +70,8 @@ export interface Attempt {
   readonly isHarmless?: boolean;
   /** The agent could not be called. The outcome has the reason. */
   readonly obstacle?: Obstacle;
-  /** Why a secret was left out, or replaced by its last value. */
-  readonly missingSecret?: string;
-  /** That secret had no last value. */
-  readonly isSecretOmitted?: boolean;
+  /** The host has seen the service end. */
+  readonly hasDied?: boolean;
   /**
    * The parameters whose meaning differs in `configured`, if the agent's schema tells. Empty if those are invalid: a
    * restart would only fail.
@@ -51,5 +81,5 @@ export interface Attempt {
   readonly renames?: Renames;
 }
 
-/** Yields invocations, one at a time, and is resumed with the attempt of each. */
-export type Steps<Result = Attempt> = Generator<Invocation, Result, Attempt>;
+/** Is resumed with the attempt of each invocation, and with the readings of each query. */
+export type Steps<Result = Attempt> = Generator<Invocation | SecretQuery, Result, Attempt | SecretReading[]>;

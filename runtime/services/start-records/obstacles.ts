@@ -1,7 +1,7 @@
 // The decision table for a call that has not reached its agent, whatever was in the way.
 //
 //   record  call                       the service and its node         answer
-//   none    stop                                                        stopped (dispatcher.ts)
+//   none    stop                                                        stopped (stops.ts)
 //   none    any other                                                   the error
 //   yes     monitor                    not known to have failed         runs on in its role, degraded
 //   yes     monitor                    the node is broken               retried; fails at its timeout
@@ -48,6 +48,8 @@ export function stateAfter(call: AgentCall, outcome: AgentOutcome, record: Start
   const { verb, isPartOfStart } = call;
   if (verb === "notify" || verb === "action" || verb === "veto" || verb === "reload") return record.state;
   if (verb === "stop" || verb === "migrateTo") return "failed";
+  // It was cancelled, or has lost its sandbox.
+  if (verb === "monitor" && outcome.outcome === "unknown") return record.state;
 
   const seen = outcome.outdated?.state;
   const rc = withoutDegradation(exitStatusOf(seen ? { outcome: "state", state: seen } : outcome, false).rc);

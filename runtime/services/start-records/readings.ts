@@ -2,6 +2,7 @@
 
 import { given } from "../../kernel/objects.ts";
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
+import { UNSTARTABLE } from "../../model/records/resource-report.ts";
 import type { AgentOutcome } from "../calls.ts";
 import { exitStatusOf } from "../executor/ocf.ts";
 import type { Attempt } from "./invocation.ts";
@@ -23,10 +24,8 @@ export function readingOf(outcome: AgentOutcome): Reading {
   return rc === OCF.notRunning ? "stopped" : "failed";
 }
 
-/** The agent has seen a service, healthy or not. */
-export function hasFound(outcome: AgentOutcome): boolean {
-  const reading = readingOf(outcome);
-  return reading === "active" || reading === "failed";
+export function hasSucceeded({ outcome }: Attempt): boolean {
+  return outcome.outcome === "done" || (outcome.outcome === "exit" && outcome.code === OCF.ok);
 }
 
 export function withOutcome(attempt: Attempt, outcome: AgentOutcome): Attempt {
@@ -34,13 +33,12 @@ export function withOutcome(attempt: Attempt, outcome: AgentOutcome): Attempt {
   return { ...attempt, outcome: { ...outcome, ...given({ notes, servedBy }) } };
 }
 
-/** Many agents answer "stopped" when they cannot log in to their service, so that answer needs all secrets. */
-export function withoutBlindStop(attempt: Attempt): Attempt {
-  const { outcome, missingSecret } = attempt;
-  if (missingSecret === undefined || readingOf(outcome) !== "stopped") return attempt;
+/** Reports a running service as degraded, because only its record keeps it manageable. */
+export function asUnstartable<Result extends Attempt>(attempt: Result, problem: string | undefined): Result {
+  if (problem === undefined || readingOf(attempt.outcome) !== "active") return attempt;
 
-  const reason = `It may still run here, although its monitor found nothing: ${missingSecret}`;
-  return withOutcome(attempt, { outcome: "state", state: "failed", reason });
+  const degraded = `${UNSTARTABLE} ${problem} ${attempt.report?.degraded ?? ""}`.trim();
+  return { ...attempt, report: { ...attempt.report, degraded } };
 }
 
 /** Turns a refusal that would count as "not running" into a failure. */

@@ -1,5 +1,5 @@
-// Start records: the agent, parameters and permissions with which each resource was started on this node. They outlive
-// the configuration and the node's process, but not the boot of the machine.
+// Start records: the agent, parameters, permissions and secrets with which each resource runs on this node. They
+// outlive the configuration and the node's process, but not the boot of the machine.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -9,21 +9,36 @@ import { tryParseJson } from "../../model/values/text.ts";
 import type { ResourceIdentity } from "../calls.ts";
 import { type AgentCall, DELETED_PROBE } from "../calls.ts";
 import { isNative } from "../executor/ocf.ts";
+import { sameParameters } from "../operation.ts";
 
 /** Present while the resource may run. The first release wrote only this key. */
-const STARTED_KEY = "host:started";
+export const STARTED_KEY = "host:started";
 const RECORD_KEY = "host:started-as";
 /** The boot id of the machine when the record was written. Earlier releases do not write it. */
 const BOOT_KEY = "host:started-boot";
 
 const parametersSchema = Type.Record(Type.String(), Type.String());
+const permissionsSchema = Type.Record(
+  Type.String(),
+  Type.Union([Type.Immutable(Type.Array(Type.String())), Type.Literal(true)]),
+);
 
 const recordSchema = Type.Object({
   /** The agent: `ocf:heartbeat:IPaddr2`, or the bare name of a plugin, which has no colon. */
   type: Type.String(),
   /** As in the CIB, with secret references unresolved. */
   parameters: parametersSchema,
-  permissions: Type.Record(Type.String(), Type.Union([Type.Immutable(Type.Array(Type.String())), Type.Literal(true)])),
+  permissions: permissionsSchema,
+  /** The version of its plugin that has served it last, with its grants. Absent for the plugins of the release. */
+  code: Type.Optional(
+    Type.Object({ sha512: Type.String(), permissions: permissionsSchema, hasFullTrust: Type.Boolean() }),
+  ),
+  /** By `secretKey`: the revision with which it was last seen running, or else started. */
+  secrets: Type.Optional(parametersSchema),
+  /** One of those is no longer the revision of the start. */
+  isRotated: Type.Optional(Type.Boolean()),
+  /** The agent has failed its start with an error, and has not seen it running since. */
+  isUnproven: Type.Optional(Type.Boolean()),
   /**
    * The values that a plugin's schema gave to the other parameters, under each of their names. Earlier releases do not
    * write it.
@@ -78,6 +93,21 @@ export function identityOf(id: string, recorded: string): ResourceIdentity {
   return { id, class: agentClass, ...given({ provider }), type: rest.join(":") };
 }
 
+/** A single operation may have another reference in the same parameter. */
+export function secretKey(parameter: string, reference: string): string {
+  return `${parameter}=${reference}`;
+}
+
+export function configuredAs(call: AgentCall): StartRecord {
+  const { resource, parameters } = call;
+  const clone = given({ cloneMeta: cloneMetaOf(call) });
+  return { type: recordedType(resource), parameters, permissions: {}, ...clone, by: "start" };
+}
+
+export function isSame(record: StartRecord, other: StartRecord): boolean {
+  return record.type === other.type && sameParameters(record.parameters, other.parameters);
+}
+
 interface Entry {
   readonly mayRun: boolean;
   readonly record?: StartRecord;
@@ -107,12 +137,17 @@ export class StartRecords {
     return this.#entry(resource).mayRun;
   }
 
+  /** By resource. Includes those that could not be written. */
+  all(): [string, StartRecord][] {
+    return [...new Set([...this.#storage.instances(), ...this.#entries.keys()])].flatMap((id) => {
+      const record = this.of(id);
+      return record === undefined ? [] : [[id, record]];
+    });
+  }
+
   /** The recorded resources, each with the agent that started it. */
   resources(): ResourceIdentity[] {
-    return this.#storage.instances().flatMap((id) => {
-      const record = this.of(id);
-      return record === undefined ? [] : [identityOf(id, record.type)];
-    });
+    return this.all().map(([id, { type }]) => identityOf(id, type));
   }
 
   /** Precedes a start. Throws as the storage does, which prevents the start. */

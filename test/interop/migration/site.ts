@@ -178,7 +178,7 @@ export class Site {
       "chmod 755 /usr/local/bin/systole /usr/sbin/fence_switch",
       `[ -e /usr/bin/node ] || ln -s ${process.execPath} /usr/bin/node`,
       `install -m 400 ${this.cluster.directory}/authkey /etc/corosync/authkey`,
-      "rm -rf /var/lib/pacemaker/cib/* /var/lib/corosync/* /etc/systole /var/lib/systole",
+      "rm -rf /var/lib/pacemaker/cib/* /var/lib/corosync/* /etc/systole /var/lib/systole /run/systole-started",
       "mkdir -p /run/resource-agents /run/lock",
       `hostname ${name}`,
       hasSsh ? sshServer(join(this.cluster.directory, "id")) : "",

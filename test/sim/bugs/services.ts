@@ -58,7 +58,7 @@ export const SERVICES_PATCHES = {
   "missing-incarnation-check": [
     replace("kernel/cib/selection.ts", "fresh = «sharesLastView(coordinator, states, state)»", "true"),
     replace(
-      "services/controller/controller.ts",
+      "services/controller/members.ts",
       "edits } = «update»",
       '{ ...update, edits: update.edits.filter(({ edit }) => edit !== "delete") }',
     ),
@@ -99,12 +99,11 @@ export const SERVICES_PATCHES = {
   ],
   "attribute-ack-before-commit": [replace("services/attributes/attributes.ts", "waits = «dampeningMs === 0»", "false")],
   "tickets-not-merged": [replace("services/tickets/tickets.ts", "nodeStates.flatMap(recordsIn)", "[]")],
-  "stop-uses-configuration": [
-    replace("services/start-records/dispatcher.ts", "«this.#records.of(id)»; const as = recorded ??", "undefined"),
-  ],
-  "stop-needs-secret": [replace("services/start-records/dispatcher.ts", "isLenient: «true», onBegin", "false")],
+  "stop-uses-configuration": [replace("services/start-records/stops.ts", "const as = «job.record» ??", "undefined")],
+  "stop-needs-secret": [replace("services/start-records/stops.ts", "«mayRun» ? act(", "false")],
   "refused-probe-means-stopped": [
-    replace("services/start-records/dispatcher.ts", "(«this.#records.mayRun(id)») return call.isPartOfStart", "false"),
+    replace("services/start-records/monitors.ts", "(«job.mayRun») return call.isPartOfStart", "false"),
+    replace("services/start-records/monitors.ts", "assumed = «call.isPartOfStart»", "isProbe"),
   ],
   "records-not-reported": [replace("services/components.ts", "config.recorded", "[]")],
   "orphan-not-awaited": [insert("services/scheduler/order/orphans.ts", "orderTakeovers(context,", "return;")],

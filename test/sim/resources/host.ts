@@ -5,8 +5,14 @@ import { given } from "../../../runtime/kernel/objects.ts";
 import type { AgentCall, AgentOutcome, ResourceIdentity } from "../../../runtime/services/calls.ts";
 import { isNative } from "../../../runtime/services/executor/ocf.ts";
 import { type Dispatch, Dispatcher } from "../../../runtime/services/start-records/dispatcher.ts";
-import type { Attempt, Invocation } from "../../../runtime/services/start-records/invocation.ts";
-import { type RecordStorage, StartRecords } from "../../../runtime/services/start-records/records.ts";
+import {
+  type Attempt,
+  type Invocation,
+  OMITTED,
+  type SecretQuery,
+  type SecretReading,
+} from "../../../runtime/services/start-records/invocation.ts";
+import { type RecordStorage, StartRecords, secretKey } from "../../../runtime/services/start-records/records.ts";
 import { type AgentHost, baseName } from "../../../runtime/sim/environment.ts";
 import type { EventQueue } from "../../../runtime/sim/queue.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
@@ -16,6 +22,8 @@ import type { Services } from "./services.ts";
 
 /** Time from the abort of a hanging call to its end: the host's kill after the grace period. */
 const KILL_GRACE_MS = 50;
+/** No secret is rotated here. */
+const REVISION = "1";
 
 interface RunningCall {
   readonly call: AgentCall;
@@ -122,13 +130,14 @@ export class SimulatedHost implements AgentHost {
     });
   }
 
-  #resume(running: RunningCall, attempt: Attempt | undefined): void {
+  #resume(running: RunningCall, attempt: Attempt | SecretReading[] | undefined): void {
     if (running.phase !== "running") return;
 
     const { steps } = running.dispatch;
     const step = attempt === undefined ? steps.next() : steps.next(attempt);
     if (step.done === true) this.#end(running, step.value.outcome);
-    else this.#invoke(running, step.value);
+    else if ("call" in step.value) this.#invoke(running, step.value);
+    else this.#resume(running, this.#readSecrets(running.call, step.value));
   }
 
   #end(running: RunningCall, outcome: AgentOutcome): void {
@@ -142,23 +151,23 @@ export class SimulatedHost implements AgentHost {
   }
 
   #invoke(running: RunningCall, invocation: Invocation): void {
-    const { call, isLenient } = invocation;
+    const { call, secrets } = invocation;
     const { queue, agents } = this.#parts;
     const { id } = call.resource;
-    const secret = this.#readSecret(call);
+    this.#noteFault(running.call, false);
 
-    const isUninstalled = this.missingAgents.has(serviceOf(id));
-    if (isUninstalled || (secret.missingSecret !== undefined && !isLenient)) {
-      if (this.#memory.records.mayRun(id)) this.#noteFault(call, isUninstalled && "its agent is not installed");
+    if (this.missingAgents.has(serviceOf(id))) {
+      if (this.#memory.records.mayRun(id)) this.#noteFault(call, "its agent is not installed");
       const outcome = { outcome: "error", code: "not-installed", reason: `${id} cannot be run here` } as const;
       this.#resume(running, { outcome, obstacle: "agent" });
       return;
     }
 
-    invocation.begin({});
-    const run = agents.run(call, secret.isSecretOmitted !== true);
+    invocation.begin({ permissions: {} });
+    const run = agents.run(call, !Object.values(secrets).includes(OMITTED));
     this.#noteFault(call, run.isFaulty && `its ${call.verb} fails or is slow`);
-    this.#noteFault(call, run.isBlind && "its agent cannot see it without the secret");
+    const mayMissIt = run.isBlind || invocation.mayBeBlind === true;
+    this.#noteFault(call, mayMissIt && "its agent cannot see it without the secret");
 
     queue.after(run.actsAfterMs, () => {
       if (running.phase !== "ended") run.act();
@@ -166,17 +175,21 @@ export class SimulatedHost implements AgentHost {
     if (!Number.isFinite(run.durationMs)) return;
 
     const ofPlugin = isNative(call.resource) && { isHarmless: run.isHarmless, ...changedIn(invocation) };
-    queue.after(run.durationMs, () => this.#resume(running, { outcome: run.outcome(), ...secret, ...ofPlugin }));
+    queue.after(run.durationMs, () => this.#resume(running, { outcome: run.outcome(), ...ofPlugin }));
   }
 
-  #readSecret({ resource: { id }, parameters }: AgentCall): Pick<Attempt, "missingSecret" | "isSecretOmitted"> {
+  #readSecrets({ resource: { id } }: AgentCall, { parameters: { password }, pins }: SecretQuery): SecretReading[] {
     const { secrets } = this.#memory;
-    if (!("password" in parameters)) return {};
+    if (password === undefined) return [];
 
-    if (this.missingSecrets.has(serviceOf(id)))
-      return { missingSecret: "its secret is missing.", isSecretOmitted: !secrets.has(id) };
-    secrets.add(id);
-    return {};
+    const isMissing = this.missingSecrets.has(serviceOf(id));
+    if (!isMissing) secrets.add(id);
+
+    const key = secretKey("password", password);
+    const pinned = pins?.[key] === OMITTED || secrets.has(id) ? pins?.[key] : undefined;
+    return [
+      { key, ...given({ pinned }), ...(isMissing ? { problem: "its secret is missing." } : { current: REVISION }) },
+    ];
   }
 
   /** A monitor after a stop is its read-back. */

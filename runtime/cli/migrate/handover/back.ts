@@ -1,7 +1,7 @@
 // The return from Systole to Pacemaker on this node: its check, and the two managers in their roles.
 // Until Systole has the services, Pacemaker's own configuration is still the right one, and nothing is converted.
 
-import { existsSync, mkdirSync, readdirSync, renameSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { carriedState } from "../../../client/cib/carried-state.ts";
 import { getSecret } from "../../../client/cluster/secrets.ts";
@@ -14,6 +14,7 @@ import { given } from "../../../kernel/objects.ts";
 import { syncDirectory } from "../../../os/atomic-file.ts";
 import { refused } from "../../../os/errors.ts";
 import { AGENT_DIRECTORIES } from "../../../os/paths.ts";
+import { bootDirectory } from "../../../plugin-host/agent-operations.ts";
 import { bundledFiles } from "../../../plugin-host/describing.ts";
 import { writeOcfAgent } from "../../commands/export/ocf.ts";
 import { convertBack } from "../convert/back.ts";
@@ -181,6 +182,9 @@ export function systoleSource(local: LocalNode, journal: Journal, lost: readonly
     },
     async release() {
       if (local.config === undefined) return;
+      // The services are Pacemaker's now, so a later node must not restore their start records.
+      rmSync(bootDirectory(local.config, local.config.self.name), { recursive: true, force: true });
+
       const name = retiredName();
       retire(local.stateDirectory, join(local.stateDirectory, name));
       renameSync(NODE_FILE, `${NODE_FILE}.${name}`);

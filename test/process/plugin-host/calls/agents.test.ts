@@ -253,14 +253,14 @@ test("a full state directory does not fail a stop", async () => {
   assert.equal(await stateOf("f", parameters), "stopped");
 });
 
-test("a running resource whose plugin is gone does not count as stopped until the machine has rebooted", async () => {
+test("a running resource whose code is gone does not count as stopped until the machine has rebooted", async () => {
   const directory = join(folder, "left-running");
   const parameters = { file: join(folder, "left") };
   const stateFile = join(directory, "plugins/state/left.json");
   const codeAfterRestart = async (id: string, verb: AgentVerb = "monitor") => {
     host = newIncarnation(directory, []);
     const outcome = await call(verb, id, parameters);
-    return outcome.outcome === "error" ? outcome.code : outcome.outcome;
+    return "code" in outcome ? outcome.code : outcome.outcome;
   };
   const setBoot = (boot?: string) =>
     writeFileSync(
@@ -269,11 +269,12 @@ test("a running resource whose plugin is gone does not count as stopped until th
     );
   host = newIncarnation(directory);
   assert.deepEqual(await call("start", "left", parameters), done);
-  assert.equal(await codeAfterRestart("left"), "generic");
+  rmSync(join(directory, "plugins/agreed"), { recursive: true });
+  assert.equal(await codeAfterRestart("left"), 190);
   assert.equal(await codeAfterRestart("left", "stop"), "generic");
   assert.equal(await codeAfterRestart("never-started"), "not-installed");
   setBoot(undefined);
-  assert.equal(await codeAfterRestart("left"), "generic", "as an earlier release recorded it");
+  assert.equal(await codeAfterRestart("left"), 190, "as an earlier release recorded it");
   assert.ok(readFileSync(stateFile, "utf8").includes("host:started-boot"));
   setBoot("an earlier boot");
   assert.equal(await codeAfterRestart("left"), "not-installed");

@@ -66,10 +66,11 @@ function threeNodes(t: TestContext) {
       bug: assert.ifError,
     };
     const started = new Map<string, Record<string, string>>();
+    const pinned = new Set<string>();
     const replica = new SecretReplica({
       host,
       files,
-      plugins: { startedParameters: () => started },
+      plugins: { startedParameters: () => started, neededSecrets: () => pinned },
       timers: { after: () => () => undefined },
       onMiss: () => undefined,
       onArrival: () => undefined,
@@ -77,7 +78,7 @@ function threeNodes(t: TestContext) {
     t.after(() => replica.close());
     const operations = new SecretOperations({ host, config: { nodes: NODES } });
     const keys = new RemoteKeys({ host, replica, operations });
-    return { id, failing, disk, host, started, replica, operations, keys };
+    return { id, failing, disk, host, started, pinned, replica, operations, keys };
   });
   const members = () => nodes.filter(({ id }) => log.members.includes(id));
 
@@ -172,6 +173,19 @@ test("without the current value, the former one serves only fence devices and wh
   assert.deepEqual([await formerFor("db"), await formerFor("bmc")], [undefined, "old"]);
   three.started.set("db", { password: "secret:cluster:word" });
   assert.equal(await formerFor("db"), "old");
+});
+
+test("a pinned revision outlasts rotations on its node, and is erased with its pin", async (t) => {
+  const { one, two } = threeNodes(t);
+  await one.operations.set({ ...WORD, value: "first" });
+  one.pinned.add(one.replica.revisions("word")[0]?.revision ?? "");
+
+  for (const value of ["second", "third"]) await one.operations.set({ ...WORD, value });
+  assert.deepEqual([await valuesOn(one.disk), await valuesOn(two.disk)], [["first", "third"], ["third"]]);
+
+  one.pinned.clear();
+  await one.operations.list();
+  assert.deepEqual(await valuesOn(one.disk), ["third"]);
 });
 
 test("without quorum a value is read, but neither changed nor erased", async (t) => {

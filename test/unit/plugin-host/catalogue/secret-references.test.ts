@@ -6,7 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ResourceSecrets, resolveSecrets } from "../../../../runtime/plugin-host/catalogue/secret-references.ts";
+import { lookUpSecrets, resolveSecrets } from "../../../../runtime/plugin-host/catalogue/secret-references.ts";
 
 test("files are read without their final newline, variables are resolved, and other values are unchanged", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "systole-secret-"));
@@ -45,9 +45,9 @@ test("Pacemaker's secret is read from the directory of its resource, if it match
   mkdirSync(join(directory, "db"));
   writeFileSync(file, "hush\n");
   writeFileSync(`${file}.sign`, `${createHash("md5").update("hush").digest("hex")}\n`);
-  const resolve = () => new ResourceSecrets(undefined, directory).resolve("db:1", { password: "lrm://" });
-  assert.deepEqual(await resolve(), { given: { password: "hush" }, secrets: ["hush"] });
+  const resolve = () => lookUpSecrets({ password: "lrm://" }, "db:1", undefined, directory);
+  assert.deepEqual(await resolve(), [["password", { secret: "hush" }]]);
 
   writeFileSync(file, "other\n");
-  assert.deepEqual([(await resolve()).given, (await resolve()).missing !== undefined], [{}, true]);
+  assert.deepEqual(Object.keys((await resolve())[0]?.[1] ?? {}), ["problem"]);
 });

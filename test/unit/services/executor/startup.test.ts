@@ -42,7 +42,7 @@ function slowHost(t: TestContext, startupMs: number) {
     alert: unexpected,
     arbiter: unexpected,
   };
-  return { planners: deferringStartup(direct, { load: () => loaded }), performed };
+  return { planners: deferringStartup(direct, { load: () => loaded }, () => loaded), performed };
 }
 
 /** The outcome, or undefined if there is none by `untilMs`. */

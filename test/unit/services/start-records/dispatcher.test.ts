@@ -6,8 +6,6 @@ import type { AgentCall } from "../../../../runtime/services/calls.ts";
 import { exitStatusOf } from "../../../../runtime/services/executor/ocf.ts";
 import { Machine } from "./machine.ts";
 
-const MISSING = { missingSecret: "The secret is gone." };
-
 for (const provider of ["systole", "lab"]) {
   /** `db` was started on port 1. */
   function started() {
@@ -44,35 +42,12 @@ for (const provider of ["systole", "lab"]) {
       }
     });
 
-    it("is not stopped by the word of a monitor that lacks a secret", () => {
-      const { machine, rc, mayRun } = started();
-      machine.override = () => ({ ...MISSING, outcome: { outcome: "exit", code: 7, reason: "" } });
-      assert.deepEqual([rc("monitor"), mayRun()], [1, true]);
-    });
-
-    it("is stopped without its secret, which counts only if the monitor confirms it", () => {
-      const { machine, stops, mayRun } = started();
-      const success =
-        provider === "lab" ? ({ outcome: "exit", code: 0, reason: "" } as const) : ({ outcome: "done" } as const);
-      machine.override = ({ verb }) => (verb === "stop" ? { ...MISSING, outcome: success } : MISSING);
-      assert.deepEqual([stops(), mayRun()], [false, true]);
-      machine.override = () => MISSING;
-      assert.deepEqual([stops(), mayRun()], [true, false]);
-    });
-
-    it("is not stopped by an agent that has never seen it without its secret", () => {
+    it("runs on while its agent cannot be called, also after a monitor that was cancelled", () => {
       const { machine, rc, stops, mayRun } = started();
-      const omitted = { ...MISSING, isSecretOmitted: true };
-      machine.restart();
-      machine.override = ({ verb }) => {
-        const code = verb === "monitor" ? 7 : 0;
-        return { ...omitted, outcome: { outcome: "exit", code, reason: "" } };
-      };
-      assert.deepEqual([rc("monitor"), stops(), mayRun()], [1, false, true]);
-
-      machine.restart();
-      machine.override = () => omitted;
-      assert.deepEqual([rc("monitor"), stops(), mayRun()], [0, true, false]);
+      machine.override = () => ({ outcome: { outcome: "unknown", reason: "" } });
+      rc("monitor");
+      machine.override = () => ({ outcome: { outcome: "error", code: "privileges", reason: "" }, obstacle: "agent" });
+      assert.deepEqual([rc("monitor"), stops(), rc("monitor"), mayRun()], [190, false, 190, true]);
     });
 
     it("keeps its record when the earlier parameters fail and the new ones find nothing", () => {

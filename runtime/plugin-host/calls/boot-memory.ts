@@ -1,0 +1,82 @@
+// A node's directory in a memory file system. Like the services, it outlasts the process and the state directory, but
+// not the boot. It has a copy of the state file of each resource that may run.
+
+import { createHash, randomUUID } from "node:crypto";
+import { mkdirSync, readFileSync, rmSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { writeFileAtomic } from "../../os/atomic-file.ts";
+import { tryOrUndefined } from "../../os/best-effort.ts";
+import { isOurs } from "../../os/processes/marks.ts";
+import { bootId } from "../../os/processes/proc.ts";
+import { STARTED_KEY } from "../../services/start-records/records.ts";
+import { instanceFileName } from "../capabilities/instance-file.ts";
+import { openStateStore } from "../capabilities/state.ts";
+import { openStartRecords } from "./started.ts";
+
+/** The socket tells the nodes of a machine apart. The state directory may have moved to another disk. */
+export function bootDirectory({ cluster, socket }: { cluster: string; socket: string }, node: string): string {
+  const user = process.geteuid?.() ?? 0;
+  const name = createHash("sha256").update(`${bootId()} ${cluster} ${node} ${socket}`).digest("hex").slice(0, 32);
+  return join(user === 0 ? "/run/systole-started" : `/dev/shm/systole-started-${user}`, name);
+}
+
+function fileOf(directory: string, instance: string): string {
+  return join(directory, `${instanceFileName(instance)}.json`);
+}
+
+export class BootMemory {
+  readonly #directory: string;
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  /** A random text that lasts for this boot. Undefined if it cannot be kept. */
+  key(): string | undefined {
+    const file = join(this.#directory, "key");
+    const read = () => tryOrUndefined(() => (this.#isSafe() ? readFileSync(file, "utf8") : undefined));
+    if (read() === undefined) this.#write(file, randomUUID());
+    return read();
+  }
+
+  /** Follows a change of a state file. Never throws. */
+  copy(instance: string, values: ReadonlyMap<string, string>): void {
+    const file = fileOf(this.#directory, instance);
+    if (values.has(STARTED_KEY)) this.#write(file, JSON.stringify(Object.fromEntries(values)));
+    else tryOrUndefined(() => this.#isSafe() && rmSync(file, { force: true }));
+  }
+
+  /**
+   * Puts back the state files that have lost their start record, and returns their resources. Call it before the plugin
+   * host opens. Throws if one cannot be written.
+   */
+  restore(stateDirectory: string): string[] {
+    const directory = join(stateDirectory, "plugins", "state");
+    const states = openStateStore(directory);
+    const records = openStartRecords(states);
+    // An earlier release has made no copies.
+    for (const id of states.instances())
+      if (records.mayRun(id)) this.#write(fileOf(this.#directory, id), readFileSync(fileOf(directory, id), "utf8"));
+
+    const copies = this.#isSafe() ? openStateStore(this.#directory).instances() : [];
+    const lost = copies.filter((id) => !records.mayRun(id));
+    for (const id of lost) {
+      mkdirSync(directory, { recursive: true, mode: 0o700 });
+      writeFileAtomic(fileOf(directory, id), readFileSync(fileOf(this.#directory, id)), { mode: 0o600 });
+    }
+    return lost;
+  }
+
+  /** Whoever can write a record can have any agent called. */
+  #isSafe(): boolean {
+    return tryOrUndefined(() => isOurs(dirname(this.#directory))) === true;
+  }
+
+  /** A container may have no such directory. Its services work without it. */
+  #write(file: string, text: string): void {
+    tryOrUndefined(() => {
+      mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
+      if (this.#isSafe()) writeFileAtomic(file, text, { mode: 0o600 });
+    });
+  }
+}

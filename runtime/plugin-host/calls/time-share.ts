@@ -1,0 +1,33 @@
+// Ends an invocation before the deadline of its call, so that an agent that hangs with a wrong password leaves time for
+// the next attempt.
+
+import { createController, LONGEST_TIMER_MS, resultWithin } from "../../os/deadline.ts";
+import type { Attempt, Invocation } from "../../services/start-records/invocation.ts";
+
+/** A script that ignores SIGTERM has been killed by then. */
+const END_TIMEOUT_MS = 1_000;
+
+/** `endsMs`: the deadline, by `performance.now()`. */
+export async function withinShare(
+  invocation: Invocation,
+  signal: AbortSignal,
+  endsMs: number,
+  run: (invocation: Invocation, signal: AbortSignal, endsMs: number) => Promise<Attempt>,
+): Promise<Attempt> {
+  const { call, timeShare } = invocation;
+  if (timeShare === undefined) return await run(invocation, signal, endsMs);
+
+  const nowMs = performance.now();
+  const timeoutMs = Math.min(Math.max(1, Math.round((endsMs - nowMs) * timeShare)), LONGEST_TIMER_MS);
+  const controller = createController(signal);
+  // Many agents derive from their timeout when to kill the service.
+  const shortened = { ...call, timeoutMs, meta: { ...call.meta, timeout: `${timeoutMs}` } };
+  const running = run({ ...invocation, call: shortened }, controller.signal, nowMs + timeoutMs);
+  const attempt = await resultWithin(timeoutMs, running);
+  if (attempt !== undefined) return attempt;
+
+  const reason = `${call.resource.id} ${call.verb} did not end within ${timeoutMs} ms.`;
+  controller.abort(new Error(reason));
+  if (call.verb !== "monitor") await resultWithin(END_TIMEOUT_MS, running);
+  return { outcome: { outcome: "timeout", reason } };
+}

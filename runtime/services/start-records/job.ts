@@ -1,0 +1,113 @@
+// One call of the executor while it is dispatched: its view of the start record, and its requests to the host.
+
+import { assert } from "../../kernel/assert.ts";
+import { given } from "../../kernel/objects.ts";
+import type { AgentCall } from "../calls.ts";
+import { parametersAsStarted } from "../executor/outdated.ts";
+import { sameParameters } from "../operation.ts";
+import type { Attempt, Invocation, Revisions, SecretReading, Steps, Terms } from "./invocation.ts";
+import { identityOf, metaFor, recordedType, type StartRecord, type StartRecords } from "./records.ts";
+
+/**
+ * A plugin's stop or demotion that the executor has yet to read back. That monitor checks the result, not the fit with
+ * the configuration.
+ */
+export interface Ending {
+  readonly verb: "stop" | "demote";
+  readonly as: StartRecord;
+  /** The secrets with which the agent has seen the service just before. */
+  readonly witness?: Revisions | undefined;
+}
+
+/** What the calls of a node share. */
+export interface NodeMemory {
+  readonly records: StartRecords;
+  readonly endings: Map<string, Ending>;
+  /** The names of the parameters that the configuration sets for single operations of a resource. */
+  readonly operationParameters: (resource: string) => ReadonlySet<string> | undefined;
+}
+
+export interface InvokeOptions
+  extends Partial<Pick<Invocation, "configured" | "isLenient" | "timeShare" | "mayBeBlind">> {
+  readonly verb?: "monitor";
+  readonly onBegin?: (terms: Terms, secrets: Revisions) => void;
+}
+
+export interface Invoked extends Attempt {
+  /** Undefined if the agent did not run. */
+  readonly terms?: Terms;
+  readonly secrets: Revisions;
+}
+
+export class Job {
+  readonly call: AgentCall;
+  readonly id: string;
+  readonly node: NodeMemory;
+  /** An agent that was never invoked has neither failed nor changed anything. */
+  isInvoked = false;
+
+  constructor(call: AgentCall, node: NodeMemory) {
+    this.call = call;
+    this.id = call.resource.id;
+    this.node = node;
+  }
+
+  get record(): StartRecord | undefined {
+    return this.node.records.of(this.id);
+  }
+
+  get mayRun(): boolean {
+    return this.node.records.mayRun(this.id);
+  }
+
+  /** The record, with the parameters that belong to this operation alone. */
+  asStarted(): StartRecord | undefined {
+    const { record, call, node, id } = this;
+    if (record === undefined || sameParameters(record.parameters, call.parameters)) return record;
+
+    const parameters = parametersAsStarted(call.parameters, record.parameters, node.operationParameters(id));
+    return { ...record, parameters };
+  }
+
+  update(record: StartRecord): void {
+    this.node.records.update(this.id, record);
+  }
+
+  forget(): void {
+    this.node.endings.delete(this.id);
+    if (this.mayRun) this.node.records.forget(this.id);
+  }
+
+  *readSecrets({ parameters }: StartRecord, pins?: Revisions): Steps<SecretReading[]> {
+    const readings = yield { parameters, ...given({ pins }) };
+    assert(Array.isArray(readings), "a query of secrets was answered with an attempt");
+    return readings;
+  }
+
+  *invoke(as: StartRecord, secrets: Revisions, options: InvokeOptions): Steps<Invoked> {
+    const { call } = this;
+    const { verb = call.verb, isLenient = false, onBegin, ...rest } = options;
+    const servedBy = as.type === recordedType(call.resource) ? undefined : identityOf(this.id, as.type);
+    // Pinned code activates nothing. A start or reload has none, because it uses the configuration.
+    const code = verb === "promote" || verb === "action" ? undefined : as.code;
+
+    let terms: Terms | undefined;
+    const attempt = yield {
+      call: { ...call, verb, resource: servedBy ?? call.resource, parameters: as.parameters, meta: metaFor(call, as) },
+      permissions: as.permissions,
+      secrets,
+      isLenient,
+      ...rest,
+      ...given({ code, defaults: as.defaults }),
+      begin: (current) => {
+        onBegin?.(current, secrets);
+        terms = current;
+        this.isInvoked = true;
+      },
+    };
+    assert(!Array.isArray(attempt), "an invocation was answered with readings");
+
+    const outcome = servedBy === undefined ? attempt.outcome : { ...attempt.outcome, servedBy };
+    return { ...attempt, outcome, secrets, ...given({ terms }) };
+  }
+}

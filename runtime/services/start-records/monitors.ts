@@ -1,0 +1,155 @@
+// Monitors and probes: they compare the start record with the service and the configuration, and update or end it.
+
+import { given } from "../../kernel/objects.ts";
+import { withFailedReload } from "../../model/history/failed-reload.ts";
+import { DELETED_PROBE } from "../calls.ts";
+import { isPermanentError } from "../executor/ocf.ts";
+import { sameParameters } from "../operation.ts";
+import type { Attempt, Steps } from "./invocation.ts";
+import type { Invoked, Job } from "./job.ts";
+import { asUnmonitored } from "./obstacles.ts";
+import { readingOf, withoutRefusal } from "./readings.ts";
+import { cloneMetaOf, configuredAs, isSame, type StartRecord } from "./records.ts";
+import { invokeConfigured, observe } from "./secrets.ts";
+import { readBack } from "./stops.ts";
+
+export function* monitor(job: Job): Steps {
+  const attempt = yield* readState(job);
+  const failedReload = job.record?.failedReload;
+  const isSeen = readingOf(attempt.outcome) === "active" && attempt.obstacle === undefined;
+  if (!isSeen || failedReload === undefined) return attempt;
+  return { ...attempt, report: withFailedReload(attempt.report, failedReload.reason) };
+}
+
+function* readState(job: Job): Steps {
+  const { call } = job;
+  const isProbe = call.intervalMs === 0;
+  const ending = isProbe ? job.node.endings.get(job.id) : undefined;
+  const as = job.asStarted();
+
+  let attempt: Attempt;
+  if (ending !== undefined) attempt = yield* readBack(job, ending);
+  else if (as !== undefined) attempt = yield* monitorRecorded(job, as);
+  else if (DELETED_PROBE in call.meta) return { outcome: { outcome: "state", state: "stopped" } };
+  else attempt = yield* monitorConfigured(job);
+
+  if (!isProbe) return attempt;
+  if (job.mayRun) return call.isPartOfStart ? attempt : withoutRefusal(attempt);
+
+  // Nothing was started here. In OCF, `arguments` from a probe means "not running", and bans the resource from the
+  // node.
+  const { outcome } = attempt;
+  const isRefused = outcome.outcome === "error" && isPermanentError(outcome) && outcome.code !== "not-installed";
+  return isRefused ? { ...attempt, outcome: { ...outcome, code: "arguments" } } : attempt;
+}
+
+/** A resource that is found running gets a record, as if it had been started here. */
+function* monitorConfigured(job: Job): Steps {
+  const { call } = job;
+  const configured = configuredAs(call);
+  const attempt = yield* invokeConfigured(job, configured);
+  if (call.intervalMs > 0) return attempt;
+
+  const { outcome, terms, secrets } = attempt;
+  const reading = readingOf(outcome);
+  if (reading === "stopped" && !call.isPartOfStart) job.forget();
+  // A script's failure may be that of the script, but a plugin's is that of a service.
+  else if (reading === "active" || (reading === "failed" && outcome.outcome === "state"))
+    job.update({ ...configured, ...terms, secrets, by: "found" });
+  return attempt;
+}
+
+function* monitorRecorded(job: Job, as: StartRecord): Steps {
+  const { call } = job;
+  const isProbe = call.intervalMs === 0;
+  const configured = configuredAs(call);
+  const isSameAgent = as.type === configured.type;
+  const mayDiffer = !(DELETED_PROBE in call.meta) && !isSame(as, configured) && !hasFailedToReload(as, configured);
+
+  const compared = mayDiffer && isSameAgent ? { configured: call.parameters } : {};
+  const attempt = yield* observe(job, as, compared);
+  if (attempt.obstacle !== undefined) {
+    const assumed = call.isPartOfStart ? attempt : asUnmonitored(attempt, call, as);
+    return isProbe && !isSame(as, configured) ? withStartParameters(assumed, as) : assumed;
+  }
+
+  const reading = readingOf(attempt.outcome);
+  const differs = mayDiffer && attempt.changed?.length !== 0;
+  if (reading === "active") completeRecord(job, attempt);
+  pinCode(job, attempt);
+
+  // A service that is starting may not be visible yet. One that has died keeps its record for the stop that recovers
+  // it.
+  if (reading === "stopped" && isProbe && (differs || !call.isPartOfStart)) job.forget();
+  if (DELETED_PROBE in call.meta) return withStartParameters(attempt, as);
+  if (!differs || reading === "unknown") return attempt;
+
+  if (reading === "active") return isProbe ? asOutdated(attempt, as) : attempt;
+  if (reading === "stopped" && isProbe) return yield* monitorConfigured(job);
+  if (reading === "failed" && !isSameAgent) return attempt;
+
+  // It may have been restarted by hand with the new parameters. A stop with the earlier ones would then succeed
+  // without stopping anything.
+  const second = yield* invokeConfigured(job, configured);
+  if (readingOf(second.outcome) !== "active") return attempt;
+
+  job.update({ ...configured, ...second.terms, secrets: second.secrets, by: "found" });
+  return isProbe ? { ...second, outcome: { ...second.outcome, outdated: { parameters: as.parameters } } } : second;
+}
+
+/**
+ * The record of an earlier release lacks the defaults and the clone. An update can add parameters with defaults, and
+ * a running resource can be cloned or uncloned.
+ */
+function completeRecord(job: Job, { terms }: Invoked): void {
+  const { call, record } = job;
+  if (record === undefined) return;
+
+  const { cloneMeta: recorded, ...rest } = record;
+  // Only a recurring monitor is sure to come from a configured resource.
+  const cloneMeta = cloneMetaOf(call) ?? (call.intervalMs === 0 ? recorded : undefined);
+  const hasDefaults = Object.keys(terms?.defaults ?? {}).every((name) => Object.hasOwn(record.defaults ?? {}, name));
+  if (hasDefaults && (cloneMeta === undefined) === (recorded === undefined)) return;
+
+  const defaults = hasDefaults ? record.defaults : { ...terms?.defaults, ...record.defaults };
+  job.update({ ...rest, ...given({ defaults, cloneMeta }) });
+}
+
+/** An update of the plugin replaces the pinned code. */
+function pinCode(job: Job, { terms }: Invoked): void {
+  const { record } = job;
+  if (record === undefined || terms?.code === undefined) return;
+  if (JSON.stringify(terms.code) !== JSON.stringify(record.code)) job.update({ ...record, code: terms.code });
+}
+
+/** That change is reported already, and a restart would fail as the reload did. */
+function hasFailedToReload({ type, failedReload }: StartRecord, configured: StartRecord): boolean {
+  return (
+    failedReload !== undefined &&
+    type === configured.type &&
+    sameParameters(failedReload.parameters, configured.parameters)
+  );
+}
+
+/** The probe of a record has no parameters of its own, so its history gets those of the start. */
+function withStartParameters(attempt: Attempt, { parameters }: StartRecord): Attempt {
+  const outdated = { parameters, ...given({ resource: attempt.outcome.servedBy }) };
+  return { ...attempt, outcome: { ...attempt.outcome, outdated } };
+}
+
+/**
+ * A probe has found the service as it was started. A plugin's state reads "failed", so that a start does not take it
+ * for its own result.
+ */
+function asOutdated(attempt: Attempt, as: StartRecord): Attempt {
+  const { outcome, changed = ["its parameters"] } = attempt;
+  const { servedBy } = outcome;
+  if (outcome.outcome !== "state") return withStartParameters(attempt, as);
+
+  const change =
+    servedBy === undefined ? `${changed.join(", ")} changed since` : `its agent is no longer ${servedBy.type}`;
+  const reason = `It runs with its old configuration, and ${change}: it has to be restarted.`;
+  const state = outcome.state === "promoted" ? "promoted" : "running";
+  const outdated = { parameters: as.parameters, state, ...given({ resource: servedBy }) } as const;
+  return { ...attempt, outcome: { ...outcome, state: "failed", reason, outdated } };
+}

@@ -1,0 +1,196 @@
+// Chooses the revisions of the secrets for each invocation, and pins those with which the agent sees its service.
+//
+// An agent that cannot log in may fail, hang, or answer "stopped". So only "running" is believed at once, and any other
+// answer is checked with the pinned revisions. docs/internals/start-records.md has the rules.
+
+import { given } from "../../kernel/objects.ts";
+import { exitStatusOf } from "../executor/ocf.ts";
+import { sameParameters } from "../operation.ts";
+import { type Attempt, OMITTED, type Revisions, type SecretReading, type Steps } from "./invocation.ts";
+import type { Invoked, InvokeOptions, Job } from "./job.ts";
+import { asUnstartable, hasSucceeded, readingOf, withOutcome } from "./readings.ts";
+import type { StartRecord } from "./records.ts";
+
+/** Of the remaining time, for a run that another may have to follow. */
+const TRIAL_SHARE = 0.5;
+/** For a monitor within another operation, which needs most of the time. */
+const CHECK_SHARE = 0.2;
+/** For a run whose result must arrive before the deadline. */
+const LAST_SHARE = 0.9;
+/** With more changed secrets, current and pinned revisions are not mixed. */
+const MAX_MIXED_SECRETS = 3;
+
+interface Candidates {
+  readonly current: Revisions;
+  /** The pinned revisions, then the mixtures. Empty unless a secret has changed. */
+  readonly others: readonly Revisions[];
+  /** Why a current value is missing. */
+  readonly problem: string | undefined;
+  /** Why the agent may be unable to log in with any of them. */
+  readonly doubt: string | undefined;
+}
+
+/** The monitors with each candidate. */
+interface Survey {
+  readonly answers: readonly Invoked[];
+  readonly last: Invoked;
+  /** The last one has found the service running, or could not call the agent. */
+  readonly isFinal: boolean;
+}
+
+export interface Acted extends Invoked {
+  readonly witness?: Revisions;
+  /** What a monitor has to read before a script's successful stop counts. */
+  readonly proof?: "stopped" | "inactive";
+}
+
+function candidatesOf(readings: readonly SecretReading[]): Candidates {
+  const current = Object.fromEntries(readings.map(({ key, current, pinned }) => [key, current ?? pinned ?? OMITTED]));
+  const changed = readings.flatMap(({ key, pinned }) =>
+    pinned === undefined || pinned === current[key] ? [] : [[key, pinned] as const],
+  );
+
+  // One secret may have been rotated rightly, and another mistyped.
+  let all = [current];
+  for (const pins of changed.length > MAX_MIXED_SECRETS ? [changed] : changed.map((pin) => [pin]))
+    all = [...all, ...all.map((revisions) => ({ ...revisions, ...Object.fromEntries(pins) }))];
+
+  const unpinned = readings.find(({ pinned, problem, isPinLost }) => pinned === undefined && (problem || isPinLost));
+  const doubt = unpinned && (unpinned.problem ?? `${unpinned.key} has changed, and the former value is gone.`);
+  return { current, others: all.slice(1).reverse(), problem: readings.find(({ problem }) => problem)?.problem, doubt };
+}
+
+function* candidatesFor(job: Job, as: StartRecord): Steps<Candidates> {
+  const readings = yield* job.readSecrets(as, job.record?.secrets ?? {});
+  // A value that has never worked is no loss. Otherwise its correction could not unblock the resource.
+  return candidatesOf(job.record?.isUnproven ? readings.map(({ isPinLost: _, ...rest }) => rest) : readings);
+}
+
+function pin(job: Job, secrets: Revisions): void {
+  const { record } = job;
+  const keys = Object.keys(secrets).filter((key) => record?.secrets?.[key] !== secrets[key]);
+  if (record === undefined || (keys.length === 0 && !record.isUnproven)) return;
+
+  const isRotated = keys.some((key) => record.secrets?.[key] !== undefined);
+  const { isUnproven: _, ...proven } = record;
+  job.update({ ...proven, secrets: { ...record.secrets, ...secrets }, ...(isRotated && { isRotated }) });
+}
+
+function* survey(job: Job, as: StartRecord, candidates: Candidates, options: InvokeOptions): Steps<Survey> {
+  const mayBeBlind = candidates.doubt !== undefined;
+  const answers: Invoked[] = [];
+
+  for (let secrets = candidates.current; ; ) {
+    const next = candidates.others[answers.length];
+    const timeShare = next !== undefined ? TRIAL_SHARE : mayBeBlind ? LAST_SHARE : undefined;
+    const monitor = { verb: "monitor", isLenient: true, mayBeBlind, ...given({ timeShare }), ...options } as const;
+    const last = yield* job.invoke(as, secrets, monitor);
+    answers.push(last);
+
+    const isActive = readingOf(last.outcome) === "active";
+    if (isActive) pin(job, secrets);
+
+    const isFinal = isActive || last.obstacle !== undefined;
+    if (isFinal || next === undefined) return { answers, last, isFinal };
+    secrets = next;
+  }
+}
+
+function isStopped({ outcome }: Attempt): boolean {
+  return readingOf(outcome) === "stopped";
+}
+
+function asObstacle(attempt: Invoked, reason: string): Invoked {
+  const { outcome } = withOutcome(attempt, { outcome: "error", code: "generic", reason });
+  return { outcome, secrets: attempt.secrets, obstacle: attempt.hasDied ? "dead-service" : "agent" };
+}
+
+function verdictOf({ answers, last, isFinal }: Survey, { current, problem, doubt }: Candidates): Invoked {
+  if (isFinal) {
+    const key = Object.keys(current).find((key) => current[key] !== last.secrets[key]);
+    return asUnstartable(last, problem ?? (key && `its agent finds it only with the former value of ${key}.`));
+  }
+  if (doubt !== undefined) return asObstacle(last, doubt);
+
+  const [, pinned = last] = answers;
+  const failure = answers.find((answer) => !isStopped(answer));
+  if (failure === undefined || !isStopped(pinned)) return pinned;
+
+  // The exit code for a wrong password could ban the resource from every node.
+  const reason = `Its monitor fails after the change of a secret. ${failure.outcome.reason ?? ""}`.trim();
+  return { ...failure, ...withOutcome(failure, { outcome: "state", state: "failed", reason }) };
+}
+
+/** Invokes the agent with the current secrets, all of which it needs. */
+export function* invokeConfigured(job: Job, as: StartRecord, options: InvokeOptions = {}): Steps<Invoked> {
+  const { current, problem } = candidatesOf(yield* job.readSecrets(as));
+  if (problem === undefined) return yield* job.invoke(as, current, options);
+
+  const reason = `${job.id}: ${problem}`;
+  return { outcome: { outcome: "error", code: "not-installed", reason }, obstacle: "agent", secrets: current };
+}
+
+/** Monitors a recorded service. */
+export function* observe(job: Job, as: StartRecord, options: InvokeOptions = {}): Steps<Invoked> {
+  const candidates = yield* candidatesFor(job, as);
+  return verdictOf(yield* survey(job, as, candidates, options), candidates);
+}
+
+/** Performs the call on a recorded service, with the revisions that see it. */
+export function* act(job: Job, as: StartRecord, options: InvokeOptions = {}): Steps<Acted> {
+  const candidates = yield* candidatesFor(job, as);
+  const { current, others, problem, doubt } = candidates;
+
+  function* actWith(secrets: Revisions, timeShare?: number, lack?: string): Steps<Acted> {
+    const missing = lack ?? (Object.values(secrets).includes(OMITTED) ? problem : undefined);
+    const attempt = yield* job.invoke(as, secrets, { ...options, isLenient: true, ...given({ timeShare }) });
+    if (missing !== undefined)
+      return hasSucceeded(attempt) ? { ...attempt, proof: "stopped" } : asObstacle(attempt, missing);
+
+    // A monitor that needs no login pins a wrong value too.
+    return job.record?.isRotated ? { ...attempt, proof: "inactive" } : attempt;
+  }
+  if (others.length === 0 && doubt === undefined) return yield* actWith(current);
+
+  const { answers, last, isFinal } = yield* survey(job, as, candidates, { timeShare: CHECK_SHARE });
+  if (last.obstacle !== undefined) return last;
+  if (isFinal) return { ...(yield* actWith(last.secrets, LAST_SHARE)), witness: last.secrets };
+
+  const failing = answers.findLast(({ outcome }) => readingOf(outcome) === "failed")?.secrets;
+  if (doubt !== undefined) {
+    // If the stop turns that failure into "stopped", it was the service's.
+    if (failing === undefined) return asObstacle(last, doubt);
+    return { ...(yield* actWith(failing, LAST_SHARE, doubt)), witness: failing };
+  }
+
+  const [pinned = current, ...mixtures] = others;
+  if (job.call.verb !== "stop") return yield* actWith(failing ?? pinned, LAST_SHARE);
+
+  // Nothing tells which of them can stop what is left of the service.
+  let result = yield* actWith(pinned, TRIAL_SHARE);
+  for (const secrets of [current, ...mixtures]) {
+    const attempt = yield* actWith(secrets, TRIAL_SHARE);
+    if (hasSucceeded(attempt)) result = attempt;
+  }
+  return { ...result, proof: "stopped" };
+}
+
+/** Monitors a service after its stop. */
+export function* confirmStop(job: Job, as: StartRecord, witness: Revisions | undefined): Steps<Invoked> {
+  const candidates = yield* candidatesFor(job, as);
+  const isLimited = candidates.others.length > 0 || job.call.verb === "stop";
+  const found = yield* survey(job, as, candidates, isLimited ? { timeShare: TRIAL_SHARE } : {});
+  const verdict = verdictOf(found, candidates);
+  if (found.isFinal || isStopped(verdict)) return verdict;
+
+  const ofWitness = witness && found.answers.find(({ secrets }) => sameParameters(secrets, witness));
+  const stopped = found.answers.find(isStopped);
+  if (ofWitness !== undefined || stopped === undefined || candidates.doubt !== undefined) return ofWitness ?? verdict;
+
+  // Either the failure or the "stopped" comes from a refused login. A monitor without the secrets shows which.
+  const omitted = Object.fromEntries(Object.keys(candidates.current).map((key) => [key, OMITTED]));
+  const control = yield* job.invoke(as, omitted, { verb: "monitor", isLenient: true, timeShare: TRIAL_SHARE });
+  const kindOf = ({ outcome, obstacle }: Attempt) =>
+    obstacle ?? `${outcome.outcome} ${exitStatusOf(outcome, false).rc}`;
+  return found.answers.every((answer) => isStopped(answer) || kindOf(answer) === kindOf(control)) ? stopped : verdict;
+}

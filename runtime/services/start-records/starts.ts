@@ -1,0 +1,106 @@
+// Starts and reloads: the calls that use the configuration, and write it to the start record.
+
+import { given } from "../../kernel/objects.ts";
+import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
+import type { AgentCall } from "../calls.ts";
+import { isNative } from "../executor/ocf.ts";
+import type { Attempt, Revisions, Steps } from "./invocation.ts";
+import type { Job } from "./job.ts";
+import { asRetried } from "./obstacles.ts";
+import { hasSucceeded, readingOf, withOutcome } from "./readings.ts";
+import { configuredAs, isSame, type StartRecord } from "./records.ts";
+import { invokeConfigured, observe } from "./secrets.ts";
+
+/** Verbs that activate a resource. */
+export function isStarting(verb: AgentCall["verb"]): boolean {
+  return verb === "start" || verb === "migrateFrom";
+}
+
+export function* start(job: Job): Steps {
+  const { call, id, node } = job;
+  const configured = configuredAs(call);
+
+  // The new record would replace the only knowledge of how to stop the earlier service.
+  const earlier = job.asStarted();
+  if (earlier !== undefined && !isSame(earlier, configured)) {
+    const { outcome, changed } = yield* observe(job, earlier, { configured: call.parameters });
+    if (readingOf(outcome) === "stopped") job.forget();
+    else if (earlier.type !== configured.type || changed?.length !== 0) {
+      const reason = `${id} is not started: it may still run here with an earlier configuration, and has to be stopped first.`;
+      return { outcome: { outcome: "error", code: "generic", reason } };
+    }
+  }
+
+  const mayHaveRun = job.mayRun;
+  const attempt = yield* invokeConfigured(job, withRecordedDefaults(job, configured), {
+    onBegin: (terms, secrets) => {
+      node.endings.delete(id);
+      node.records.begin(id, { ...configured, ...terms, ...keptPins(job, secrets) });
+    },
+  });
+
+  if (mayHaveRun || hasSucceeded(attempt)) return attempt;
+
+  const isError = attempt.outcome.outcome === "exit" || attempt.outcome.outcome === "error";
+  // A failed start without a side effect has started nothing.
+  if (attempt.isHarmless === true || attempt.obstacle !== undefined) job.forget();
+  else if (isError && job.record !== undefined) job.update({ ...job.record, isUnproven: true });
+  return attempt;
+}
+
+export function* reload(job: Job): Steps {
+  const { call } = job;
+  const configured = configuredAs(call);
+  const { terms, secrets, ...invoked } = yield* invokeConfigured(job, withRecordedDefaults(job, configured));
+  const attempt = withoutUnappliedChange(invoked, call, job.asStarted());
+
+  // No retry makes the new parameters valid.
+  const { outcome } = attempt;
+  const isInvalid = outcome.outcome === "error" && outcome.code === "not-configured";
+  if (attempt.obstacle !== undefined && !isInvalid) return asRetried(attempt);
+
+  const state = given({ state: job.record?.state });
+  if (hasSucceeded(attempt)) job.update({ ...configured, ...terms, ...state, ...keptPins(job, secrets) });
+  else recordFailedReload(job, outcome.reason ?? "");
+  return attempt;
+}
+
+/**
+ * A plugin's service may run on with its previous parameters. It is monitored with those, until a reload or start
+ * replaces the record.
+ */
+export function recordFailedReload(job: Job, reason: string): void {
+  const { call, record = configuredAs(call) } = job;
+  if (isNative(call.resource)) job.update({ ...record, failedReload: { parameters: call.parameters, reason } });
+}
+
+/** A service that may run keeps its defaults, whatever a later version of its agent has. */
+function withRecordedDefaults({ record }: Job, configured: StartRecord): StartRecord {
+  return record?.type === configured.type ? { ...configured, ...given({ defaults: record.defaults }) } : configured;
+}
+
+/** Only a monitor moves the pin of a secret that stays in use. */
+function keptPins({ record }: Job, current: Revisions): Pick<StartRecord, "secrets" | "isRotated"> {
+  const pins = Object.entries(current).map(([key, revision]) => [key, record?.secrets?.[key] ?? revision] as const);
+  return { secrets: Object.fromEntries(pins), ...given({ isRotated: record?.isRotated }) };
+}
+
+/**
+ * The plan follows the history, which may date from a version of the plugin that lacked a parameter or could reload it.
+ * The refusal leads to a restart.
+ */
+function withoutUnappliedChange(
+  attempt: Attempt,
+  { parameters }: AgentCall,
+  started: StartRecord | undefined,
+): Attempt {
+  if (started === undefined || attempt.outcome.outcome !== "done") return attempt;
+
+  const { renames = new Map() } = attempt;
+  const wanted = withCurrentNames(parameters, renames);
+  const running = withCurrentNames(started.parameters, renames);
+  const names = attempt.outcome.notes?.restart?.filter((name) => wanted[name] !== running[name]) ?? [];
+  if (names.length === 0) return attempt;
+  const reason = `A change of ${names.join(", ")} needs a restart.`;
+  return withOutcome(attempt, { outcome: "error", code: "unimplemented", reason });
+}

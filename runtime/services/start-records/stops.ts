@@ -1,0 +1,72 @@
+// Stops, demotions and migrations, and their read-back. They use the start record, whatever has become of the
+// configuration.
+
+import { OCF } from "../../model/cib/ocf-codes.ts";
+import type { AgentOutcome } from "../calls.ts";
+import { isNative, isPermanentError } from "../executor/ocf.ts";
+import type { Revisions, Steps } from "./invocation.ts";
+import type { Ending, Job } from "./job.ts";
+import { asRetried } from "./obstacles.ts";
+import { readingOf, withOutcome } from "./readings.ts";
+import { configuredAs, identityOf, type StartRecord } from "./records.ts";
+import { type Acted, act, confirmStop, invokeConfigured, observe } from "./secrets.ts";
+
+export function* end(job: Job, as: StartRecord): Steps<Acted> {
+  const { call, id, node, mayRun } = job;
+  const note = (witness?: Revisions): void => {
+    const { verb } = call;
+    const isReadBack = (verb === "stop" || verb === "demote") && isNative(identityOf(id, as.type));
+    if (isReadBack) node.endings.set(id, { verb, as, witness });
+  };
+
+  const options = { onBegin: () => note() };
+  const attempt: Acted = yield* mayRun ? act(job, as, options) : invokeConfigured(job, as, options);
+  if (attempt.obstacle === undefined) {
+    note(attempt.witness);
+    return attempt;
+  }
+
+  node.endings.delete(id);
+  return mayRun ? { ...attempt, ...asRetried(attempt) } : attempt;
+}
+
+export function* stop(job: Job): Steps {
+  const as = job.record ?? configuredAs(job.call);
+  const attempt = yield* end(job, as);
+  const { outcome, proof, witness } = attempt;
+
+  // An agent that cannot work here has started nothing here.
+  const isRefused = attempt.obstacle !== undefined || isPermanentError(outcome);
+  if (isRefused && !job.mayRun) return withOutcome(attempt, nothingToStop(job, outcome.reason));
+
+  // The executor reads a plugin's stop back. A script verifies its own, but only if it can log in.
+  if (outcome.outcome !== "exit" || outcome.code !== OCF.ok) return attempt;
+  if (proof !== undefined) {
+    const check = yield* confirmStop(job, as, witness);
+    const reading = readingOf(check.outcome);
+    if (proof === "stopped" ? reading !== "stopped" : reading === "active") {
+      const reason = `Its monitor does not confirm the stop. Check its secrets. ${check.outcome.reason ?? ""}`.trim();
+      return withOutcome(attempt, { outcome: "error", code: "generic", reason });
+    }
+  }
+
+  job.forget();
+  return attempt;
+}
+
+export function nothingToStop(job: Job, why = ""): AgentOutcome {
+  job.forget();
+  const reason = `It was never started here, so nothing had to be stopped. ${why}`;
+  return { outcome: "state", state: "stopped", reason };
+}
+
+export function* readBack(job: Job, { verb, as, witness }: Ending): Steps {
+  const attempt = yield* verb === "stop" ? confirmStop(job, as, witness) : observe(job, as);
+  if (attempt.obstacle !== undefined) return asRetried(attempt);
+
+  const { outcome } = attempt;
+  const isDemoted = verb === "demote" && outcome.outcome === "state" && outcome.state === "running";
+  if (readingOf(outcome) === "stopped") job.forget();
+  else if (isDemoted) job.node.endings.delete(job.id);
+  return attempt;
+}

@@ -1,0 +1,13 @@
+// The loss of a machine with its disk.
+
+import { rmSync } from "node:fs";
+import { loadConfig } from "../../runtime/node/config/config.ts";
+import { bootDirectory } from "../../runtime/plugin-host/calls/boot-memory.ts";
+import type { ClusterNode } from "./machine.ts";
+
+/** For a node that is off. The lab's power cut leaves /run alone, so the node would restore its start records. */
+export function eraseMachine({ configPath, name }: ClusterNode): void {
+  const config = loadConfig(configPath);
+  rmSync(config.stateDirectory, { recursive: true });
+  rmSync(bootDirectory(config, name), { recursive: true, force: true });
+}
