@@ -206,6 +206,7 @@ export class TransitionEngine {
     const logsIn = action.primitive.class === "stonith" && action.operation === "start";
     if (logsIn && this.fences.isFencing) return false;
     if (this.#probes?.mayMakeNeedless(action) && !areStopsUrgent(context)) return false;
+    if (this.#probes?.mayFindDependent(action, context.writer.working) && !areStopsUrgent(context)) return false;
     if (this.#probes?.areCutOffBy(action)) return false;
     if (ACTIVATING.has(action.operation)) {
       if (!context.runsServices || this.#probes?.arePendingFor(resource) || this.#runsElsewhere(action, context))

@@ -15,7 +15,7 @@ import { isUnseen, remoteStates } from "../../remote/node-state.ts";
 import { unobservedOn } from "../../start-records/reported.ts";
 import type { GraphAction } from "../../transition.ts";
 import { type ControllerContext, configurationOf } from "../effects.ts";
-import { skipsProbes } from "../maintenance/kept-services.ts";
+import { isConfigured, skipsProbes } from "../maintenance/kept-services.ts";
 import type { Related } from "../planning/related.ts";
 import { isProbe, metaOf } from "./operations.ts";
 import type { TransitionRun } from "./run.ts";
@@ -112,6 +112,20 @@ export class Probes {
     if (!DISTURBING.has(operation)) return false;
     if (this.#isCapacityUnknown()) return true;
     return this.#ids.get(this.#related.setOf(primitive?.id ?? ""))?.some((id) => this.#run.isOpen(id)) === true;
+  }
+
+  /**
+   * True for a stop or demotion while a recorded service on its node is being probed, if either is deleted. No
+   * constraint tells any more that the service has to stop first.
+   */
+  mayFindDependent({ operation, primitive, nodeId = "" }: GraphAction, cib: Element): boolean {
+    if (operation !== "stop" && operation !== "demote") return false;
+
+    const isOrphan = !isConfigured(cib, primitive?.id ?? "");
+    return unobservedOn(cib, nodeId).some(({ id: resource }) => {
+      const isItsProbe = (id: number) => this.#run.isOpen(id) && this.#run.action(id)?.primitive?.id === resource;
+      return (isOrphan || !isConfigured(cib, resource)) && this.#byNode.get(nodeId)?.some(isItsProbe);
+    });
   }
 
   /**
