@@ -7,7 +7,7 @@ import { childNamed, type Element, withChildren } from "../../kernel/cib/element
 import { rebase } from "../../kernel/cib/rebase.ts";
 import type { ChangeRequest, CibEdit, CibVersion } from "../../kernel/messages.ts";
 import { FEATURES } from "../../kernel/release.ts";
-import { CONFIRMATION } from "../../model/edits/confirmation.ts";
+import { CONFIRMATION } from "../../model/cib/confirmation.ts";
 import { differsOnlyInRecords, keepSafetyState, PLUGIN_LOCK } from "../../model/records/safety-state.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { changeParams } from "../../protocol/control/change-check.ts";

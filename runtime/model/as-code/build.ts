@@ -16,7 +16,8 @@ import {
 } from "../edits/advised-timeouts.ts";
 import { FAILURES_ONLY } from "../edits/alert.ts";
 import { constraintOf } from "../edits/constraint-add.ts";
-import { calledTimeouts, operationsOf, pairSet } from "../edits/create.ts";
+import { calledTimeouts, operationsOf } from "../edits/create.ts";
+import { pairSet } from "../edits/new-elements.ts";
 import { findAnyNode, nodeEntry, resourcePlaces } from "../edits/plan.ts";
 import { parameterRecord, renamesIn } from "../records/renamed-parameters.ts";
 import { GRAMMAR } from "../validate/grammar.ts";

@@ -7,8 +7,8 @@ import { configSection } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { isTrue } from "../values/text.ts";
 import type { AlertKind } from "./alert-kinds.ts";
-import { pairSet, refusedId } from "./create.ts";
 import { metaTarget } from "./meta.ts";
+import { pairSet, refusedId } from "./new-elements.ts";
 import { readOption } from "./options.ts";
 import { type EditResult, idMaker, plan, type Refused, stepTo } from "./plan.ts";
 

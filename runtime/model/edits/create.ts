@@ -9,10 +9,10 @@ import type { CloneMeta } from "../clone-requirements.ts";
 import { didYouMean } from "../nearest.ts";
 import { FOLLOW_CARRIER } from "../records/carrier.ts";
 import { RESOURCE_META } from "../validate/options.ts";
-import { ID } from "../validate/values.ts";
 import { parseIntervalMs } from "../values/duration.ts";
 import { WATCHDOG } from "../watchdog.ts";
 import { advisedId, defaultTimeouts, shortDefaultCautions, underDefaults } from "./advised-timeouts.ts";
+import { pairSet, refusedId } from "./new-elements.ts";
 import type { OperationSpec } from "./operation-syntax.ts";
 import { changeOperations, MONITOR_TIMEOUT } from "./operations.ts";
 import { refusedOption } from "./options.ts";
@@ -90,14 +90,6 @@ export function createEdits(cib: Element, request: NewResource): EditResult {
   return withCautions(created, [...changed.cautions, ...shortDefaultCautions([primitive], defaults)]);
 }
 
-/** The error if `id` is invalid or taken. */
-export function refusedId(cib: Element, id: string, what = "resource"): Refused | undefined {
-  if (!ID.accepts(id)) return { refused: `A ${what} cannot be called "${id}": its name is ${ID.wanted}.`, code: "id" };
-  if (resourcePlaces(cib).has(id)) return { refused: `There is a resource "${id}" already.`, code: "exists" };
-  if (idMaker(cib)(id) === id) return undefined;
-  return { refused: `Something else in the configuration has the id "${id}". Choose another name.`, code: "exists" };
-}
-
 function refusedPairs({ params, meta, anyName = false }: NewResource): Refused | undefined {
   for (const [what, pairs] of [["parameter", params] as const, ["meta attribute", meta] as const]) {
     const names = pairs.map(([name]) => name);
@@ -130,14 +122,6 @@ function primitiveOf(cib: Element, request: NewResource, operations: readonly El
     ...pairSet("meta_attributes", `${id}-meta_attributes`, meta, fresh),
     ...(operations.length === 0 ? [] : [element("operations", {}, operations)]),
   ]);
-}
-
-/** Builds an attribute set, or nothing if there are no pairs. `fresh` makes ids unique. */
-export function pairSet(name: string, wanted: string, pairs: readonly Pair[], fresh: IdMaker): Element[] {
-  if (pairs.length === 0) return [];
-  const id = fresh(wanted);
-  const nvpairs = pairs.map(([key, value]) => element("nvpair", { id: fresh(`${id}-${key}`), name: key, value }));
-  return [element(name, { id }, nvpairs)];
 }
 
 interface WantedOperations extends Pick<NewResource, "id" | "agent" | "monitor" | "clone"> {

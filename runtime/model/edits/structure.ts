@@ -7,9 +7,10 @@ import { RESOURCES } from "../cib/sections.ts";
 import type { CloneMeta } from "../clone-requirements.ts";
 import { isTrue } from "../values/text.ts";
 import { plural } from "../values/wording.ts";
-import { type GroupPlace, joinGroup, pairSet, refusedId } from "./create.ts";
+import { type GroupPlace, joinGroup } from "./create.ts";
 import { metaTarget } from "./meta.ts";
 import { withoutMonitorRoles, withPromotedMonitor } from "./monitor-roles.ts";
+import { pairSet, refusedId } from "./new-elements.ts";
 import { deleteOption, readOption, setOption } from "./options.ts";
 import {
   type EditResult,

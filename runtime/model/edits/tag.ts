@@ -5,7 +5,7 @@ import type { CibPath } from "../../kernel/messages.ts";
 import { idOf } from "../cib/elements.ts";
 import { configSection } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
-import { refusedId } from "./create.ts";
+import { refusedId } from "./new-elements.ts";
 import { type EditResult, findResource, plan, type Refused, stepTo } from "./plan.ts";
 import { constraintsOn } from "./references.ts";
 
