@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import { rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { queryCib } from "../../runtime/client/session.ts";
+import { neverRun } from "../../runtime/model/records/never-run.ts";
 import { Cluster, configuration, dummy } from "../lab/cluster.ts";
 
 test("a cluster restored from a backup has the configuration and its history on all nodes", async (t) => {
@@ -39,7 +41,13 @@ test("a cluster restored from a backup has the configuration and its history on 
   await cluster.together(one, two, three);
   await cluster.runs(three, "app");
   for (const node of cluster.nodes) {
-    assert.deepEqual((await cluster.client(node).call("cib-history", { limit: 10 })).changes, changes);
+    // A restore that has to drop records of the cluster logs that.
+    const restored = (await cluster.client(node).call("cib-history", { limit: 10 })).changes;
+    assert.deepEqual(
+      restored.filter(({ who }) => who !== "systole restore"),
+      changes,
+    );
+    assert.deepEqual([...neverRun((await queryCib(cluster.client(node))).cib)], []);
   }
   const last = changes.find(({ why }) => why.startsWith("before the flood"));
   const undone = await cluster.systole(three, "cib", "undo", `${last?.number}`);

@@ -10,7 +10,7 @@ if [ "$mode" = isolated ]; then
   mount -t tmpfs tmpfs "$TMPDIR"
   mount -t tmpfs tmpfs /dev/shm
   # Names in these directories are unique only within one PID namespace.
-  for directory in /run/netns /run/systole-nodes; do
+  for directory in /run/netns /run/systole-nodes /run/systole-started; do
     mkdir -p "$directory"
     mount -t tmpfs -o mode=755 tmpfs "$directory"
   done

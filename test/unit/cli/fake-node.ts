@@ -21,7 +21,7 @@ import type { ChangeOutcome, ChangeRequest, LogSnapshot, PastChange } from "../.
 import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import type { AvailabilityRecord } from "../../../runtime/model/availability/record.ts";
 import { recordSince } from "../../../runtime/model/availability/totals.ts";
-import { isConfirmation } from "../../../runtime/model/edits/confirmation.ts";
+import { isConfirmation } from "../../../runtime/model/cib/confirmation.ts";
 import { didYouMean } from "../../../runtime/model/nearest.ts";
 import { webTokens } from "../../../runtime/model/records/web-tokens.ts";
 import { leftBehind } from "../../../runtime/model/status/left-behind.ts";
