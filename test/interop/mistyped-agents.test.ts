@@ -81,6 +81,8 @@ test("mistyped resources fence nobody, and a bystander loses no request", { skip
   for (const id of ["ethmonitor", "Route"])
     assert.match(await testbed.sh("n1", `crm_resource -W -Q -r ${id}`), /^n\d$/);
 
+  await systole("resource delete iface-vlan --yes");
+
   await client.served();
   await client.stop();
   assert.equal(client.failed, 0);

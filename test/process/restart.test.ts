@@ -63,8 +63,9 @@ async function restartAll(cluster: Cluster, nodes: Nodes): Promise<void> {
   await cluster.runs(two, "app");
   assert.deepEqual(await numbersOn(cluster, three), [0]);
   const history = await historyOn(cluster, three);
-  assert.match(history.at(-1)?.why ?? "", /count/);
-  assert.match(history.at(-1)?.who ?? "", /@/);
+  const last = history.findLast(({ who }) => !who.startsWith("coordinator"));
+  assert.match(last?.why ?? "", /count/);
+  assert.match(last?.who ?? "", /@/);
 
   const acknowledged = [0];
   const cut = { now: false };

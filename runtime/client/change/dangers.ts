@@ -2,7 +2,12 @@
 // is large, so it is loaded only where a cheap test leaves a doubt.
 
 import { isPartialView } from "../../model/acl/partial.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { historyPlaces } from "../../model/cib/status-section.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
+import { isUncallable } from "../../model/history/stop-rules.ts";
+import { degradations } from "../../model/status/reports.ts";
+import { clusterStatus } from "../../model/status.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { leftOffline, leftRunning } from "../left-running.ts";
 import type { Goal } from "../wait/goal.ts";
@@ -16,6 +21,7 @@ export async function dangersOf(change: CibPair, goal: Goal | undefined): Promis
     ...lostFencing(change, momentNow()).map(({ text }) => text),
     ...(await unreadyTargets(change)),
     ...(await fencedNodes(change)),
+    ...(await futileStops(change)),
     ...(await missedGoal(change, goal)),
   ];
 }
@@ -32,6 +38,26 @@ async function fencedNodes({ before, after }: CibPair): Promise<string[]> {
     .map(
       ({ node, resources }) =>
         `${node} will be fenced, because it has stopped and left ${resources.join(", ")} running. To avoid that, start ${node} first.`,
+    );
+}
+
+/** The stops that will fail, because their agent cannot be called. */
+async function futileStops({ before, after }: CibPair): Promise<string[]> {
+  const isPossible = [...historyPlaces(after)].some(({ history }) =>
+    history.children.some((entry) => isUncallable(entry.attributes["exit-reason"])),
+  );
+  if (!isPossible) return [];
+
+  const { planChange } = await import("./plan.ts");
+  const stops = planChange(before, after).actions.filter(({ verb, blocked }) => !blocked && verb !== "Start");
+  const uncallable = degradations(clusterStatus(before).resources).filter(({ reason }) => isUncallable(reason));
+  return uncallable
+    .filter(({ resource, node }) =>
+      stops.some(({ subject, detail }) => baseId(subject) === baseId(resource) && detail.split(" ").includes(node)),
+    )
+    .map(
+      ({ resource, node, reason }) =>
+        `The stop of ${resource} will fail, which by default gets ${node} fenced. ${reason}`,
     );
 }
 

@@ -1,6 +1,6 @@
 // Predicates on the status of a resource and its members.
 
-import type { ResourceStatus } from "../../model/status/schema.ts";
+import type { Activity, ResourceStatus } from "../../model/status/schema.ts";
 
 /** Whether any part runs, or is about to, on a node that is not ignored. */
 export function isActive({ activities, members }: ResourceStatus, ignored: readonly string[] = []): boolean {
@@ -15,3 +15,6 @@ export function isActive({ activities, members }: ResourceStatus, ignored: reado
 export function isManaged({ managed, maintenance, members }: ResourceStatus): boolean {
   return managed && !maintenance && members.every(isManaged);
 }
+
+/** It is blocked on a node that has never started it. That holds up neither a deletion nor a shutdown. */
+export const isOnlyProbed = ({ role, blocked }: Activity): boolean => blocked && role === "Stopped";

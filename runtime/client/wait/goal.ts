@@ -7,6 +7,7 @@ import { listed } from "../../model/values/wording.ts";
 import type { ErrorCode } from "../../os/errors.ts";
 import { reportOn } from "../explain.ts";
 import { isLeftOn, type LeftRunning } from "../left-running.ts";
+import { isOnlyProbed } from "../resources/state.ts";
 import { isRunning, type Snapshot } from "./snapshot.ts";
 
 export interface MoveGoal {
@@ -65,9 +66,17 @@ export function unmet(goal: Goal, now: Snapshot): Problem[] {
         return isDue ? [{ resource, text: `${resource} was not restarted.` }] : notRunning(now, resource);
       });
     case "stopped":
-      return named.flatMap((id) => notStopped(now, id, (node) => !isLeftOn(goal.left ?? [], id, node)));
+      return named.flatMap((id) =>
+        notStopped(
+          now,
+          id,
+          (activity) => goal.left === undefined || !(isLeftOn(goal.left, id, activity.node) || isOnlyProbed(activity)),
+        ),
+      );
     case "vacated":
-      return [...now.primitives.keys()].flatMap((id) => notStopped(now, id, (node) => node === goal.node));
+      return [...now.primitives.keys()].flatMap((id) =>
+        notStopped(now, id, (activity) => activity.node === goal.node && !isOnlyProbed(activity)),
+      );
     case "moved":
       return notMoved(goal, now);
   }
@@ -84,8 +93,8 @@ export function notRunning(now: Snapshot, resource: string): Problem[] {
   return [{ resource, text, isExplained: true }];
 }
 
-export function notStopped(now: Snapshot, resource: string, isMeant: (node: string) => boolean): Problem[] {
-  const active = now.active(resource).filter(({ node }) => isMeant(node));
+export function notStopped(now: Snapshot, resource: string, isMeant: (activity: Activity) => boolean): Problem[] {
+  const active = now.active(resource).filter(isMeant);
   return active.length === 0 ? [] : [{ resource, text: `${resource} has not stopped on ${nodesText(active)}.` }];
 }
 

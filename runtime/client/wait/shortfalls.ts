@@ -3,6 +3,7 @@
 import type { ConfiguredResource } from "../../model/cib/resources.ts";
 import { isPromotable } from "../../model/status/resources.ts";
 import type { InstanceExplanation, Reason } from "../../services/scheduler/mod.ts";
+import { isOnlyProbed } from "../resources/state.ts";
 import type { Failure } from "./failures.ts";
 import { notRunning, notStopped, type Problem } from "./goal.ts";
 import type { Snapshot } from "./snapshot.ts";
@@ -33,9 +34,9 @@ export function shortfallsOf(subject: Subject, timeline: Timeline): Problem[] {
   const { id: resource, failures } = subject;
   const { after, now } = timeline;
   const stops = after.planned(resource).actions.filter(({ operation }) => operation === "stop");
-  const isStuck = (node: string): boolean =>
+  const isStuck = ({ node }: { readonly node: string }): boolean =>
     [...stops, ...failures].some((one) => one.operation === "stop" && one.node === node) &&
-    now.activities(resource).some((one) => one.node === node && one.failed);
+    now.activities(resource).some((one) => one.node === node && one.failed && !isOnlyProbed(one));
   const reloads = failures.filter(({ keepsRunning }) => keepsRunning);
   return [
     ...notStopped(now, resource, isStuck),

@@ -11,6 +11,7 @@ import type { GraphAction } from "../../services/transition.ts";
 import { deferredRestarts } from "../change/deferred-restarts.ts";
 import type { CibPair } from "../change/types.ts";
 import { whyLines } from "../explain.ts";
+import { isOnlyProbed } from "../resources/state.ts";
 import { type Failure, FailureLog, failuresIn, failureText } from "./failures.ts";
 import {
   type Goal,
@@ -200,7 +201,11 @@ export class Verdict {
       ({ resource, node, operation }) =>
         operation === "stop" &&
         now.activities(resource).some((one) => {
-          return one.node === node && one.failed && (isFenceFailed(node) || (one.blocked && goal.kind === "shut-down"));
+          return (
+            one.node === node &&
+            one.failed &&
+            (isFenceFailed(node) || (one.blocked && !isOnlyProbed(one) && goal.kind === "shut-down"))
+          );
         }),
     );
     return stuck && { resource: stuck.resource, text: `${stuck.resource} has not stopped on ${stuck.node}.` };

@@ -1,18 +1,22 @@
-// The record of the resources that have never run. Only a change that adds a resource puts it there, so whatever comes
-// from an earlier release, from Pacemaker or from a backup counts as having run.
+// The record of the resources that have never run with their present agent, parameters and secrets. Only a change puts
+// a resource there, so whatever comes from an earlier release, from Pacemaker or from a backup counts as having run.
 //
 // Each change adds properties of its own, and only the coordinator shortens them, so neither overwrites the other.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
-import type { Element } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { versionOf } from "../../kernel/cib/version.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { flatMap, memoize } from "../../kernel/objects.ts";
 import { literalValue } from "../cib/attribute-sets.ts";
 import { idOf } from "../cib/elements.ts";
 import { recordedIds } from "../cib/implicit-resources.ts";
-import { isResource, primitivesIn } from "../cib/resources.ts";
+import { OCF } from "../cib/ocf-codes.ts";
+import { agentOf, isResource, primitivesIn } from "../cib/resources.ts";
 import { configSection } from "../cib/sections.ts";
+import { nodeStates } from "../cib/status-section.ts";
+import { recordedResult } from "../history/entries.ts";
+import { referencedSecret, secretRecords } from "./cluster-secrets.ts";
 import { clusterRecordEdit, NEVER_RUN, safetyRecords } from "./safety-state.ts";
 
 /** So many of the longest ids fit into one value. */
@@ -33,37 +37,87 @@ export function neverRun(cib: Element): ReadonlySet<string> {
   return properties === undefined ? NOBODY : listedIn(properties);
 }
 
+/** What an agent gets from the configuration. */
+interface Setup {
+  readonly text: string;
+  readonly secrets: readonly string[];
+}
+
+/** Ids do not count: tools make up their own. */
+function valuesIn({ attributes: { name, value = "" }, children }: Element): (readonly [string, string])[] {
+  return name === undefined ? flatMap(children, valuesIn) : [[name, value]];
+}
+
+function setupOf(primitive: Element): Setup {
+  const values = flatMap(childrenNamed(primitive, "instance_attributes"), valuesIn).sort();
+  const secrets = values.flatMap(([, value]) => referencedSecret(value) ?? []);
+  return { text: JSON.stringify([agentOf({ config: primitive }), values]), secrets };
+}
+
 /** A fence device has no stop, and the content of a bundle can get nothing fenced but its container. */
-const servicesOf = memoize((resource: Element): readonly string[] => {
+const setupsOf = memoize((resource: Element): (readonly [string, Setup])[] => {
   const primitives = resource.name === "primitive" ? [resource] : primitivesIn(resource);
-  const exempt = primitives.filter(({ attributes }) => resource.name === "bundle" || attributes["class"] === "stonith");
-  return recordedIds(resource).filter((id) => !exempt.map(idOf).includes(id));
+  if (resource.name === "bundle") {
+    const parts = recordedIds(resource).filter((id) => !primitives.map(idOf).includes(id));
+    return parts.map((id) => [id, { text: "", secrets: [] }]);
+  }
+
+  const services = primitives.filter(({ attributes }) => attributes["class"] !== "stonith");
+  return services.map((primitive) => [idOf(primitive), setupOf(primitive)]);
 });
 
-const servicesIn = memoize((resources: Element): ReadonlyMap<string, Element> => {
-  const services = new Map<string, Element>();
+export interface Service {
+  /** At the top level. */
+  readonly resource: Element;
+  readonly setup: Setup;
+}
+
+const servicesIn = memoize((resources: Element): ReadonlyMap<string, Service> => {
+  const services = new Map<string, Service>();
   for (const resource of resources.children.filter(isResource))
-    for (const id of servicesOf(resource)) services.set(id, resource);
+    for (const [id, setup] of setupsOf(resource)) services.set(id, { resource, setup });
   return services;
 });
 
-/** The ids that the record can list, each with its top-level resource. */
-export function configuredServices(cib: Element): ReadonlyMap<string, Element> {
+/** By the ids that the record can list. */
+export function configuredServices(cib: Element): ReadonlyMap<string, Service> {
   const resources = configSection(cib, "resources");
   return resources === undefined ? new Map() : servicesIn(resources);
+}
+
+/** Changes with the agent, a parameter, or a secret of the cluster. */
+export function signatureOf(cib: Element, { setup: { text, secrets } }: Service): string {
+  return secrets.reduce((signature, name) => `${signature} ${secretRecords(cib).get(name)?.revision}`, text);
+}
+
+/** It has been stopped, and nothing of it has failed or runs. */
+function hasEndedWell(cib: Element, id: string): boolean {
+  const entries = nodeStates(cib).flatMap(
+    (state) => childNamed(childNamed(childNamed(state, "lrm"), "lrm_resources"), "lrm_resource", id)?.children ?? [],
+  );
+  const telling = entries.filter((entry) => recordedResult(entry) !== OCF.notRunning);
+  const isStop = (entry: Element) => entry.attributes["operation"] === "stop" && recordedResult(entry) === OCF.ok;
+  return telling.length > 0 && telling.every(isStop);
 }
 
 function isFromPacemaker(cib: Element): boolean {
   return literalValue(configSection(cib, "crm_config"), "cluster_property_set", "dc-version") !== undefined;
 }
 
-/** Completes a change with the record of the resources that it adds. */
+/** Completes a change: lists the resources that it adds or alters. One that it deletes stays if a stop may yet fail. */
 export function withNewResources(previous: Element, next: Element): Element {
   const [before, after] = [configuredServices(previous), configuredServices(next)];
-  if (before === after || (isFromPacemaker(next) && !isFromPacemaker(previous))) return next;
+  if (isFromPacemaker(next) && !isFromPacemaker(previous)) return next;
 
-  const added = [...after.keys()].filter((id) => !before.has(id));
-  const edits: CibEdit[] = [];
+  const listed = neverRun(next);
+  const added: string[] = [];
+  for (const [id, service] of after) {
+    const former = before.get(id);
+    const isSame = former !== undefined && signatureOf(previous, former) === signatureOf(next, service);
+    if (!isSame && !listed.has(id)) added.push(id);
+  }
+
+  const edits = delistingEdits(next, new Set([...listed].filter((id) => !after.has(id) && hasEndedWell(next, id))));
   while (added.length > 0) {
     const name = `${NEVER_RUN.name}${versionOf(previous).epoch}-${edits.length}`;
     edits.push(clusterRecordEdit(next, name, added.splice(0, IDS_PER_PROPERTY).join(" ")));

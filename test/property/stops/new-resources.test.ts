@@ -2,10 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { dangersOf } from "../../../runtime/client/change/dangers.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { neverRun, withNewResources } from "../../../runtime/model/records/never-run.ts";
 import { resourceProblems } from "../../../runtime/model/status/problems/resources.ts";
 import { DELISTING_DELAY_MS } from "../../../runtime/services/controller/planning/new-resources.ts";
+import { Cluster } from "../../unit/services/cluster.ts";
 import { Site } from "./site.ts";
 
 const FAILURE = { outcome: { outcome: "exit", code: 1, reason: "" } };
@@ -134,4 +136,61 @@ test("a service that dies while its agent cannot be called fails over", () => {
     resource.id === "db" ? { ...OBSTACLE, obstacle: "dead-service" } : undefined;
   site.settle();
   assert.deepEqual([site.fenced, site.hosts("app").length], [[3], 1]);
+});
+
+test("a mistyped change of a running resource blocks it, until it is corrected", () => {
+  const site = new Site({ agent: "script", hasDb: true, size: "2" });
+  for (const machine of site.machines)
+    machine.override = ({ verb, parameters }) =>
+      parameters["size"] === "1" && verb !== "monitor" ? FAILURE : undefined;
+  site.configure({ size: "1" });
+  site.run(3 * DELISTING_DELAY_MS);
+  assert.deepEqual([site.fenced, problemsOfDb(site)], [[], ["resource-blocked 2"]]);
+
+  site.configure({ size: "2" });
+  site.run(2 * DELISTING_DELAY_MS);
+  assert.deepEqual([site.hosts("app"), listed(site)], [[3], []]);
+});
+
+test("a change that has to stop a service without its agent is warned of", async () => {
+  const site = new Site({ agent: "script", hasDb: true });
+  site.machines[2].override = ({ resource }) => (resource.id === "db" ? OBSTACLE : undefined);
+  site.settle();
+
+  const warningsOf = (settings) => {
+    const before = site.node(1).machine.cib;
+    site.configure(settings);
+    return dangersOf({ before, after: site.node(1).machine.cib }, undefined);
+  };
+  assert.deepEqual(await warningsOf({ size: "2" }), []);
+  assert.match((await warningsOf({ isStandby: true })).join(), /wrong mode/);
+});
+
+test("no copy of a clone is started or promoted beside one that no probe can read", () => {
+  const cluster = new Cluster(
+    3,
+    '<crm_config/><nodes/><resources><primitive id="power" class="stonith" type="systole:dummy"/></resources><constraints/>',
+  );
+  cluster.onAgentCall = (node, { verb }) => (node === "n2" && verb !== "start" ? FAILURE.outcome : undefined);
+  cluster.node(1).services.set("db", "running");
+  cluster.start(1, 2, 3);
+  cluster.view([1, 2, 3]);
+  cluster.run(1_000);
+
+  const put = (name, xml) => ({ edit: "put", parent: [{ name: "configuration" }, { name }], element: parseXml(xml) });
+  const edits = [
+    put("resources", '<master id="dbs"><primitive id="db" class="ocf" provider="lab" type="db"/></master>'),
+    put("constraints", '<rsc_location id="primary" rsc="dbs" node="n1" role="Promoted" score="INFINITY"/>'),
+  ];
+  cluster.input(1, { type: "change", request: { id: "create", who: "test", why: "", edits } });
+  cluster.run(3 * DELISTING_DELAY_MS);
+  assert.deepEqual(cluster.actions, []);
+
+  cluster.onAgentCall = undefined;
+  cluster.input(1, { type: "request", request: { id: "cleanup", request: "cleanup", who: "test" } });
+  cluster.run(10_000);
+  assert.deepEqual(
+    cluster.nodes.map(({ services }) => services.get("db")),
+    ["promoted", "running", "running"],
+  );
 });

@@ -205,7 +205,7 @@ const PROBLEMS = {
     ...phrases.failureParts(history),
     ...phrases.cleanup(
       history.id,
-      `Make sure that it is stopped on ${node}, then clear the failure. If it has never run, a correction of its parameters does that too.`,
+      `Make sure that it is stopped on ${node}, then clear the failure. If it has never run, a correction of its parameters does that too. If it stays blocked although nothing runs, use "${commandLine("resource", "release", history.id)}".`,
     ),
     node,
   }),

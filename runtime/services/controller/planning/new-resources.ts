@@ -6,10 +6,11 @@ import { groupBy, memoize } from "../../../kernel/objects.ts";
 import { idOf } from "../../../model/cib/elements.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import { configSection } from "../../../model/cib/sections.ts";
-import { nodeStates } from "../../../model/cib/status-section.ts";
+import { nodeStates, transientSets } from "../../../model/cib/status-section.ts";
 import { entriesOf, historiesOf } from "../../../model/history/entries.ts";
 import { verdictOf } from "../../../model/history/verdict.ts";
-import { configuredServices, delistingEdits, neverRun } from "../../../model/records/never-run.ts";
+import { configuredServices, delistingEdits, neverRun, signatureOf } from "../../../model/records/never-run.ts";
+import { reportAttribute, UNSTARTABLE } from "../../../model/records/resource-report.ts";
 import { CLUSTER_SECRET, PLUGIN_LOCK, safetyRecords } from "../../../model/records/safety-state.ts";
 import { transientAttribute } from "../../attributes/edits.ts";
 import { unobservedOn } from "../../start-records/reported.ts";
@@ -30,16 +31,23 @@ interface Copy {
   readonly state: "seen" | "doubtful" | "blocked";
 }
 
+/** What the coordinator remembers of a resource on the record. */
+interface Trial {
+  readonly signature: string | undefined;
+  /** If it ran already, it may do so with its former settings. A restart or a monitor has shown that by then. */
+  readonly provableMs: number;
+  isProven: boolean;
+}
+
 export class NewResources {
-  /** Seen running, and still on the record. */
-  readonly #proven = new Set<string>();
+  readonly #trials = new Map<string, Trial>();
   /** The definition with which each was last tried. */
   readonly #tried = new Map<string, Definition>();
   #properties: Element | undefined;
   deadlineMs: number | undefined;
 
   clear(): void {
-    this.#proven.clear();
+    this.#trials.clear();
     this.#tried.clear();
     this.deadlineMs = undefined;
   }
@@ -69,26 +77,44 @@ export class NewResources {
     const unsettled = new Set(underWay.map(({ id }) => baseId(id)));
     const [services, shared] = [configuredServices(cib), sharedDefinitions(cib)];
 
+    for (const known of [this.#trials, this.#tried])
+      for (const id of known.keys()) if (!listed.has(id)) known.delete(id);
+
     const obsolete = new Set<string>();
     let isUrgent = nodeIds.some((id) => Number(transientAttribute(cib, id, "shutdown")) > 0);
     for (const id of listed) {
       const states = new Set(copies.get(id)?.map(({ state }) => state));
+      const service = services.get(id);
+      const trial = this.#trialOf(id, service && signatureOf(cib, service), states.has("seen"), context.nowMs);
       const isSettled = !unsettled.has(id);
-      const isGone = isSettled && states.size === 0 && !services.has(id);
+      const isStopped = isSettled && states.size === 0;
 
       // A failure of the first attempt on another node is still that of a new resource.
-      if (isSettled && states.size === 1 && states.has("seen")) this.#proven.add(id);
-      if (isSettled && states.size === 0) this.#tried.delete(id);
-      if (isGone) this.#proven.delete(id);
+      trial.isProven ||= isSettled && states.size === 1 && states.has("seen") && context.nowMs >= trial.provableMs;
+      if (isStopped) this.#tried.delete(id);
 
-      if (isGone || this.#proven.has(id)) {
+      if (trial.isProven || (isStopped && service === undefined)) {
         obsolete.add(id);
         isUrgent ||= states.has("blocked");
       } else {
-        this.#probeIfCorrected(id, { resource: services.get(id), shared }, isSettled && states.has("blocked"), context);
+        this.#probeIfCorrected(
+          id,
+          { resource: service?.resource, shared },
+          isSettled && states.has("blocked"),
+          context,
+        );
       }
     }
     this.#delist(obsolete, isUrgent, context);
+  }
+
+  #trialOf(id: string, signature: string | undefined, isRunning: boolean, nowMs: number): Trial {
+    const known = this.#trials.get(id);
+    if (known !== undefined && (signature ?? known.signature) === known.signature) return known;
+
+    const trial = { signature, provableMs: isRunning ? nowMs + DELISTING_DELAY_MS : nowMs, isProven: false };
+    this.#trials.set(id, trial);
+    return trial;
   }
 
   #probeIfCorrected(id: string, definition: Definition, isBlocked: boolean, context: ControllerContext): void {
@@ -100,25 +126,26 @@ export class NewResources {
   }
 
   #delist(ids: ReadonlySet<string>, isUrgent: boolean, { writer, primary, nowMs }: ControllerContext): void {
-    this.deadlineMs = ids.size > 0 && primary ? (this.deadlineMs ?? nowMs + DELISTING_DELAY_MS) : undefined;
-    if (this.deadlineMs === undefined || (nowMs < this.deadlineMs && !isUrgent)) return;
+    const isDue = isUrgent || nowMs >= (this.deadlineMs ?? Number.POSITIVE_INFINITY);
+    if (isDue && primary) writer.write(delistingEdits(writer.working, ids));
 
-    writer.write(delistingEdits(writer.working, ids));
-    for (const id of ids) this.#forget(id);
-    this.deadlineMs = undefined;
-  }
-
-  #forget(id: string): void {
-    this.#proven.delete(id);
-    this.#tried.delete(id);
+    // A report that ends leads to no plan, so the record is checked as long as it lists anything.
+    if (isDue || this.deadlineMs === undefined) this.deadlineMs = nowMs + DELISTING_DELAY_MS;
   }
 }
 
-const copiesOn = memoize((state: Element): Copy[] =>
-  historiesOf(state)
+const copiesOn = memoize((state: Element): Copy[] => {
+  const pairs = transientSets(state).flatMap(({ children }) => children);
+  const reports = pairs.filter(({ attributes }) => attributes["value"]?.includes(UNSTARTABLE));
+  const unstartable = new Set(reports.map(({ attributes }) => attributes["name"]));
+
+  return historiesOf(state)
     .filter(isActive)
-    .map((history) => ({ id: baseId(idOf(history)), state: stateOf(history) })),
-);
+    .map((history) => {
+      const id = baseId(idOf(history));
+      return { id, state: unstartable.has(reportAttribute(id)) ? "doubtful" : stateOf(history) };
+    });
+});
 
 function stateOf(history: Element): Copy["state"] {
   const entries = entriesOf(history);

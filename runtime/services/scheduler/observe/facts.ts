@@ -72,12 +72,12 @@ export function readFact(
     historyId: history.id,
     known: state.known,
     failed: failed && needsRecovery ? { failure: failureOf(failed.entry), recovery: failed.recovery } : undefined,
-    spared: spared !== undefined,
+    spared: isMoot ? undefined : spared,
     uncallable,
     failures: state.failures.length === 0 ? NONE : state.failures.map(failureOf),
     ignored: state.ignored && failureOf(state.ignored),
     unusable: unusable && failureOf(unusable),
-    excludes: exclusionOf(state, isAnonymous(home)),
+    excludes: exclusionOf(state, isAnonymous(home), spared !== undefined),
     pending: pending === undefined || isProbe(pending) ? undefined : pending.operation,
     probing: pending !== undefined && isProbe(pending),
     changed: active && isComparable ? changed : undefined,
@@ -123,7 +123,12 @@ function recoveryOf(definitions: Definitions, primitive: Primitive, node: Node, 
   return onFail === "restart-container" ? "restart-host" : onFail;
 }
 
-function exclusionOf({ excludes, failed }: Readonly<Replay>, anonymous: boolean): Exclusion | undefined {
+function exclusionOf(
+  { excludes, failed }: Readonly<Replay>,
+  anonymous: boolean,
+  isSpared: boolean,
+): Exclusion | undefined {
+  if (failed !== undefined && isSpared) return { failure: failureOf(failed.entry), scope: "node", shared: anonymous };
   if (failed?.recovery === "stop") return { failure: failureOf(failed.entry), scope: "cluster", shared: anonymous };
   if (excludes === undefined && failed?.entry.operation === "stop" && failed.recovery === "restart") {
     return { failure: failureOf(failed.entry), scope: "node", shared: false };

@@ -2,7 +2,7 @@
 
 import { flatMap } from "../../../kernel/objects.ts";
 import { SHUTDOWN_LOCK } from "../../../model/records/shutdown-lock.ts";
-import { requiresFencing } from "./queries.ts";
+import { copiesOf, isAnonymous, isUnreadable, requiresFencing } from "./queries.ts";
 import type { Fact, Instance } from "./state.ts";
 import { type FactDraft, type InstanceDraft, isActive, recheckAt, type ServiceDraft, type Survey } from "./survey.ts";
 
@@ -12,7 +12,7 @@ export function completeInstances(
   services: readonly ServiceDraft[],
   frozenByTicket: ReadonlySet<string>,
 ): Instance[] {
-  const instances: Instance[] = [];
+  const instances: InstanceDraft[] = [];
   for (const row of flatMap(services, ({ rows }) => rows)) {
     for (const instance of row.instances) {
       instance.index = instances.push(instance) - 1;
@@ -28,6 +28,11 @@ export function completeInstances(
     if (blocked?.service.definition.settings.multipleActive !== "block") continue;
     for (const instance of row.instances) instance.frozen ??= "multiple-active";
   }
+
+  // No further copy starts beside one whose state is unknown.
+  const doubtful = new Set(flatMap(instances.filter(isUnreadable), copiesOf));
+  for (const instance of instances)
+    if (instance.active.length === 0 && doubtful.has(instance)) instance.frozen ??= "failed";
   return instances;
 }
 
@@ -57,7 +62,9 @@ function frozenBy(
   const { settings } = primitive;
   if (settings.maintenance) return "maintenance";
   if (active.some(({ node }) => node.maintenance)) return "node-maintenance";
-  if (facts.some(({ failed }) => failed?.recovery === "block")) return "failed";
+  // The copies of a clone share such a fact, whichever holds it.
+  const isShared = ({ spared }: Fact) => spared === "probe" && isAnonymous({ service, primitive });
+  if (facts.some((fact) => fact.failed?.recovery === "block" && !isShared(fact))) return "failed";
   if (!settings.managed || (service.orphan && !definitions.properties.stopRemoved)) return "unmanaged";
   const isDoubled = multiplyActive || migrations.some(({ kind }) => kind === "half-done");
   return isDoubled && settings.multipleActive === "block" ? "multiple-active" : undefined;

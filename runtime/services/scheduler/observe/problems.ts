@@ -1,10 +1,11 @@
 // The problems that the observed state has, whatever is planned.
 
 import { flatMap } from "../../../kernel/objects.ts";
+import { neverRun } from "../../../model/records/never-run.ts";
 import { errorIn, warningIn } from "../define/problems.ts";
 import type { Problem } from "../result.ts";
 import { hasStandbyAttribute, isFenceable, isHalted } from "./queries.ts";
-import type { Instance, Observation } from "./state.ts";
+import type { Fact, Instance, Observation } from "./state.ts";
 
 export function problemsOf(observation: Observation): Problem[] {
   return flatMap([missingDevice, multiplyActive, unfenceable, idleStandby], (find) => find(observation));
@@ -23,9 +24,15 @@ function hasSingleOwner(instance: Instance, links: Observation["links"]): boolea
   return [...links].some(([node, { connection }]) => connection === instance && node.state !== undefined);
 }
 
+/** A mistyped resource fails on every node, without running on any. */
+function isSeen({ failed }: Fact): boolean {
+  return failed === undefined;
+}
+
 function multiplyActive({ instances, definitions, links }: Observation): Problem[] {
   return instances
     .filter((instance) => instance.multiplyActive && !instance.removed && !hasSingleOwner(instance, links))
+    .filter(({ primitive, active }) => !neverRun(definitions.cib).has(primitive.id) || active.filter(isSeen).length > 1)
     .map(({ id, active, primitive }) => {
       const nodes = active.map(({ node }) => node.name).join(", ");
       if (definitions.properties.unfenced) {

@@ -51,6 +51,11 @@ export function hasFailed({ facts }: Instance): boolean {
   return facts.some(({ failed }) => failed !== undefined);
 }
 
+/** Its probe and its stop have failed on a node that is not fenced for it, so it may run there in any role. */
+export function isUnreadable({ facts }: Instance): boolean {
+  return facts.some(({ spared }) => spared === "probe");
+}
+
 export function needsMember({ primitive }: Instance): boolean {
   return primitive.isFenceDevice || primitive.connectsTo !== undefined;
 }

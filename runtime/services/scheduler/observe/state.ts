@@ -2,6 +2,7 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Recovery } from "../../../model/history/replay.ts";
+import type { Progress } from "../../../model/history/stop-rules.ts";
 import type { Definition, Definitions, Pool, Primitive, Role, Values } from "../define/definitions.ts";
 import type { Problem } from "../result.ts";
 
@@ -93,7 +94,7 @@ export interface Fact {
   /** The failure that still needs recovery. */
   readonly failed?: { readonly failure: Failure; readonly recovery: Recovery } | undefined;
   /** That failure is the stop of a resource that has never run, and only blocks it. */
-  readonly spared?: boolean | undefined;
+  readonly spared?: Progress | undefined;
   /** It is taken to run on, but its agent cannot be called. */
   readonly uncallable?: boolean | undefined;
   /** The failures that have not expired, recovered from or not. */

@@ -8,7 +8,7 @@ import type { Cluster, Subject, TicketDependency } from "../compile/cluster.ts";
 import { machineGuests, outsidersOf } from "../compile/guests.ts";
 import { covers } from "../compile/subjects.ts";
 import { isWithheld } from "../compile/tickets.ts";
-import { needsMember } from "../observe/queries.ts";
+import { copiesOf, needsMember } from "../observe/queries.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
 import { baseScoreOf, healthOf, isBundleNode } from "./nodes.ts";
 import type { Limit, Source, Term } from "./placement.ts";
@@ -192,7 +192,8 @@ function addHistory({ nodes }: Cluster, terms: Terms, instance: Instance): void 
     append(terms, instance, termOn(nodes, { kind: "uncallable", instance }, current.node, INFINITY));
 
   // It starts nowhere, so its failures must not drive its prerequisites away.
-  if (instance.frozen === "failed" && instance.facts.some(({ spared }) => spared)) return;
+  const isSpared = instance.frozen === "failed" && instance.facts.some(({ spared }) => spared);
+  if (isSpared && copiesOf(instance).every(({ frozen }) => frozen)) return;
 
   for (const fact of instance.facts) {
     if (hasReachedThreshold(fact, migrationThreshold)) {

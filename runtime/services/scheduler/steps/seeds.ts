@@ -1,7 +1,7 @@
 // The claims that follow directly from the observed state and the placement. The rules derive all others from them.
 
-import { flatMap } from "../../../kernel/objects.ts";
-import { copiesOf, hostsOf } from "../observe/queries.ts";
+import { flatMap, NONE } from "../../../kernel/objects.ts";
+import { copiesOf, hostsOf, instancesIn } from "../observe/queries.ts";
 import type { Fact } from "../observe/state.ts";
 import { mayReplace, successorsOf } from "../observe/successors.ts";
 import { ranked } from "../place/lists.ts";
@@ -26,7 +26,12 @@ export function seedsOf(situation: Situation): Finding[] {
     const goal = goals(instance);
     for (const source of SOURCES) source(goal, note, situation);
   }
-  return findings.concat(heldSurplus(situation), stuckOrphans(situation), awaitedProbes(situation));
+  return findings.concat(
+    heldSurplus(situation),
+    stuckOrphans(situation),
+    awaitedProbes(situation),
+    unknownRoles(situation),
+  );
 }
 
 function failures({ instance, node }: Goal, note: Note): void {
@@ -189,6 +194,17 @@ function stuckOrphans({ cluster, fences }: Situation): Finding[] {
       // Probes may have found its other copies under the new id.
       return isPromoted(orphan) ? [{ instance, claim: "no promote", premise }] : [];
     });
+  });
+}
+
+/** A copy that no probe could read may be the primary. */
+function unknownRoles({ cluster }: Situation): Finding[] {
+  return flatMap(cluster.instances, (holder) => {
+    const fact = holder.service.pool?.promotable ? holder.facts.find(({ spared }) => spared === "probe") : undefined;
+    if (fact === undefined) return NONE;
+
+    const premise: Premise = { kind: "failure", instance: holder, fact };
+    return instancesIn(holder.service).map((instance): Finding => ({ instance, claim: "no new promote", premise }));
   });
 }
 

@@ -3,7 +3,7 @@
 import { commandLine } from "../../../../model/command-line.ts";
 import { isTrue } from "../../../../model/values/text.ts";
 import type { Cluster } from "../../compile/cluster.ts";
-import { isHalted } from "../../observe/queries.ts";
+import { copiesOf, hasFailed, isHalted, isUnreadable } from "../../observe/queries.ts";
 import type { Instance } from "../../observe/state.ts";
 import type { Reason } from "../../result.ts";
 import { cause } from "./cause.ts";
@@ -87,10 +87,13 @@ function blockedReasons(cluster: Cluster, instance: Instance): Reason[] {
     return [culprit === instance ? reason : { ...reason, text: `it is blocked by ${culprit.id}: ${reason.text}` }];
   }
 
-  const failure = instance.frozen === "failed" ? openFailure(instance) : undefined;
+  const holder = hasFailed(instance) ? instance : (copiesOf(instance).find(isUnreadable) ?? instance);
+  const failure = instance.frozen === "failed" ? openFailure(holder) : undefined;
   if (failure === undefined) return [];
   const cleanup = commandLine("resource", "cleanup", instance.primitive.id);
-  const rule = instance.facts.some(({ spared }) => spared) ? "it has never run, so no node is fenced" : "on-fail=block";
+  const rule = holder.facts.some(({ spared }) => spared)
+    ? "it has never run as configured, so no node is fenced"
+    : "on-fail=block";
   const text = phrase`${phraseOf(failure)}, and it is blocked until a cleanup (${rule}; ${cleanup})`;
   return [worded(failure, text)];
 }
