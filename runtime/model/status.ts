@@ -195,8 +195,9 @@ function* readHistories(
   const histories: ResourceOnNode[] = [];
   for (const node of nodes) {
     if (node.nodeState === undefined) continue;
+    const ofNode = { ...context, hasLeft: node.state === "offline" && node.type !== "remote" };
     yield* eachInSteps(historiesOf(node.nodeState), (element) => {
-      const history = configured.history(element, node.name, context);
+      const history = configured.history(element, node.name, ofNode);
       if (history !== undefined) histories.push(history);
     });
   }

@@ -9,7 +9,7 @@ import { mustExit } from "../model/records/cluster-stop.ts";
 import { transientAttribute } from "./attributes/edits.ts";
 import type { Scheduler } from "./controller/effects.ts";
 import { formatLeaving } from "./controller/messages.ts";
-import { activeResources } from "./controller/status/history.ts";
+import { activeResources, unreadableResources } from "./controller/status/history.ts";
 import { busyNodes, INCARNATION, isLeaving } from "./controller/status/node-states.ts";
 import type { Router } from "./router.ts";
 import type { ScheduleOptions } from "./scheduler/mod.ts";
@@ -141,7 +141,8 @@ export class Shutdown {
     const { active } = executor;
     const isIdle = this.#runsOnlyWhatStays(active) && this.#lastAlertsAreOut(nowMs);
     if (quorumState !== undefined && isReleased && isIdle && !watchdogs.wouldStrand) {
-      return { code: 0, text: formatLeaving(this.#name, active), leavesCleanly: true };
+      const unknown = unreadableResources(kernel.cib, `${this.#config.self}`);
+      return { code: 0, text: formatLeaving(this.#name, active, unknown), leavesCleanly: true };
     }
     if (!isRequested) return undefined;
     if (kernel.standing === undefined) {

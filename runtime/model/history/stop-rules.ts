@@ -6,7 +6,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 /** How far a node has come with a service that no monitor has seen running there. */
 export type Progress = "probe" | "start";
 
-/** The attribute of a failed stop's entry that has the progress. */
+/** The attribute of a failed stop's or monitor's entry that has the progress. */
 export const PROGRESS = "systole-progress";
 
 /** Begins the reason of a result for which the agent did not run, although its service may. */
@@ -17,11 +17,13 @@ export function isUncallable(reason: string | undefined): boolean {
   return reason?.startsWith(UNCALLABLE) === true;
 }
 
-export interface FailedStop {
+export interface OpenFailure {
   readonly entry: Element;
   /** It is on the record of the resources that have never run. */
   readonly isNew: boolean;
-  /** As configured, without the default. */
+  /** Its node has stopped cleanly, so no stop can follow a failed probe. */
+  readonly hasLeft: boolean;
+  /** As configured for the stop, without the default. */
   readonly onFail: string | undefined;
 }
 
@@ -29,8 +31,10 @@ export interface FailedStop {
  * Defined if the failure only blocks its resource. A fence would not help: the cause is most likely a mistake in the
  * resource, which the next node has too.
  */
-export function sparedProgress({ entry, isNew, onFail }: FailedStop): Progress | undefined {
+export function sparedProgress({ entry, isNew, hasLeft, onFail }: OpenFailure): Progress | undefined {
   const progress = entry.attributes[PROGRESS];
-  if (!isNew || onFail !== undefined) return undefined;
+  const isFinal = entry.attributes["operation"] === "stop" || (hasLeft && progress === "probe");
+  if (!isNew || !isFinal || onFail !== undefined) return undefined;
+
   return progress === "probe" || progress === "start" ? progress : undefined;
 }

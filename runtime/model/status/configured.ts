@@ -33,7 +33,7 @@ interface Primitive extends Pick<HistoryContext, "promotable" | "failureTimeoutM
   readonly wantsPromotion: boolean;
 }
 
-export interface ReadingContext extends Pick<HistoryContext, "epochMs" | "fencing"> {
+export interface ReadingContext extends Pick<HistoryContext, "epochMs" | "fencing" | "hasLeft"> {
   readonly neverRun?: ReadonlySet<string>;
 }
 
@@ -124,14 +124,26 @@ export class Configured {
   }
 
   /** Reads one <lrm_resource>. Undefined if the resource is simply stopped there, as most are. */
-  history(element: Element, node: string, { epochMs, fencing, neverRun }: ReadingContext): ResourceOnNode | undefined {
+  history(
+    element: Element,
+    node: string,
+    { epochMs, fencing, neverRun, hasLeft = false }: ReadingContext,
+  ): ResourceOnNode | undefined {
     const before = historyCache.get(element);
     if (before === "stopped") return undefined;
     const base = before?.history.base ?? baseId(element.attributes["id"] ?? "");
     const { promotable = false, failureTimeoutMs = 0, onFail } = this.primitives.get(base) ?? {};
     if (before?.history.node === node && before.promotable === promotable) return before.history;
     const isNew = neverRun?.has(base) === true;
-    const history = readHistory(element, node, { epochMs, fencing, promotable, failureTimeoutMs, isNew, onFail });
+    const history = readHistory(element, node, {
+      epochMs,
+      fencing,
+      promotable,
+      failureTimeoutMs,
+      isNew,
+      hasLeft,
+      onFail,
+    });
     if (history.hasFailures) return history;
     const { role, pending } = history.activity;
     const isStopped = role === "Stopped" && pending === undefined;

@@ -42,6 +42,8 @@ export interface HistoryContext {
   readonly fencing: boolean;
   /** It is recorded as never having run. */
   readonly isNew?: boolean;
+  /** The node has stopped cleanly. */
+  readonly hasLeft?: boolean;
   /** As configured for its stop. */
   readonly onFail?: string | undefined;
 }
@@ -64,8 +66,8 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
     recoveryOf: ({ operation }) => (operation === "stop" || operation === "demote" ? "block" : "demote"),
   });
   const stopFailed = state.failed?.entry.operation === "stop";
-  const { isNew = false, onFail = resource.attributes[ORPHAN_ON_FAIL] } = context;
-  const spared = state.failed && sparedProgress({ entry: state.failed.entry.element, isNew, onFail });
+  const { isNew = false, hasLeft = false, onFail = resource.attributes[ORPHAN_ON_FAIL] } = context;
+  const spared = state.failed && sparedProgress({ entry: state.failed.entry.element, isNew, hasLeft, onFail });
   const isBlocked = stopFailed && (!context.fencing || onFail === "block" || spared !== undefined);
 
   const seenRole = spared === "probe" ? "Stopped" : evidentRole(state, finished, context);

@@ -79,17 +79,22 @@ export function formatChangedPath([section, part, detail]: CibPath, nodeNameOf: 
   return detail?.name === "lrm" ? `the operation history of ${node}` : `the state of ${node}`;
 }
 
-export function formatLeaving(name: string, running: readonly string[]): string {
-  return `${name} is leaving; ${formatKept(running)}`;
+/** `unknown`: those of `running` that no probe could read. */
+export function formatLeaving(name: string, running: readonly string[], unknown: readonly string[] = []): string {
+  return `${name} is leaving; ${formatKept(running, unknown)}`;
 }
 
-export function formatLeft(name: string, running: readonly string[]): string {
-  return `${name} has left${running.length === 0 ? " cleanly, or is off" : ""}; ${formatKept(running)}`;
+export function formatLeft(name: string, running: readonly string[], unknown: readonly string[]): string {
+  return `${name} has left${running.length === 0 ? " cleanly, or is off" : ""}; ${formatKept(running, unknown)}`;
 }
 
-function formatKept(running: readonly string[]): string {
-  if (running.length === 0) return "no service runs there";
-  return `${listed(running)} ${plural(running.length, "keeps", "keep")} running, unmanaged`;
+function formatKept(running: readonly string[], unknown: readonly string[]): string {
+  const kept = running.filter((id) => !unknown.includes(id));
+  const parts = [
+    ...(kept.length > 0 ? [`${listed(kept)} ${plural(kept.length, "keeps", "keep")} running, unmanaged`] : []),
+    ...(unknown.length > 0 ? [`the state of ${listed(unknown)} is unknown there`] : []),
+  ];
+  return parts.join("; ") || "no service runs there";
 }
 
 /** The first line of a transition. Until its probes are in, its other actions are guesses, and are not counted. */

@@ -1,5 +1,5 @@
-// Tracks how far this node has come with each service, for the result of a failed stop. Unlike the history, that
-// outlasts a cleanup.
+// Tracks how far this node has come with each service, for the result of a failed stop or monitor. Unlike the history,
+// that outlasts a cleanup.
 
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import type { ResourceIdentity } from "../calls.ts";
@@ -29,7 +29,8 @@ export class ServiceProgress {
     const isStopped = action === "stop" ? result === OCF.ok : action === "monitor" && result === OCF.notRunning;
     if (isStopped && intervalMs === 0) this.forget(resource.id);
 
-    const isNoted = action === "stop" && !isStopped && stage !== "running";
+    const isNoted =
+      (action === "stop" || action === "monitor") && !isStopped && this.#stages.get(resource.id) !== "running";
     return isNoted ? { ...operation, meta: { ...meta, [PROGRESS_NOTE]: stage } } : operation;
   }
 

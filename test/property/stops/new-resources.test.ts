@@ -64,6 +64,7 @@ test("such a resource holds up no shutdown", () => {
   site.view([1, 2], "left");
   site.settle();
   assert.equal(site.whenDone({ action: "power-off" }), undefined);
+  assert.equal(site.status.nodes[2].state, "offline");
 });
 
 test("its deletion leaves nothing behind", () => {

@@ -6,14 +6,12 @@
 import { childNamed, type Element, withChildren } from "../../../kernel/cib/element.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
 import { nodeState } from "../../../model/cib/status-section.ts";
-import { isLastOperation } from "../../../model/history/entries.ts";
-import { PROGRESS } from "../../../model/history/stop-rules.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import { transientAttribute } from "../../attributes/edits.ts";
 import type { Operation } from "../../operation.ts";
 import { isConnection } from "../../remote/messages.ts";
 import type { TransitionGraph } from "../../transition.ts";
-import { activeResources, historyOf, lastCallId } from "../status/history.ts";
+import { activeResources, lastCallId } from "../status/history.ts";
 import { isProbe, operationOf } from "../transition/operations.ts";
 
 /** A result is committed within milliseconds, unless the coordinator changes meanwhile. */
@@ -45,7 +43,7 @@ export class ExitProbes {
   advance(nowMs: number): boolean {
     const { nodeId, kernel, execute } = this.#config;
     const { cib, standing } = kernel;
-    const active = activeResources(cib, nodeId).filter((id) => !isOnlyProbed(historyOf(cib, nodeId, id)));
+    const active = activeResources(cib, nodeId);
     // `stop --keep-services` sets this attribute, which lasts until the node is back.
     const keepsServices = isTrue(transientAttribute(cib, nodeId, "maintenance"));
     if (active.length === 0 || keepsServices || standing?.primary !== true) return false;
@@ -74,11 +72,6 @@ export class ExitProbes {
       .flatMap(({ action }) => operationOf(action, 0, runId) ?? [])
       .filter(({ resource }) => resources.has(resource.id) && !isConnection(resource));
   }
-}
-
-/** Another failed probe would replace the result that spares the node. */
-function isOnlyProbed(history: Element | undefined): boolean {
-  return history?.children.find(isLastOperation)?.attributes[PROGRESS] === "probe";
 }
 
 function withoutHistory(cib: Element, nodeId: string): Element {

@@ -4,7 +4,14 @@ import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { idOf } from "../../../model/cib/elements.ts";
 import { OCF, withoutDegradation } from "../../../model/cib/ocf-codes.ts";
 import { nodeState, nodeStatePath } from "../../../model/cib/status-section.ts";
-import { historiesOf, recordedResult, recordedStatus, STATUS } from "../../../model/history/entries.ts";
+import {
+  historiesOf,
+  isLastOperation,
+  recordedResult,
+  recordedStatus,
+  STATUS,
+} from "../../../model/history/entries.ts";
+import { PROGRESS } from "../../../model/history/stop-rules.ts";
 import type { OperationResult } from "../../operation.ts";
 
 /** The exit codes of a monitor that could not run. Any other failure leaves it open whether the service runs. */
@@ -30,6 +37,12 @@ export function lastCallId(cib: Element, nodeId: string, resource: string): numb
 /** Excludes fence devices, which run nowhere. */
 export function activeResources(cib: Element, nodeId: string): string[] {
   return historiesOf(nodeState(cib, nodeId)).filter(isActive).map(idOf);
+}
+
+/** Those of them that count as active only because their probe has failed. */
+export function unreadableResources(cib: Element, nodeId: string): string[] {
+  const isOnlyProbed = ({ children }: Element) => children.find(isLastOperation)?.attributes[PROGRESS] === "probe";
+  return historiesOf(nodeState(cib, nodeId)).filter(isActive).filter(isOnlyProbed).map(idOf);
 }
 
 export function isPromotedOn(cib: Element, nodeId: string, resource: string): boolean {

@@ -5,7 +5,7 @@ import type { View } from "../../../kernel/membership/view.ts";
 import type { UntimedEvent } from "../../node-events.ts";
 import { formatRebootNeeded } from "../fencing/cut-off.ts";
 import { formatLeft } from "../messages.ts";
-import { activeResources } from "./history.ts";
+import { activeResources, unreadableResources } from "./history.ts";
 import type { ConfiguredNode, NodeStateUpdate } from "./node-states.ts";
 
 export function nodeStateEvent(
@@ -23,7 +23,7 @@ export function nodeStateEvent(
     unclean:
       formatRebootNeeded(cib, id, name) ??
       `${name} is lost (${cause ?? "it stopped responding"}). Its resources may still run there, ${next}`,
-    down: formatLeft(name, activeResources(cib, `${id}`)),
+    down: formatLeft(name, activeResources(cib, `${id}`), unreadableResources(cib, `${id}`)),
   };
   const severity = became === "unclean" ? "error" : became === "restarted" ? "warning" : "info";
   return { kind: "view", code: `node-${became}`, text: texts[became], severity, node: name };

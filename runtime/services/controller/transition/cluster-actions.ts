@@ -8,7 +8,7 @@ import { attributeEdit } from "../../attributes/edits.ts";
 import type { GraphAction } from "../../transition.ts";
 import type { ControllerContext, ExecutorNode } from "../effects.ts";
 import { formatLeaving } from "../messages.ts";
-import { activeResources } from "../status/history.ts";
+import { activeResources, unreadableResources } from "../status/history.ts";
 import { clearFailureEdits, forgetFailureEdits, forgetResourceEdits } from "../status/results.ts";
 import { metaOf } from "./operations.ts";
 
@@ -39,7 +39,11 @@ export function clusterAction(
       context.report({
         kind: "view",
         code: "may-leave",
-        text: formatLeaving(action.node ?? nodeId, activeResources(writer.working, nodeId)),
+        text: formatLeaving(
+          action.node ?? nodeId,
+          activeResources(writer.working, nodeId),
+          unreadableResources(writer.working, nodeId),
+        ),
         severity: "info",
         ...given({ node: action.node }),
       });

@@ -44,17 +44,18 @@ export function readFact(
     promotable: service.pool?.promotable === true && primitive.implicit === undefined,
     managed: primitive.settings.managed,
     hasExpired: expiry.hasExpired,
-    recoveryOf: (failure) => recoveryOf(definitions, primitive, node, failure),
+    recoveryOf: (failure) =>
+      sparedAt(survey, primitive, node, failure) ? "block" : recoveryOf(definitions, primitive, node, failure),
   });
   const { pending } = state;
-  const spared = state.failed && sparedAt(definitions, primitive, state.failed.entry);
+  const spared = state.failed && sparedAt(survey, primitive, node, state.failed.entry);
   // What was only probed blocks itself and its dependents, but neither its prerequisites nor a shutdown.
   const role = spared === "probe" ? "Stopped" : state.role;
   const uncallable = state.failed === undefined && isUncallable(state.degraded?.element.attributes["exit-reason"]);
   // The fence of a lost node recovers from all that has failed there. Without fencing, a remote node comes back as it
   // was.
   const isGone = node.presence === "offline" && (node.kind !== "remote" || definitions.properties.fencingEnabled);
-  const isMoot = state.failed !== undefined && (isGone || survey.distrusted.has(node));
+  const isMoot = state.failed !== undefined && ((isGone && spared !== "probe") || survey.distrusted.has(node));
   const failed = isMoot ? undefined : state.failed;
   const active = isActive(state);
   const needsRecovery = failed?.recovery === "restart-host" || (active && failed?.recovery !== "ignore");
@@ -102,16 +103,19 @@ function forgivenessOf(orphan: boolean, node: Node, { due, failCount }: Expiry, 
   return isOutdated && node.presence === "online" ? "parameters-changed" : undefined;
 }
 
-function sparedAt(definitions: Definitions, primitive: Primitive, { operation, element }: Entry): Progress | undefined {
-  if (operation !== "stop" || primitive.connectsTo !== undefined) return undefined;
-
-  const onFail = operationOf(definitions, primitive, "stop", 0).meta.get("on-fail");
-  return sparedProgress({ entry: element, isNew: neverRun(definitions.cib).has(baseId(primitive.id)), onFail });
+function sparedAt(survey: Survey, primitive: Primitive, node: Node, { element: entry }: Entry): Progress | undefined {
+  const { definitions, distrusted } = survey;
+  const isNew = primitive.connectsTo === undefined && neverRun(definitions.cib).has(baseId(primitive.id));
+  const hasLeft = node.kind === "member" && node.presence === "offline" && !distrusted.has(node);
+  return sparedProgress({
+    entry,
+    isNew,
+    hasLeft,
+    onFail: operationOf(definitions, primitive, "stop", 0).meta.get("on-fail"),
+  });
 }
 
 function recoveryOf(definitions: Definitions, primitive: Primitive, node: Node, failure: Entry): Recovery {
-  if (sparedAt(definitions, primitive, failure) !== undefined) return "block";
-
   const { onFail, meta } = operationOf(definitions, primitive, failure.operation, failure.intervalMs, node);
   // A connection that fails to close is the remote node's fault, so this node is neither fenced nor blocked.
   const isRemote = primitive.connectsTo !== undefined && primitive.hostedBy === undefined;
