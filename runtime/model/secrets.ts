@@ -39,6 +39,10 @@ export function withoutOutput(text: string): string {
   return text.replace(QUOTED_OUTPUT, "its last output: `(shown to administrators)`");
 }
 
+export function isPasswordName(name: string): boolean {
+  return /passw(or)?d$/i.test(name);
+}
+
 /** True for a reference to a secret that is stored on each node. */
 export function isSecretReference(value: string): boolean {
   return value === PACEMAKER_SECRET || REFERENCE.test(value);

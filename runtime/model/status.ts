@@ -13,7 +13,6 @@ import { baseId } from "./cib/resources.ts";
 import { type CloneMeta, cloneMetaProblems, promotionProblems } from "./clone-requirements.ts";
 import { historiesOf } from "./history/entries.ts";
 import { cycleWarnings } from "./order-cycles.ts";
-import { neverRun } from "./records/never-run.ts";
 import { pendingRosterChanges } from "./records/roster.ts";
 import { shutdownLockTexts } from "./records/shutdown-lock.ts";
 import type { ReadingContext } from "./status/configured.ts";
@@ -95,7 +94,7 @@ export function* statusSteps(
   const read = yield* readHistories(found, configured, {
     epochMs: extras.epochMs ?? 0,
     fencing,
-    neverRun: neverRun(cib),
+    cib,
   });
   const left = found.map((node) => withLeftRunning(node, read, configured, properties.maintenance));
   const members = markUncleanNodes(left, read, fencing);

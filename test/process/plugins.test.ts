@@ -154,7 +154,7 @@ test("a plugin is added, fetched by the other nodes, updated, shadowed, refused 
   await runsEverywhere(cluster, "second");
   assert.match(
     (await run(1, home, "remove", "lamp")).err,
-    /is used by light, which could not be stopped or monitored without it\. Delete that first\./,
+    /is used by light, which could not be started again without it\. Delete that first\./,
   );
 
   await run(0, home, "update", "./demanding.ts", "--yes", "--force");

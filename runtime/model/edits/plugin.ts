@@ -173,7 +173,7 @@ export function removePluginEdits(cib: Element, name: string, users: readonly st
   if (users.length > 0) {
     return {
       code: "plugin-used",
-      refused: `The ${known.kind} ${name} is used by ${users.join(", ")}, which could not be stopped or monitored without it. Delete ${plural(users.length, "that", "those")} first.`,
+      refused: `The ${known.kind} ${name} is used by ${users.join(", ")}, which could not be started again without it. Delete ${plural(users.length, "that", "those")} first.`,
     };
   }
   const properties = [

@@ -2,6 +2,12 @@
 // them here. docs/fencing.md has the decision table.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { memoize } from "../../kernel/objects.ts";
+import { idOf } from "../cib/elements.ts";
+import { baseId } from "../cib/resources.ts";
+import { nodeStates } from "../cib/status-section.ts";
+import { neverRun } from "../records/never-run.ts";
+import { historiesOf, isLastOperation } from "./entries.ts";
 
 /** How far a node has come with a service that no monitor has seen running there. */
 export type Progress = "probe" | "start";
@@ -19,9 +25,9 @@ export function isUncallable(reason: string | undefined): boolean {
 
 export interface OpenFailure {
   readonly entry: Element;
-  /** It is on the record of the resources that have never run. */
-  readonly isNew: boolean;
-  /** Its node has stopped cleanly, so no stop can follow a failed probe. */
+  /** Without an instance number. */
+  readonly resource: string;
+  /** Its node has stopped cleanly. */
   readonly hasLeft: boolean;
   /** As configured for the stop, without the default. */
   readonly onFail: string | undefined;
@@ -31,10 +37,20 @@ export interface OpenFailure {
  * Defined if the failure only blocks its resource. A fence would not help: the cause is most likely a mistake in the
  * resource, which the next node has too.
  */
-export function sparedProgress({ entry, isNew, hasLeft, onFail }: OpenFailure): Progress | undefined {
-  const progress = entry.attributes[PROGRESS];
-  const isFinal = entry.attributes["operation"] === "stop" || (hasLeft && progress === "probe");
-  if (!isNew || !isFinal || onFail !== undefined) return undefined;
+export function sparedProgress(cib: Element, { entry, resource, hasLeft, onFail }: OpenFailure): Progress | undefined {
+  const { operation, [PROGRESS]: progress } = entry.attributes;
+  if ((progress !== "probe" && progress !== "start") || onFail !== undefined || !neverRun(cib).has(resource))
+    return undefined;
+  if (operation === "stop") return progress;
 
-  return progress === "probe" || progress === "start" ? progress : undefined;
+  // A failed probe counts if no stop can follow it.
+  const isFinal = hasLeft || nodeStates(cib).some((state) => blockedOn(state).has(resource));
+  return isFinal && progress === "probe" ? progress : undefined;
 }
+
+const blockedOn = memoize((state: Element): ReadonlySet<string> => {
+  const isBlocking = (entry: Element) =>
+    isLastOperation(entry) && entry.attributes["operation"] === "stop" && PROGRESS in entry.attributes;
+  const histories = historiesOf(state).filter(({ children }) => children.some(isBlocking));
+  return new Set(histories.map((history) => baseId(idOf(history))));
+});

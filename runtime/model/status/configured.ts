@@ -33,9 +33,7 @@ interface Primitive extends Pick<HistoryContext, "promotable" | "failureTimeoutM
   readonly wantsPromotion: boolean;
 }
 
-export interface ReadingContext extends Pick<HistoryContext, "epochMs" | "fencing" | "hasLeft"> {
-  readonly neverRun?: ReadonlySet<string>;
-}
+export type ReadingContext = Pick<HistoryContext, "epochMs" | "fencing" | "cib" | "hasLeft">;
 
 interface CachedResource {
   /** The defaults and templates that it was read with. */
@@ -124,26 +122,13 @@ export class Configured {
   }
 
   /** Reads one <lrm_resource>. Undefined if the resource is simply stopped there, as most are. */
-  history(
-    element: Element,
-    node: string,
-    { epochMs, fencing, neverRun, hasLeft = false }: ReadingContext,
-  ): ResourceOnNode | undefined {
+  history(element: Element, node: string, context: ReadingContext): ResourceOnNode | undefined {
     const before = historyCache.get(element);
     if (before === "stopped") return undefined;
     const base = before?.history.base ?? baseId(element.attributes["id"] ?? "");
     const { promotable = false, failureTimeoutMs = 0, onFail } = this.primitives.get(base) ?? {};
     if (before?.history.node === node && before.promotable === promotable) return before.history;
-    const isNew = neverRun?.has(base) === true;
-    const history = readHistory(element, node, {
-      epochMs,
-      fencing,
-      promotable,
-      failureTimeoutMs,
-      isNew,
-      hasLeft,
-      onFail,
-    });
+    const history = readHistory(element, node, { promotable, failureTimeoutMs, onFail, ...context });
     if (history.hasFailures) return history;
     const { role, pending } = history.activity;
     const isStopped = role === "Stopped" && pending === undefined;

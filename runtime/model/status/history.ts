@@ -40,8 +40,8 @@ export interface HistoryContext {
   readonly failureTimeoutMs: number;
   readonly epochMs: number;
   readonly fencing: boolean;
-  /** It is recorded as never having run. */
-  readonly isNew?: boolean;
+  /** Without it, the resource counts as having run. */
+  readonly cib?: Element | undefined;
   /** The node has stopped cleanly. */
   readonly hasLeft?: boolean;
   /** As configured for its stop. */
@@ -66,9 +66,10 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
     recoveryOf: ({ operation }) => (operation === "stop" || operation === "demote" ? "block" : "demote"),
   });
   const stopFailed = state.failed?.entry.operation === "stop";
-  const { isNew = false, hasLeft = false, onFail = resource.attributes[ORPHAN_ON_FAIL] } = context;
-  const spared = state.failed && sparedProgress({ entry: state.failed.entry.element, isNew, hasLeft, onFail });
-  const isBlocked = stopFailed && (!context.fencing || onFail === "block" || spared !== undefined);
+  const { cib, hasLeft = false, onFail = resource.attributes[ORPHAN_ON_FAIL] } = context;
+  const spared =
+    cib && state.failed && sparedProgress(cib, { entry: state.failed.entry.element, resource: base, hasLeft, onFail });
+  const isBlocked = spared !== undefined || (stopFailed && (!context.fencing || onFail === "block"));
 
   const seenRole = spared === "probe" ? "Stopped" : evidentRole(state, finished, context);
   const isStarting = pending?.operation === "start" || pending?.operation === "migrate_from";

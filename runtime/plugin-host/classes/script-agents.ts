@@ -7,7 +7,7 @@ import { assert } from "../../kernel/assert.ts";
 import { given } from "../../kernel/objects.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { oneLine, plainText } from "../../model/one-line.ts";
-import { isDistinctive, secretsInParameter } from "../../model/secrets.ts";
+import { isDistinctive, isPasswordName, secretsInParameter } from "../../model/secrets.ts";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { type CommandResult, type RunContext, runCommand } from "../../os/programs/run.ts";
 import type { AgentCall, AgentOutcome, ParameterNotes } from "../../services/calls.ts";
@@ -227,7 +227,7 @@ async function explanationOf(
 function secretValues(parameters: AgentCall["parameters"], notes: ParameterNotes | undefined): string[] {
   const declared = new Set(notes?.secret);
   return Object.entries(parameters).flatMap(([name, value]) =>
-    declared.has(name) || /passw(or)?d$/i.test(name)
+    declared.has(name) || isPasswordName(name)
       ? [value]
       : secretsInParameter(name, value, declared).filter(isDistinctive),
   );

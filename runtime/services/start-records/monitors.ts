@@ -1,9 +1,11 @@
 // Monitors and probes: they compare the start record with the service and the configuration, and update or end it.
 
 import { given } from "../../kernel/objects.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { withFailedReload } from "../../model/history/failed-reload.ts";
+import { isPasswordName } from "../../model/secrets.ts";
 import { DELETED_PROBE } from "../calls.ts";
-import { isPermanentError } from "../executor/ocf.ts";
+import { exitStatusOf, isPermanentError } from "../executor/ocf.ts";
 import { sameParameters } from "../operation.ts";
 import type { Attempt, Steps } from "./invocation.ts";
 import type { Invoked, Job } from "./job.ts";
@@ -91,10 +93,26 @@ function* monitorRecorded(job: Job, as: StartRecord): Steps {
   // It may have been restarted by hand with the new parameters. A stop with the earlier ones would then succeed
   // without stopping anything.
   const second = yield* invokeConfigured(job, configured);
+  if (isProbe && readingOf(second.outcome) === "stopped" && isCorrection(as, configured, attempt)) {
+    job.forget();
+    return second;
+  }
   if (readingOf(second.outcome) !== "active") return attempt;
 
   job.update({ ...configured, ...second.terms, secrets: second.secrets, by: "found" });
   return isProbe ? { ...second, outcome: { ...second.outcome, outdated: { parameters: as.parameters } } } : second;
+}
+
+/**
+ * Whether the corrected parameters would see whatever a failed start has left: the agent rejects the former ones as
+ * invalid, or only a password differs. Another port or path could hide a service.
+ */
+function isCorrection(started: StartRecord, configured: StartRecord, { outcome }: Attempt): boolean {
+  const { rc } = exitStatusOf(outcome, false);
+  const names = Object.keys({ ...started.parameters, ...configured.parameters });
+  const changed = names.filter((name) => started.parameters[name] !== configured.parameters[name]);
+  const isRejected = rc === OCF.invalidParameter || rc === OCF.notConfigured;
+  return started.isUnproven === true && (isRejected || changed.every(isPasswordName));
 }
 
 /**

@@ -2,12 +2,15 @@
 // configuration.
 
 import { OCF } from "../../model/cib/ocf-codes.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { commandLine } from "../../model/command-line.ts";
 import type { AgentOutcome } from "../calls.ts";
 import { isNative, isPermanentError } from "../executor/ocf.ts";
+import { sameParameters } from "../operation.ts";
 import type { Revisions, Steps } from "./invocation.ts";
 import type { Ending, Job } from "./job.ts";
 import { asRetried } from "./obstacles.ts";
-import { readingOf, withOutcome } from "./readings.ts";
+import { hasSucceeded, readingOf, withOutcome } from "./readings.ts";
 import { configuredAs, identityOf, type StartRecord } from "./records.ts";
 import { type Acted, act, confirmStop, invokeConfigured, observe } from "./secrets.ts";
 
@@ -38,6 +41,12 @@ export function* stop(job: Job): Steps {
   // An agent that cannot work here has started nothing here.
   const isRefused = attempt.obstacle !== undefined || isPermanentError(outcome);
   if (isRefused && !job.mayRun) return withOutcome(attempt, nothingToStop(job, outcome.reason));
+
+  const isCorrected = as.isUnproven === true && !sameParameters(as.parameters, job.call.parameters);
+  if (isCorrected && !hasSucceeded(attempt)) {
+    const advice = `This used the parameters of its failed start. If nothing runs: ${commandLine("resource", "release", baseId(job.id))}`;
+    return withOutcome(attempt, { ...outcome, reason: `${outcome.reason ?? ""} (${advice})`.trim() });
+  }
 
   // The executor reads a plugin's stop back. A script verifies its own, but only if it can log in.
   if (outcome.outcome !== "exit" || outcome.code !== OCF.ok) return attempt;

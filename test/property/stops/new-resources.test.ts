@@ -49,6 +49,9 @@ test("a failed start with a successful stop moves on", () => {
 
 test("the prerequisite of a resource that no probe can read still fails over", () => {
   const site = mistyped();
+  site.powerOff(2);
+  site.settle();
+  site.powerOn();
   site.powerOff(3);
   site.settle();
   assert.deepEqual([site.hosts("disk").length, site.fenced], [1, []]);
@@ -195,3 +198,23 @@ test("no copy of a clone is started or promoted beside one that no probe can rea
     ["promoted", "running", "running"],
   );
 });
+
+for (const [code, hosts] of [
+  [6, [3]],
+  [1, []],
+])
+  test(`after exit code ${code} for mistyped parameters, the corrected ones ${hosts.length ? "suffice" : "need a release"}`, () => {
+    const site = new Site({ agent: "script", hasDb: true, size: "2" });
+    site.machines[2].override = ({ parameters }) =>
+      parameters["size"] === "1" ? { outcome: { ...FAILURE.outcome, code } } : undefined;
+    for (const size of ["1", "2"]) {
+      site.configure({ size });
+      site.settle();
+    }
+    assert.deepEqual(site.hosts("app"), hosts);
+    assert.ok(site.status.failedOperations.every(({ reason }) => reason.includes("systole resource release db")));
+
+    site.cleanUp({ resource: "db", release: true });
+    site.settle();
+    assert.deepEqual([site.hosts("app"), site.fenced], [[3], []]);
+  });

@@ -8,6 +8,7 @@ import { baseId } from "../../../model/cib/resources.ts";
 import { configSection } from "../../../model/cib/sections.ts";
 import { nodeStates, transientSets } from "../../../model/cib/status-section.ts";
 import { entriesOf, historiesOf } from "../../../model/history/entries.ts";
+import { PROGRESS } from "../../../model/history/stop-rules.ts";
 import { verdictOf } from "../../../model/history/verdict.ts";
 import { configuredServices, delistingEdits, neverRun, signatureOf } from "../../../model/records/never-run.ts";
 import { reportAttribute, UNSTARTABLE } from "../../../model/records/resource-report.ts";
@@ -28,7 +29,8 @@ export const DELISTING_DELAY_MS = 60_000;
 /** A history by which the service may be running. */
 interface Copy {
   readonly id: string;
-  readonly state: "seen" | "doubtful" | "blocked";
+  /** `stuck`: its stop has failed where it was seen running, which no record spares. */
+  readonly state: "seen" | "doubtful" | "blocked" | "stuck";
 }
 
 /** What the coordinator remembers of a resource on the record. */
@@ -90,19 +92,16 @@ export class NewResources {
       const isStopped = isSettled && states.size === 0;
 
       // A failure of the first attempt on another node is still that of a new resource.
-      trial.isProven ||= isSettled && states.size === 1 && states.has("seen") && context.nowMs >= trial.provableMs;
-      if (isStopped) this.#tried.delete(id);
+      const isWell = isSettled && states.size === 1 && states.has("seen");
+      trial.isProven ||= isWell && context.nowMs >= trial.provableMs;
+      if (isStopped || isWell) this.#tried.delete(id);
 
       if (trial.isProven || (isStopped && service === undefined)) {
         obsolete.add(id);
         isUrgent ||= states.has("blocked");
       } else {
-        this.#probeIfCorrected(
-          id,
-          { resource: service?.resource, shared },
-          isSettled && states.has("blocked"),
-          context,
-        );
+        const isBlocked = isSettled && states.has("blocked") && !states.has("stuck");
+        this.#probeIfCorrected(id, { resource: service?.resource, shared }, isBlocked, context);
       }
     }
     this.#delist(obsolete, isUrgent, context);
@@ -150,7 +149,7 @@ const copiesOn = memoize((state: Element): Copy[] => {
 function stateOf(history: Element): Copy["state"] {
   const entries = entriesOf(history);
   const last = entries.at(-1);
-  if (last?.operation === "stop") return "blocked";
+  if (last?.operation === "stop") return PROGRESS in last.element.attributes ? "blocked" : "stuck";
 
   const telling = entries.filter((entry) => entry === last || entry.intervalMs > 0);
   return telling.some((entry) => verdictOf(entry, true) === "succeeded") ? "seen" : "doubtful";

@@ -6,7 +6,6 @@ import { type Entry, isProbe } from "../../../model/history/entries.ts";
 import { type Recovery, type Replay, replay } from "../../../model/history/replay.ts";
 import { isUncallable, type Progress, sparedProgress } from "../../../model/history/stop-rules.ts";
 import { verdictOf } from "../../../model/history/verdict.ts";
-import { neverRun } from "../../../model/records/never-run.ts";
 import { sameText } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { operationOf } from "../define/operations.ts";
@@ -105,14 +104,11 @@ function forgivenessOf(orphan: boolean, node: Node, { due, failCount }: Expiry, 
 
 function sparedAt(survey: Survey, primitive: Primitive, node: Node, { element: entry }: Entry): Progress | undefined {
   const { definitions, distrusted } = survey;
-  const isNew = primitive.connectsTo === undefined && neverRun(definitions.cib).has(baseId(primitive.id));
+  if (primitive.connectsTo !== undefined) return undefined;
+
   const hasLeft = node.kind === "member" && node.presence === "offline" && !distrusted.has(node);
-  return sparedProgress({
-    entry,
-    isNew,
-    hasLeft,
-    onFail: operationOf(definitions, primitive, "stop", 0).meta.get("on-fail"),
-  });
+  const onFail = operationOf(definitions, primitive, "stop", 0).meta.get("on-fail");
+  return sparedProgress(definitions.cib, { entry, resource: baseId(primitive.id), hasLeft, onFail });
 }
 
 function recoveryOf(definitions: Definitions, primitive: Primitive, node: Node, failure: Entry): Recovery {
