@@ -259,7 +259,8 @@ async function failingDevices({ cluster, one, two, three }: Trio): Promise<void>
     // On a busy machine, a later attempt can time out instead.
     const status = await eventually(async () => {
       const text = await mustRun(cluster, one, "status");
-      assert.match(text, new RegExp(`n3 could not be fenced \\(power: .*${cause}.*systole fence confirm n3`));
+      const problems = /^Problems\n(.+\n)+/m.exec(text)?.[0].replace(/\s+/g, " ") ?? text;
+      assert.match(problems, new RegExp(`n3 could not be fenced \\(power: .*${cause}.*systole fence confirm n3`));
       return text;
     }, `the status names the cause: ${mode}`);
     assert.match(await mustRun(cluster, one, "resource", "why", "app"), /systole fence confirm n3/);
