@@ -8,7 +8,6 @@ import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
 import { validateConfiguration } from "../../model/validate.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
 import { denial, type Limited } from "./limited.ts";
-import { requireConsent } from "./veto.ts";
 
 /** Their reasons quote nothing of the CIB. */
 const GENERAL_REFUSALS: ReadonlySet<string> = new Set(["stale", "no-quorum", "unavailable", "busy"]);
@@ -38,7 +37,10 @@ export async function limitedChange(
   if ("denied" in judgement) throw denial(name, privileges, judgement.denied);
 
   const edited = privileges.isPartial ? applyEdits(privileges.cib, judgement.edits) : undefined;
-  if (edited?.ok) await requireConsent(limited, edited.cib);
+  if (edited?.ok) {
+    const { requireConsent } = await import("./veto.ts");
+    await requireConsent(limited, edited.cib);
+  }
 
   const outcome = await call("cib-change", { ...options, change: { ...change, base, edits: judgement.edits } });
   if (outcome.outcome !== "refused" || privileges.readsAll || GENERAL_REFUSALS.has(outcome.code)) return outcome;
