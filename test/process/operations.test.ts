@@ -263,7 +263,7 @@ async function failingDevices({ cluster, one, two, three }: Trio): Promise<void>
       assert.match(problems, new RegExp(`n3 could not be fenced \\(power: .*${cause}.*systole fence confirm n3`));
       return text;
     }, `the status names the cause: ${mode}`);
-    assert.match(await mustRun(cluster, one, "resource", "why", "app"), /systole fence confirm n3/);
+    assert.match(await mustRun(cluster, one, "resource", "why", "app"), /systole\s+fence\s+confirm\s+n3/);
     assert.match(status, /n3 +UNCLEAN/);
     assert.deepEqual(
       cluster.watch.events.slice(since).filter((event) => event.resource === "app" && event.code === "start"),
