@@ -13,7 +13,7 @@ import type { ProblemCode, RefusalCode } from "./error-codes.ts";
 import type { EventCode } from "./event-codes.ts";
 import type { Tick } from "./machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View, ViewId } from "./membership/view.ts";
-import type { ArbiterVote, MissingMember } from "./quorum/types.ts";
+import type { ArbiterVote, MissingMember } from "./quorum/verdict.ts";
 
 /** admin_epoch, epoch, num_updates, as in Pacemaker: compared from left to right. */
 export interface CibVersion {

@@ -3,8 +3,9 @@
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { ConfigurationProblem, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
+import { refuseImpossible, refuseLossy } from "../kernel/quorum/settings-check.ts";
 import type { QuorumConfig, QuorumNode } from "../kernel/quorum/types.ts";
-import { evaluateQuorum, refuseImpossible, refuseLossy } from "../kernel/quorum/votes.ts";
+import { evaluateQuorum } from "../kernel/quorum/votes.ts";
 import { overCapacity } from "../model/capacity.ts";
 import { literalValue } from "../model/cib/attribute-sets.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
@@ -20,18 +21,8 @@ import { createConfigurationCheck, problemText } from "../model/validate.ts";
 import { watchdogUse } from "../model/watchdog.ts";
 import type { WantedVoters } from "./controller/effects.ts";
 import { sparedNodes } from "./controller/fencing/spared-nodes.ts";
-import {
-  ARBITER,
-  committedArbiter,
-  committedPair,
-  committedVoters,
-  formatVoters,
-  parseVoters,
-  VOTERS,
-  type Votes,
-  votersText,
-  votesBetween,
-} from "./controller/voters.ts";
+import { committedArbiter, committedPair, committedVoters, type Votes } from "./controller/voters.ts";
+import { refusedVoterChange } from "./roster/voter-check.ts";
 
 /** The cluster property that overrides the expected votes of the configuration files. */
 export const EXPECTED_VOTES = "systole-expected-votes";
@@ -127,36 +118,6 @@ function votersUnder(cib: Element, settings: VoteSettings): readonly QuorumNode[
   }));
 }
 
-/** Refuses a change of more than one vote. */
-function refusedVoters(next: Element, previous: Element, settings: VoteSettings): string | undefined {
-  const before = votersText(previous);
-  const after = votersText(next);
-  if (before === after || settings.acceptLoss) return undefined;
-  const wanted = wantedVotes(settings);
-  const from = committedVoters(previous) ?? wanted;
-  const to = after === undefined ? wanted : parseVoters(after);
-  const how = `The cluster changes it automatically to match "nodes" in the configuration files, one vote at a time: change these files on all nodes, and restart the nodes one at a time.`;
-  if (to === undefined) return `${VOTERS} is "${after}", and should be ids with votes, such as "1:1 2:1 3:1". ${how}`;
-  if (![...to.values()].some((votes) => votes > 0))
-    return `With ${VOTERS} "${after}", no node would have a vote, and the cluster could never have quorum again. ${how}`;
-  if (votesBetween(from, to) <= (after === undefined ? 0 : 1)) return undefined;
-  return `${VOTERS} would go from "${before ?? formatVoters(wanted)}" to "${after ?? formatVoters(wanted)}", more than one vote at once, which could give both sides of a partition a majority (split brain). ${how}`;
-}
-
-/** The arbiter's vote must not change together with the voter list, nor the list while the arbiter has a vote. */
-function refusedArbiter(next: Element, previous: Element, settings: VoteSettings): string | undefined {
-  const before = committedArbiter(previous);
-  const after = committedArbiter(next);
-  const sameVoters = votersText(previous) === votersText(next);
-  if (settings.acceptLoss || (before === after && (before === undefined || sameVoters))) return undefined;
-  if (sameVoters && (before === undefined || after === undefined)) return undefined;
-  const what =
-    before === after || !sameVoters
-      ? `${VOTERS} would change while ${ARBITER} is set or changes too`
-      : `${ARBITER} would go from "${before}" to "${after}", to another register at once`;
-  return `${what}, which could give both sides of a partition a majority (split brain). The cluster changes both automatically, to match "nodes" and "quorum.arbiter" in the configuration files.`;
-}
-
 function impossibleVotes(cib: Element, settings: VoteSettings): string | undefined {
   const wanted = expectedVotesText(cib);
   if (wanted === undefined) return undefined;
@@ -228,7 +189,7 @@ function problemsOf(
 
   const impossible = impossibleVotes(next, settings);
   if (impossible !== undefined) return [...problems, { code: "invalid-option", text: impossible }];
-  const voters = refusedVoters(next, previous, settings) ?? refusedArbiter(next, previous, settings);
+  const voters = settings.acceptLoss ? undefined : refusedVoterChange(next, previous, wantedVotes(settings));
   if (voters !== undefined) return [...problems, { code: "config-voters", text: voters }];
 
   const lossy = refuseLossy(quorumUnder(next, settings, moment));

@@ -3,8 +3,9 @@
 import { coordinatorOf, type NodeId, type ViewMember } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { effectiveQuorum, holdsQuorumAlone } from "../../kernel/quorum/effective.ts";
-import type { QuorumConfig, QuorumVerdict } from "../../kernel/quorum/types.ts";
+import type { QuorumConfig } from "../../kernel/quorum/types.ts";
 import { evaluateView, runsServices } from "../../kernel/quorum/unfenced.ts";
+import type { QuorumVerdict } from "../../kernel/quorum/verdict.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import type { RemoteNode } from "../../model/cib/remote-nodes.ts";

@@ -5,7 +5,7 @@ import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome } from "../messages.ts";
 import { ArbiterClaim } from "../quorum/claim.ts";
 import { formatSuccessor } from "../quorum/lineage.ts";
-import type { ArbiterVote } from "../quorum/types.ts";
+import type { ArbiterVote } from "../quorum/verdict.ts";
 import type { Outlet } from "./replication.ts";
 
 export interface ArbitrationDeps {

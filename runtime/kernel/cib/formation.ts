@@ -19,7 +19,8 @@ import {
   parseNodeList,
 } from "../quorum/node-list-conflicts.ts";
 import type { QuorumReason } from "../quorum/recovery.ts";
-import type { QuorumNode, QuorumVerdict } from "../quorum/types.ts";
+import type { QuorumNode } from "../quorum/types.ts";
+import type { QuorumVerdict } from "../quorum/verdict.ts";
 import { nameOf } from "../quorum/votes.ts";
 import { recordFenced } from "./carried.ts";
 import { sanitizeElement } from "./content.ts";

@@ -24,7 +24,7 @@ import type {
 } from "../messages.ts";
 import { given } from "../objects.ts";
 import { type QuorumReason, withoutRecoveryAtStart } from "../quorum/recovery.ts";
-import type { QuorumVerdict } from "../quorum/types.ts";
+import type { QuorumVerdict } from "../quorum/verdict.ts";
 import { type Append, AppendBatcher } from "./batcher.ts";
 import { sanitizeMessage } from "./content.ts";
 import { diffElements } from "./diff.ts";

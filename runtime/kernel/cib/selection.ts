@@ -3,8 +3,9 @@
 
 import { compareViewIds, type NodeId, type View } from "../membership/view.ts";
 import type { KernelMessage, LogPosition, NodeIncarnation } from "../messages.ts";
-import type { ArbiterVote, QuorumConfig, QuorumVerdict } from "../quorum/types.ts";
+import type { QuorumConfig } from "../quorum/types.ts";
 import { evaluateView } from "../quorum/unfenced.ts";
+import type { ArbiterVote, QuorumVerdict } from "../quorum/verdict.ts";
 import { childNamed, type Element, withChildren } from "./element.ts";
 import { compareLogs, type LogState } from "./log.ts";
 import { endsTentatively } from "./tentative.ts";

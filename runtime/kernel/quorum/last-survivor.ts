@@ -6,7 +6,8 @@
 
 import type { NodeId, View } from "../membership/view.ts";
 import { type EffectiveQuorum, hasRunningMember } from "./effective.ts";
-import type { QuorumNode, VoterState } from "./types.ts";
+import type { QuorumNode } from "./types.ts";
+import type { VoterState } from "./verdict.ts";
 
 export type Resumption =
   /** The view has quorum, and is primary once the peer is fenced. */

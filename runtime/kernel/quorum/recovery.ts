@@ -6,7 +6,8 @@
 
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
 import { type EffectiveQuorum, hasRunningMember } from "./effective.ts";
-import type { QuorumNode, QuorumVerdict, VoterState } from "./types.ts";
+import type { QuorumNode } from "./types.ts";
+import type { QuorumVerdict, VoterState } from "./verdict.ts";
 
 /** The command that lets a cluster go on without a majority of intact stores. */
 export const START_OVERRIDE_COMMAND = "systole cib recover --accept-loss";

@@ -5,7 +5,8 @@ import type { View } from "../membership/view.ts";
 import type { QuorumState } from "../messages.ts";
 import { effectiveQuorum } from "./effective.ts";
 import { recoveryOf, START_OVERRIDE_COMMAND } from "./recovery.ts";
-import type { ArbiterVote, QuorumConfig, QuorumVerdict, VoterState } from "./types.ts";
+import type { QuorumConfig } from "./types.ts";
+import type { ArbiterVote, QuorumVerdict, VoterState } from "./verdict.ts";
 import { evaluateQuorum } from "./votes.ts";
 
 /** Whether the view may start resources. Only a primary one may also commit changes. */

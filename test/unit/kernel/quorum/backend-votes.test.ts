@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { BackendVotes, View } from "../../../../runtime/kernel/membership/view.ts";
 import { combineVotes, sameVotes } from "../../../../runtime/kernel/quorum/backend-votes.ts";
-import type { QuorumConfig, VoterState } from "../../../../runtime/kernel/quorum/types.ts";
+import type { QuorumConfig } from "../../../../runtime/kernel/quorum/types.ts";
+import type { VoterState } from "../../../../runtime/kernel/quorum/verdict.ts";
 import { evaluateQuorum } from "../../../../runtime/kernel/quorum/votes.ts";
 
 function config(nodes: number): QuorumConfig {

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { View } from "../../../../runtime/kernel/membership/view.ts";
-import type { QuorumConfig, VoterState } from "../../../../runtime/kernel/quorum/types.ts";
+import type { QuorumConfig } from "../../../../runtime/kernel/quorum/types.ts";
+import type { VoterState } from "../../../../runtime/kernel/quorum/verdict.ts";
 import { evaluateQuorum } from "../../../../runtime/kernel/quorum/votes.ts";
 import { quorumUnder } from "../../../../runtime/services/validation.ts";
 

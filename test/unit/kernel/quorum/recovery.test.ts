@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { View } from "../../../../runtime/kernel/membership/view.ts";
-import type { QuorumConfig, VoterState } from "../../../../runtime/kernel/quorum/types.ts";
+import type { QuorumConfig } from "../../../../runtime/kernel/quorum/types.ts";
+import type { VoterState } from "../../../../runtime/kernel/quorum/verdict.ts";
 import { evaluateQuorum } from "../../../../runtime/kernel/quorum/votes.ts";
 
 interface Scene {

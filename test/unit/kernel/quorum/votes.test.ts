@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Departure, View } from "../../../../runtime/kernel/membership/view.ts";
 import { START_OVERRIDE_COMMAND } from "../../../../runtime/kernel/quorum/recovery.ts";
-import type { QuorumConfig, VoterState } from "../../../../runtime/kernel/quorum/types.ts";
-import { evaluateQuorum, refuseImpossible, refuseLossy } from "../../../../runtime/kernel/quorum/votes.ts";
+import { refuseImpossible, refuseLossy } from "../../../../runtime/kernel/quorum/settings-check.ts";
+import type { QuorumConfig } from "../../../../runtime/kernel/quorum/types.ts";
+import type { VoterState } from "../../../../runtime/kernel/quorum/verdict.ts";
+import { evaluateQuorum } from "../../../../runtime/kernel/quorum/votes.ts";
 
 function config(nodes: number, more: Partial<QuorumConfig> = {}): QuorumConfig {
   return {
