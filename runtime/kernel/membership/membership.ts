@@ -63,6 +63,8 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   #joinBatch: { readonly sinceMs: number; atMs: number } | undefined;
   /** Set while this node does not know whether its view is still valid. */
   #resume: ResumeCheck | undefined;
+  /** The last pause, while an eviction may still be due to it. */
+  #pause: { readonly silentMs: number; readonly untilMs: number } | undefined;
   #leaveUntilMs = 0;
   #leaveRepeatMs = 0;
   #reachableStale = false;
@@ -140,7 +142,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     return Math.min(
       this.#nextHeartbeatMs,
       this.#detector.deadlineMs(),
-      (this.#resume === undefined ? this.#joinBatch?.atMs : this.#resume.untilMs) ?? Number.POSITIVE_INFINITY,
+      (this.#resume === undefined ? this.#joinBatch?.atMs : this.#resume.deadlineMs) ?? Number.POSITIVE_INFINITY,
       this.#aliveMs + this.#config.mainSilenceMs,
       this.#negotiation.deadlineMs(),
       this.#watch.deadlineMs(this.#table.peers),
@@ -165,13 +167,14 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
 
   #detectPause(nowMs: number): void {
     if (this.#state === "hung") return;
+    const silentMs = Math.round(nowMs - this.#lastSentMs);
     if (nowMs - this.#lastStepMs > 2 * this.#config.heartbeatIntervalMs) {
       this.#extendPeerTimeouts(nowMs);
       this.#watch.restart(nowMs);
       this.#aliveMs = nowMs;
+      this.#pause = { silentMs, untilMs: nowMs + this.#config.detectionTimeoutMs };
     }
     if (this.#state !== "running" || nowMs - this.#lastSentMs < this.#config.detectionTimeoutMs) return;
-    const silentMs = Math.round(nowMs - this.#lastSentMs);
     this.#agreement.forgetAll();
     this.#lastSentMs = nowMs;
     this.#nextHeartbeatMs = nowMs;
@@ -181,7 +184,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
 
   /** Resolves the doubt after a pause: keeps the view, or starts over alone. */
   #finishResumeCheck(resume: ResumeCheck, nowMs: number): void {
-    const outcome = resume.outcome(nowMs);
+    const outcome = resume.step(nowMs);
     if (outcome === "in-doubt") return;
     this.#resume = undefined;
     this.#reachableStale = true;
@@ -191,14 +194,26 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       this.#note("woke", text);
       return;
     }
-    const text = `This node was silent for ${resume.silentMs} ms, so the others no longer count it as a member. It joins again.`;
-    this.#note("slept", text);
+    this.#reportEviction(resume.silentMs);
     for (const peer of this.#table.peerList) markFailed(peer);
     // Others may have installed a view that this node accepted before the pause. Only a later view shows them that it
     // has left.
     const hasPromised = this.#agreement.promised > this.view.id.number;
     if (this.view.members.length > 1 || hasPromised) this.#negotiation.installAlone(nowMs);
     this.#nextHeartbeatMs = nowMs;
+  }
+
+  /** Peers count from the last heartbeat that arrived, so a pause below the timeout can cause an eviction too. */
+  #reportLateEviction(peer: Peer, nowMs: number): void {
+    if (this.#pause === undefined || nowMs >= this.#pause.untilMs || this.inDoubt || !peer.isAlive) return;
+    const isEvicted = this.#table.isDisplaced(peer) || (this.#table.isMember(peer) && !this.#reachesSelf(peer));
+    if (isEvicted) this.#reportEviction(this.#pause.silentMs);
+  }
+
+  #reportEviction(silentMs: number): void {
+    this.#pause = undefined;
+    const text = `This node was silent for ${silentMs} ms, so the others no longer count it as a member. It joins again.`;
+    this.#note("slept", text);
   }
 
   /** Peers were not silent just because this node was not listening: allow one interval to read their datagrams. */
@@ -280,7 +295,8 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#negotiation.receivedFrom(from);
     if (datagram.type === "heartbeat") {
       this.#onHeartbeat(peer, datagram, nowMs);
-      this.#resume?.heartbeat(peer, nowMs);
+      this.#resume?.heartbeat(peer);
+      this.#reportLateEviction(peer, nowMs);
     } else if (datagram.type === "leave") this.#onLeave(peer, datagram);
     else if (this.#resume === undefined) this.#negotiation.receive(peer, datagram, nowMs);
   }
