@@ -131,7 +131,7 @@ function createMachine(
       self: config.self.id,
       incarnation: start.incarnation,
       nodes: config.nodes,
-      voters: wantedVoters(config.quorum, config.arbiter && { cluster: config.cluster }),
+      voters: wantedVoters(config.quorum, { cluster: config.cluster }),
       kernel: {
         quorum: (cib) => quorumUnder(cib, config.quorum, momentNow()),
         hash: sha256Hex,
@@ -424,7 +424,7 @@ async function assemble(
     },
     nodeReport: (cib) =>
       collectNodeReport({ config, plugins, redactor, cib, plans: reporting.recentPlans(), version: buildVersion() }),
-    settings: new NodeSettings({ config, keys, network }),
+    settings: new NodeSettings({ config, keys, network, plugins }),
   });
 
   const clusterSecrets = startSecretService({ self, config, host, machine, plugins, files });

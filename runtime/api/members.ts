@@ -45,7 +45,7 @@ export interface MembersDeps {
 }
 
 /** For each stage of a change: its commit, and the members' files. */
-const STAGE_TIMEOUT_MS = 20_000;
+export const STAGE_TIMEOUT_MS = 20_000;
 const POLL_INTERVAL_MS = 20;
 /** For the first heartbeats by way of a new address, in addition to the detection timeout. */
 const VERIFY_TIMEOUT_MS = 4_000;
@@ -53,7 +53,7 @@ const VERIFY_TIMEOUT_MS = 4_000;
 /** Refusals that do not concern the command itself, so it may be retried. */
 const TRANSIENT: ReadonlySet<string> = new Set(["coordinator-changed", "no-coordinator", "busy"]);
 
-function refused(text: string): SystoleError {
+export function refused(text: string): SystoleError {
   return new SystoleError("members-refused", text);
 }
 
@@ -89,7 +89,7 @@ export async function waitUntil(condition: () => boolean, timeoutMs = STAGE_TIME
   return (await poll(condition, { intervalMs: POLL_INTERVAL_MS, timeoutMs })) === true;
 }
 
-function memberIds({ host }: MembersDeps): NodeId[] {
+export function memberIds({ host }: MembersDeps): NodeId[] {
   return host.standing?.view.members.map(({ id }) => id) ?? [];
 }
 
@@ -111,7 +111,7 @@ export function existingNode(deps: MembersDeps, name: string): NodeEntry {
 }
 
 /** Runs a step on all members. Returns their failures as text, or undefined if all succeeded. */
-async function runOnMembers(deps: MembersDeps, step: SettingsStep): Promise<string | undefined> {
+export async function runOnMembers(deps: MembersDeps, step: SettingsStep): Promise<string | undefined> {
   const failures = (await deps.host.rpc.callAll("settings", { step })).flatMap(({ from, result }) => {
     const { problem } = result ?? { problem: "does not answer. It may be busy" };
     return problem === undefined ? [] : [`${nodeName(deps.config.nodes, from)}: ${problem.replace(/\.$/, "")}.`];

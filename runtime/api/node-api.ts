@@ -108,6 +108,7 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
     "member-add": (request) => addMember(deps, request),
     "member-remove": (request) => removeMember(deps, request),
     "member-address": (request) => changeAddresses(deps, request),
+    "quorum-mode": async (request) => (await import("./quorum-mode.ts")).changeMode(deps, request),
     "member-replace": (request) => invitations.replace(request),
     "key-change": (request) => changeKey(deps, request),
     invite: (request) => invitations.invite(request),
@@ -265,7 +266,7 @@ function quorumProblems({ host, config }: NodeApiDeps, wanted = host.cib) {
   const isFencingDisabled = !propertiesOf(wanted, momentNow()).fencingEnabled;
   // A node that is being added has no vote in the CIB yet.
   const quorum = { ...quorumUnder(host.cib, config.quorum), nodes: config.nodes, unfenced };
-  return twoNodesProblems({ ...config, quorum, isFencingDisabled }, host.standing?.view);
+  return twoNodesProblems({ quorum, isFencingDisabled }, host.standing?.view);
 }
 
 /** @throws SystoleError `not-found` */

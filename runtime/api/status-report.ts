@@ -3,6 +3,7 @@
 import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { effectiveQuorum } from "../kernel/quorum/effective.ts";
+import { isSameRules, quorumRequestOf } from "../model/records/quorum.ts";
 import { leftBehind } from "../model/status/left-behind.ts";
 import type { NodeConfig } from "../node/config/config.ts";
 import { detectionAdvice } from "../node/network/silence-history.ts";
@@ -48,7 +49,7 @@ export function statusOf(deps: StatusDeps, report: TransportReport): StatusRepor
     node: identity,
     epochMs: epochMs(),
     nodes: config.nodes.map(({ id, name, votes }) => ({ id, name, votes })),
-    ...given({ standing: standing && withDroppedPeers(recountVotes(standing, host.cib, config.quorum), report.peers) }),
+    ...given({ standing: standing && withDroppedPeers(shownStanding(standing, deps), report.peers) }),
     quorum: { neededVotes: quorumVotes, twoNode, waitForAll, autoTieBreaker: tieBreaker !== undefined },
     ...(deps.network.takesPeers ? { detectionTimeoutMs: config.detectionTimeoutMs } : {}),
     cib: host.cib,
@@ -72,7 +73,7 @@ export function statusOf(deps: StatusDeps, report: TransportReport): StatusRepor
     operations: machine.inFlight.map(({ what, sinceMs }) => ({ what, sinceMs: Math.max(0, runMs - sinceMs) })),
     ...given({ transition: machine.transition }),
     fencingHistory: machine.fencingHistory,
-    acceptsLoss: config.quorum.acceptLoss,
+    acceptsLoss: rules.acceptLoss,
     alertProblems: machine.alertProblems,
     ...(disabledObservers.length === 0 ? {} : { disabledObservers }),
     fencingProblems: host.fencingProblems,
@@ -82,6 +83,15 @@ export function statusOf(deps: StatusDeps, report: TransportReport): StatusRepor
     stateDirectory: config.stateDirectory,
     stopping: host.stopping,
   };
+}
+
+/** Tells an operator who has edited the file why that has not brought quorum. */
+function shownStanding(standing: QuorumState, { host, config }: StatusDeps): QuorumState {
+  const wanted = quorumRequestOf(host.cib)?.wanted ?? config.quorum;
+  if (standing.primary || isSameRules(config.quorum, wanted)) return recountVotes(standing, host.cib, config.quorum);
+
+  const note = `This node's file has other quorum settings than the cluster, which changes them only with a majority.`;
+  return { ...standing, reason: `${standing.reason} ${note}` };
 }
 
 function withoutProgress({ isChecking: _isChecking, checkedMs: _checkedMs, ...status }: ArbiterStatus): ArbiterStatus {

@@ -3,6 +3,7 @@
 import { clusterProperties, propertiesEdits, propertyEdits } from "../model/edits/cluster.ts";
 import { configuredDefaults, type DefaultsOf, defaultEdits } from "../model/edits/meta.ts";
 import { didYouMean } from "../model/nearest.ts";
+import { RULES_PROPERTY } from "../model/records/quorum.ts";
 import { KEY_PROPERTY, ROSTER_PROPERTY } from "../model/records/roster.ts";
 import { ACTIVATION, CLUSTER_SECRET, NEVER_RUN, RECORD_PREFIX, WEB_PREFIX } from "../model/records/safety-state.ts";
 import {
@@ -28,6 +29,7 @@ export async function getProperties(
   const isRecord = (name: string) =>
     name === ROSTER_PROPERTY ||
     name === KEY_PROPERTY ||
+    name.startsWith(RULES_PROPERTY) ||
     [RECORD_PREFIX, WEB_PREFIX, CLUSTER_SECRET.name, ACTIVATION.name, NEVER_RUN.name].some((prefix) =>
       name.startsWith(prefix),
     );

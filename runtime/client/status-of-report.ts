@@ -4,11 +4,13 @@ import { given } from "../kernel/objects.ts";
 import { hasRunningMember } from "../kernel/quorum/effective.ts";
 import { PREVIOUS_RELEASE } from "../kernel/release.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
-import { momentAt } from "../model/cib/moment.ts";
+import { type Moment, momentAt } from "../model/cib/moment.ts";
+import { propertiesOf } from "../model/cib/properties.ts";
 import { sharedAddresses } from "../model/cib/virtual-ips.ts";
 import { named } from "../model/status/format.ts";
 import { failedFences } from "../model/status/problems/nodes.ts";
 import type { Problem } from "../model/status/problems/problem.ts";
+import { quorumRuleProblems } from "../model/status/problems/quorum-rules.ts";
 import { problem } from "../model/status/problems/table.ts";
 import type {
   ClusterStatus,
@@ -58,6 +60,7 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
     plugins: pluginsOf(report),
     problems: [
       ...daemonProblems(report),
+      ...quorumRuleProblems(report.cib, isPairStuck(report, moment)),
       ...report.transport.peers.flatMap((peer) => peerProblems(report, peer)),
       ...sharedPlugs(report.cib, moment, names).map((text) => problem("plug-shared", text)),
       ...sharedAddresses(configurationAt(report.cib, moment)).map((text) => problem("address-shared", text)),
@@ -154,6 +157,14 @@ function pluginProblems({ node, plugins, alertProblems = [] }: StatusReport): Pr
     ...(plugins.confinement === "sandboxed" ? [] : [problem("sandbox-missing", node.name, plugins.held)]),
     ...refused.map((use) => problem("plugin-refused", node.name, use.plugin, use.problem ?? "")),
   ];
+}
+
+/** Disabled fencing, an arbiter without a vote and an offline node are problems of their own. */
+function isPairStuck({ cib, nodes, standing, quorum, arbiter }: StatusReport, moment: Moment): boolean {
+  if (nodes.length !== 2 || standing?.view.members.length !== 2 || quorum?.twoNode !== false) return false;
+
+  const hasThirdVote = arbiter !== undefined || standing.view.backendVotes?.device !== undefined;
+  return quorum.neededVotes > 1 && !hasThirdVote && propertiesOf(cib, moment).fencingEnabled;
 }
 
 function daemonProblems(report: StatusReport): Problem[] {

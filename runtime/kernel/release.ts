@@ -38,6 +38,8 @@ export const FEATURES = {
 
   /** A coordinator retries a failed fence from the other nodes. */
   fenceRetries: 7,
+  /** A node counts votes by the rules in the log, and reports those of its file. */
+  recordedQuorum: 7,
   /** A node records and obeys the traits of added plugins. */
   traits: 7,
 } as const;

@@ -11,8 +11,14 @@ import type { Problem } from "./validate/problem.ts";
 const NO_FAILOVER =
   "Nothing fails over between these two nodes: one alone has no quorum, and starts nothing even with no-quorum-policy=ignore.";
 
-export const TWO_NODE_REMEDY =
+const ONLY_LOWEST =
+  "With the tie breaker, only the node with the lowest id has quorum alone. If that node is lost, nothing fails over.";
+
+const FILE_REMEDY =
   'Set "quorum": { "twoNode": true } in the configuration file of both nodes, or an arbiter (docs/quorum.md).';
+
+export const TWO_NODE_REMEDY =
+  'With a fence device, run "systole cluster quorum fence" (in the files: quorum.twoNode). Or use an arbiter (docs/quorum.md).';
 
 export const UNFENCED_COMMAND = "systole cluster unfenced on";
 export const UNFENCED_REMEDY = `If all services are stateless, two nodes fail over without fencing: ${UNFENCED_COMMAND}`;
@@ -62,12 +68,12 @@ export function failoverChoiceLines(cluster: "new" | "running"): string[] {
 }
 
 /**
- * Explains what happens when one of two nodes is lost, and how to get failover. `remedy`: for a cluster whose votes are
- * configured elsewhere.
+ * For an import: what happens when one of two nodes is lost, and how to get failover. `remedy`: for a cluster whose
+ * votes are configured elsewhere.
  */
-export function noFailoverText(hasTieBreaker: boolean, remedy = TWO_NODE_REMEDY): string {
+export function noFailoverText(hasTieBreaker: boolean, remedy = FILE_REMEDY): string {
   if (!hasTieBreaker) return `${NO_FAILOVER} ${remedy}`;
-  return `With the tie breaker, only the node with the lowest id has quorum alone. If that node is lost, nothing fails over. ${remedy} Remove the tie breaker then.`;
+  return `${ONLY_LOWEST} ${remedy} Remove the tie breaker then.`;
 }
 
 function warning(text: string): Problem {
@@ -81,14 +87,13 @@ function warning(text: string): Problem {
 export function twoNodesProblems(
   config: {
     readonly quorum: Omit<QuorumConfig, "fencing">;
-    readonly arbiter?: object;
     readonly isFencingDisabled?: boolean;
   },
   view?: View,
 ): (Problem & { readonly command?: string })[] {
   const rules = effectiveQuorum({ ...config.quorum, fencing: true }, view);
   const { nodes, deviceVotes, tieBreaker } = rules;
-  if (nodes.length !== 2 || config.arbiter !== undefined || deviceVotes !== undefined) return [];
+  if (nodes.length !== 2 || rules.mode === "arbiter" || deviceVotes !== undefined) return [];
   if (rules.unfenced === true) return [];
 
   const [first, second] = nodes.filter(({ id }) => holdsQuorumAlone(rules, [id]));
@@ -96,8 +101,8 @@ export function twoNodesProblems(
     return config.isFencingDisabled && !rules.acceptLoss
       ? [{ ...warning(UNFENCED_PAIR), command: UNFENCED_COMMAND }]
       : [];
-  if (first === undefined) return [warning(`${noFailoverText(false)} ${UNFENCED_REMEDY}`)];
-  if (first.votes < rules.quorumVotes && first.id === tieBreaker) return [warning(noFailoverText(true))];
+  if (first === undefined) return [warning(`${NO_FAILOVER} ${TWO_NODE_REMEDY} ${UNFENCED_REMEDY}`)];
+  if (first.votes < rules.quorumVotes && first.id === tieBreaker) return [warning(`${ONLY_LOWEST} ${TWO_NODE_REMEDY}`)];
   const text = `Only the node with more votes has quorum alone. If that node is lost, nothing fails over. Give each node one vote. ${TWO_NODE_REMEDY}`;
   return [warning(text)];
 }

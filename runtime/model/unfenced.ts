@@ -117,6 +117,6 @@ function offEdits(cib: Element): EditResult {
 
   if (hasDevice) return plan(edited.edits, "The unfenced mode is off, and fencing is enabled.");
   return withCautions(plan(edited.edits, "The unfenced mode is off."), [
-    "Fencing stays disabled, because there is no fence device. Only a majority of the nodes takes over services, so one of two does not.",
+    "Fencing stays disabled, because there is no fence device. Only a partition with quorum takes over services.",
   ]);
 }

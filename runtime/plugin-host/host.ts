@@ -291,7 +291,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const pool = openPool(options, directory, residency);
   const closing = new AbortController();
   const enqueue: Bmcs["enqueue"] = (call, plan) => devices.bmcs.enqueue(call, plan);
-  const probes = new Probes({ deps: untracedDeps, enqueue, arbiter: options.arbiter, signal: closing.signal });
+  const probes = new Probes({ deps: untracedDeps, enqueue, arbiter: () => arbiter.setting, signal: closing.signal });
   const agreed: AgreedPlugins = openAgreed(options, pool, probes, () => agents.pinnedDigests());
   const plugins = withAgreed(pool, agreed);
   const dropIns = openDropIns(options, directory, pool, agreed);
@@ -300,8 +300,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const alerts = openAlerts(options, plugins, deps);
   const devices = openDevices(fenceAgents, plugins, deps);
   // A node needs the arbiter to get the quorum that tells it which secrets are current.
-  const arbiter = new ArbiterCalls(options.arbiter, plugins, { ...deps, readSecret: undefined });
-  const named = options.arbiter === undefined ? [] : [{ kind: "arbiter", name: options.arbiter.plugin } as const];
+  const arbiter: ArbiterCalls = new ArbiterCalls(options.arbiter, plugins, { ...deps, readSecret: undefined });
   const scripts = new ScriptAgents(resourceClasses, deps);
   const preflights = new PreflightCalls(plugins, untracedDeps, scripts);
   const started = { ...withProcess(plugins), start: pool.start };
@@ -334,10 +333,12 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     hintFor: (name) => hintFor(name, plugins),
     check: checkerOf(sources, devices.agent),
     secretNames: (configuration) => secretNames(configuration, sources),
+    useArbiter: (setting) => arbiter.use(setting),
+    readArbiter: (setting) => arbiter.read(setting, calls),
     shownArbiter: (setting) => redactArbiter(setting, sources),
     keepReady(used) {
       residency.configure(used);
-      plugins.keepReady([...used, ...named]);
+      plugins.keepReady([...used, ...arbiter.references]);
     },
     expectResources: () => residency.expectResources(),
     isIdle: (resource) => residency.isIdle(resource),

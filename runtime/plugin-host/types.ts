@@ -229,6 +229,10 @@ export interface PluginHost {
   check(configuration: Element, transport?: string, candidates?: readonly Manifest[]): Promise<readonly Problem[]>;
   /** Names of the secret parameters in a <configuration>. */
   secretNames(configuration: Element): Promise<ReadonlySet<string>>;
+  /** Replaces the arbiter that calls go to. */
+  useArbiter(setting: ArbiterSetting | undefined): void;
+  /** Reads the register of an arbiter that need not be in use. Never rejects. */
+  readArbiter(setting: ArbiterSetting): Promise<PluginCalls["arbiter"]["outcome"]>;
   /** The arbiter setting, redacted. */
   shownArbiter(setting: ArbiterSetting): Promise<ArbiterSetting>;
   /** Starts these plugins early, because their first call may come during a failover. */

@@ -7,6 +7,7 @@ import { earliest } from "../kernel/machine.ts";
 import type { ConfigurationProblem } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { operationParameterNames } from "../model/cib/operation-parameters.ts";
+import { quorumRequestOf } from "../model/records/quorum.ts";
 import { nodeName } from "../model/values/wording.ts";
 import { ArbiterMonitor } from "./arbiter/monitor.ts";
 import { Attributes } from "./attributes/attributes.ts";
@@ -29,7 +30,7 @@ import type { ConnectionsConfig } from "./remote/effects.ts";
 import { RosterService } from "./roster/roster.ts";
 import { RuleClock } from "./rule-clock.ts";
 import { Tickets } from "./tickets/tickets.ts";
-import { refusedByUnfencedMode } from "./unfenced.ts";
+import { admitUnfenced } from "./unfenced.ts";
 import { Watchdogs } from "./watchdog/watchdogs.ts";
 
 export class Components {
@@ -143,8 +144,15 @@ export class Components {
     const isOwn = change.from === this.config.self && this.requesters.has(change.request.id);
     const next = isOwn ? change.next : guardChange(this.config, change);
     if ("code" in next) return next;
-    const guarded = { ...change, next };
-    return refusedByUnfencedMode(guarded, this.kernel.standing) ?? this.tickets.admit(guarded, this.nowMs);
+
+    // The roster service decides by the committed request, which the end of the unfenced mode may be about to replace.
+    const requestIn = (cib: Element) => JSON.stringify(quorumRequestOf(cib));
+    const isOfRoster = isOwn && this.requesters.get(change.request.id) === "roster";
+    if (isOfRoster && requestIn(change.previous) !== requestIn(this.kernel.cib))
+      return { code: "busy", text: "The quorum mode is changing. Try again." };
+
+    const admitted = admitUnfenced({ ...change, next }, this.kernel.standing, this.config.kernel.quorum);
+    return "code" in admitted ? admitted : this.tickets.admit({ ...change, next: admitted }, this.nowMs);
   }
 
   /** Ids for agent and device calls, unique across all incarnations of the node. */

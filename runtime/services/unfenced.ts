@@ -1,44 +1,69 @@
 // Admission of changes that concern the unfenced mode. It runs on the coordinator, so it holds for every front end.
 
+import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
+import type { View } from "../kernel/membership/view.ts";
 import type { ConfigurationProblem, QuorumState } from "../kernel/messages.ts";
-import { literalValue } from "../model/cib/attribute-sets.ts";
-import { configSection, configuredNodes } from "../model/cib/sections.ts";
+import { effectiveQuorum } from "../kernel/quorum/effective.ts";
+import type { QuorumConfig } from "../kernel/quorum/types.ts";
+import { isModeChanging, quorumRequestOf, recordedRules, rulesEdit } from "../model/records/quorum.ts";
 import { isUnfenced, unfencedObstacle } from "../model/unfenced.ts";
-import { committedArbiter, committedVoters, votersText } from "./controller/voters.ts";
-import { EXPECTED_VOTES } from "./validation.ts";
+import { committedArbiter, votersText } from "./controller/voters.ts";
+import { absentVoters, fenceObstacle, modeObstacle, requestEdit, wantedRules } from "./roster/mode-changes.ts";
+import { expectedVotesText } from "./validation.ts";
 
-export function refusedByUnfencedMode(
-  { previous, next }: { readonly previous: Element; readonly next: Element },
-  standing: QuorumState | undefined,
-): ConfigurationProblem | undefined {
-  if (standing === undefined || childNamed(previous, "configuration") === childNamed(next, "configuration"))
-    return undefined;
-
-  const was = isUnfenced(previous);
-  const is = isUnfenced(next);
-  const text =
-    (was && !is ? refusedExit(previous, standing) : undefined) ??
-    (standing.unfenced === true ? refusedVotes(previous, next) : undefined) ??
-    unfencedObstacle(next, previous);
-  return text === undefined ? undefined : { code: "unfenced-mode", text };
+interface CibChange {
+  readonly previous: Element;
+  readonly next: Element;
 }
 
-/** An absent node would stay in the mode, and run services whenever it is alone. */
-function refusedExit(cib: Element, { view }: QuorumState): string | undefined {
-  const absent = [...(committedVoters(cib) ?? [])]
-    .filter(([id, votes]) => votes > 0 && !view.members.some((member) => member.id === id))
-    .map(
-      ([id]) => configuredNodes(cib).find(({ attributes }) => attributes["id"] === `${id}`)?.attributes["uname"] ?? id,
-    );
-  if (absent.length === 0) return undefined;
-  return `The unfenced mode cannot end without ${absent.join(", ")}: a node that misses this still runs services when it is alone. Start all nodes first, or remove a lost one with "systole member remove".`;
+/** Returns the CIB to use, or a refusal. */
+export function admitUnfenced(
+  change: CibChange,
+  standing: QuorumState | undefined,
+  quorum: (cib: Element) => QuorumConfig,
+): Element | ConfigurationProblem {
+  const { previous, next } = change;
+  if (standing === undefined || childNamed(previous, "configuration") === childNamed(next, "configuration"))
+    return next;
+
+  const admitted =
+    (standing.unfenced === true ? refusedVotes(change) : undefined) ??
+    unfencedObstacle(next, previous) ??
+    (isUnfenced(previous) && !isUnfenced(next) ? admitExit(change, quorum(next), standing.view) : next);
+  return typeof admitted === "string" ? { code: "unfenced-mode", text: admitted } : admitted;
+}
+
+/** A pair keeps its failover, unless `cluster quorum` has chosen its next mode. */
+function admitExit({ previous, next }: CibChange, quorum: QuorumConfig, view: View): Element | string {
+  const facts = { cib: next, quorum, view };
+  const absent = absentVoters(facts).map(({ name }) => name);
+  if (absent.length > 0)
+    return `The unfenced mode cannot end without ${absent.join(", ")}: a node that misses this still runs services when it is alone. Start all nodes first, or remove a lost one with "systole member remove".`;
+
+  if (isModeChanging(next)) return 'The quorum mode is changing. "systole cluster quorum" shows when that has ended.';
+  const { nodes, twoNode, arbiter, deviceVotes, acceptLoss } = effectiveQuorum(quorum, view);
+  const isPair = nodes.filter(({ votes }) => votes > 0).length === 2;
+  const needsNoFence = arbiter !== undefined || deviceVotes !== undefined || (twoNode && acceptLoss);
+  if (!isPair || needsNoFence || quorumRequestOf(previous)?.endsUnfenced) return next;
+
+  const refusal = (cause: string) =>
+    `The unfenced mode stays on, because nothing would fail over between these two nodes. ${cause} To give up failover: systole cluster quorum majority`;
+  const choice = { mode: "fence" } as const;
+  const obstacle = twoNode ? fenceObstacle(next, nodes) : modeObstacle(choice, facts);
+  const useCommand = refusal('To keep it by fencing, run "systole cluster quorum fence".');
+  if (obstacle !== undefined) return modeObstacle(choice, { ...facts, cib: previous }) ? refusal(obstacle) : useCommand;
+  if (twoNode) return next;
+
+  // Such a pair counts as in the mode `fence` already, so no step lies between the two.
+  const rules = wantedRules(choice, facts);
+  const edited = applyEdits(next, [rulesEdit(rules), requestEdit(next, rules)]);
+  return edited.ok && recordedRules(next)?.mode === "majority" ? edited.cib : useCommand;
 }
 
 /** A lone node could otherwise vote itself into a primary view. */
-function refusedVotes(previous: Element, next: Element): string | undefined {
-  const expected = (cib: Element) =>
-    literalValue(configSection(cib, "crm_config"), "cluster_property_set", EXPECTED_VOTES);
-  if ([votersText, committedArbiter, expected].every((read) => read(previous) === read(next))) return undefined;
+function refusedVotes({ previous, next }: CibChange): string | undefined {
+  if ([votersText, committedArbiter, expectedVotesText].every((read) => read(previous) === read(next)))
+    return undefined;
   return "A node that is alone cannot change the votes, not even with --accept-loss. Start the other nodes first.";
 }

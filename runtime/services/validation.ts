@@ -1,10 +1,11 @@
 // Derives the quorum settings from a CIB, and validates new configurations, for the kernel.
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
+import type { NodeId } from "../kernel/membership/view.ts";
 import type { ConfigurationProblem, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { refuseImpossible, refuseLossy } from "../kernel/quorum/settings-check.ts";
-import type { QuorumConfig, QuorumNode } from "../kernel/quorum/types.ts";
+import type { QuorumConfig, QuorumNode, QuorumRules } from "../kernel/quorum/types.ts";
 import { evaluateQuorum } from "../kernel/quorum/votes.ts";
 import { overCapacity } from "../model/capacity.ts";
 import { literalValue } from "../model/cib/attribute-sets.ts";
@@ -15,22 +16,27 @@ import { memberEntries, remoteNodes } from "../model/cib/remote-nodes.ts";
 import { fenceDevicesOf } from "../model/cib/resources.ts";
 import { isUnfenced } from "../model/cib/unfenced-mode.ts";
 import { addedRefusedAgent } from "../model/fence-agents.ts";
+import { isSameRules, quorumRequestOf, recordedRules, rulesOf } from "../model/records/quorum.ts";
 import { isVacant, rosterOf } from "../model/records/roster.ts";
 import { excessParameters } from "../model/validate/parameter-count.ts";
 import { createConfigurationCheck, problemText } from "../model/validate.ts";
+import { nodeName } from "../model/values/wording.ts";
 import { watchdogUse } from "../model/watchdog.ts";
 import type { WantedVoters } from "./controller/effects.ts";
 import { sparedNodes } from "./controller/fencing/spared-nodes.ts";
 import { committedArbiter, committedPair, committedVoters, type Votes } from "./controller/voters.ts";
 import { refusedVoterChange } from "./roster/voter-check.ts";
 
-/** The cluster property that overrides the expected votes of the configuration files. */
+/** The cluster property that overrides the recorded expected votes. */
 export const EXPECTED_VOTES = "systole-expected-votes";
 
-/** The quorum settings from the node's configuration file. */
-export type VoteSettings = Omit<QuorumConfig, "fencing" | "unfenced" | "arbiter" | "pair" | "spared">;
+/** The nodes and rules of a node's configuration file. Updated in place when the node rewrites it. */
+export interface VoteSettings extends QuorumRules {
+  readonly nodes: readonly QuorumNode[];
+  readonly self?: NodeId;
+}
 
-/** Combines the node's settings with the CIB's voters, expected votes, arbiter and fencing. */
+/** All that enters a vote count. The file stands in only for what the CIB has not recorded yet. */
 export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastWritten(cib)): QuorumConfig {
   const committed = expectedVotesText(cib);
   // A malformed value can only come from an old store, and is ignored.
@@ -41,7 +47,7 @@ export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastW
   const voters = nodes.filter(({ votes }) => votes > 0);
   const spared = fencing && voters.length === 2 ? { spared: sparedNodes(cib, moment, voters) } : {};
   return {
-    ...settings,
+    ...rulesUnder(cib, settings),
     nodes,
     ...expected,
     fencing,
@@ -49,6 +55,22 @@ export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastW
     ...votingRules,
     ...spared,
   };
+}
+
+function rulesUnder(cib: Element, settings: VoteSettings): QuorumRules & Pick<QuorumConfig, "loneRules"> {
+  const recorded = recordedRules(cib);
+  // The survivors of a recovery may be too few for the expected votes of their files.
+  if (recorded === undefined)
+    return rulesOf(
+      propertyText(cib, "systole-eras") === undefined ? settings : { ...settings, expectedVotes: undefined },
+    );
+
+  // A lone survivor has no quorum with which to request other rules. A file that the log has overruled is no such edit.
+  const { self, mode, waitForAll, acceptLoss } = settings;
+  const { wanted, outdated = [], differing = [] } = quorumRequestOf(cib) ?? {};
+  if (!acceptLoss || self === undefined || [...outdated, ...differing].includes(self)) return recorded;
+  if (isSameRules(settings, wanted) && recorded.mode === mode && recorded.acceptLoss) return recorded;
+  return { ...recorded, loneRules: { mode, waitForAll, expectedVotes: settings.expectedVotes, acceptLoss } };
 }
 
 /**
@@ -85,13 +107,17 @@ export function recountVotes(quorumState: QuorumState, cib: Element, settings: V
 /** The voters according to this node's configuration. */
 export function wantedVoters(settings: VoteSettings, arbiter?: WantedVoters["arbiter"]): WantedVoters {
   return {
-    // A getter, because the node list may change.
+    // Getters, because the file may change.
     get votes() {
       return wantedVotes(settings);
     },
     expectedVotes: (cib) => quorumUnder(cib, settings).expectedVotes,
-    twoNode: settings.twoNode,
-    ...given({ arbiter }),
+    get mode() {
+      return settings.mode;
+    },
+    get arbiter() {
+      return settings.mode === "arbiter" ? arbiter : undefined;
+    },
   };
 }
 
@@ -104,11 +130,12 @@ function votersUnder(cib: Element, settings: VoteSettings): readonly QuorumNode[
   const committed = committedVoters(cib);
   const { nodes } = settings;
   if (committed === undefined) return nodes;
+  const roster = rosterOf(cib);
+  const known = [...(roster?.nodes ?? []), ...(roster?.removed ?? [])];
   const others = [...committed.keys()].filter((id) => !nodes.some((node) => node.id === id));
-  const all: Omit<QuorumNode, "votes">[] = [...nodes, ...others.map((id) => ({ id, name: `node ${id}` }))].sort(
+  const all: Omit<QuorumNode, "votes">[] = [...nodes, ...others.map((id) => ({ id, name: nodeName(known, id) }))].sort(
     (a, b) => a.id - b.id,
   );
-  const roster = rosterOf(cib);
   const removed = new Set(roster?.removed.map(({ id }) => id));
   return all.map((node) => ({
     ...node,
@@ -125,13 +152,13 @@ function impossibleVotes(cib: Element, settings: VoteSettings): string | undefin
   return refuseImpossible(quorumUnder(cib, settings));
 }
 
+export function expectedVotesText(cib: Element): string | undefined {
+  return propertyText(cib, EXPECTED_VOTES);
+}
+
 /** Read literally, without rules: all nodes must count alike, whatever their release and clock. */
-function expectedVotesText(cib: Element): string | undefined {
-  return literalValue(
-    childNamed(childNamed(cib, "configuration"), "crm_config"),
-    "cluster_property_set",
-    EXPECTED_VOTES,
-  );
+function propertyText(cib: Element, name: string): string | undefined {
+  return literalValue(childNamed(childNamed(cib, "configuration"), "crm_config"), "cluster_property_set", name);
 }
 
 function hasFencing(cib: Element, moment: Moment): boolean {
@@ -187,13 +214,17 @@ function problemsOf(
   const collision = addedNameCollision(next, previous, settings);
   if (collision !== undefined) return [...problems, { code: "invalid-value", text: collision }];
 
-  const impossible = impossibleVotes(next, settings);
+  // Rules are checked when they are requested. A file may ask for the mode `fence` before there is a device.
+  const isStep = JSON.stringify(recordedRules(next)) !== JSON.stringify(recordedRules(previous));
+  const impossible = isStep ? undefined : impossibleVotes(next, settings);
   if (impossible !== undefined) return [...problems, { code: "invalid-option", text: impossible }];
-  const voters = settings.acceptLoss ? undefined : refusedVoterChange(next, previous, wantedVotes(settings));
+  const voters = (recordedRules(previous) ?? settings).acceptLoss
+    ? undefined
+    : refusedVoterChange(next, previous, wantedVotes(settings));
   if (voters !== undefined) return [...problems, { code: "config-voters", text: voters }];
 
-  const lossy = refuseLossy(quorumUnder(next, settings, moment));
-  // Leaving the unfenced mode without a fence device only ends failover.
+  const lossy = isStep ? undefined : refuseLossy(quorumUnder(next, settings, moment));
+  // services/unfenced.ts decides whether that mode may end.
   const unfenced = isUnfenced(previous) && isUnfenced(next);
   const wasLossy = refuseLossy({ ...quorumUnder(previous, settings, moment), unfenced }) !== undefined;
   return lossy === undefined || wasLossy ? problems : [...problems, { code: "config-lossy", text: lossy }];

@@ -12,12 +12,10 @@ import type { NamedNode } from "./scenario.ts";
 
 /** One vote per node. Two nodes without an arbiter use two-node mode and wait for each other at startup. */
 function voteSettings(names: readonly NamedNode[], hasArbiter: boolean): VoteSettings {
-  const isTwoNode = names.length === 2 && !hasArbiter;
+  const withoutArbiter = names.length === 2 ? "fence" : "majority";
   return {
     nodes: names.map(({ id, name }) => ({ id, name, votes: 1, place: `the file of ${name}` })),
-    twoNode: isTwoNode,
-    waitForAll: isTwoNode,
-    autoTieBreaker: false,
+    mode: hasArbiter ? "arbiter" : withoutArbiter,
     acceptLoss: false,
   };
 }
@@ -46,7 +44,7 @@ export function createNodeMachine(
       hash: quickHex,
       validateConfiguration: createValidator(settings),
     },
-    voters: wantedVoters(settings, options.hasArbiter ? { cluster: "story" } : undefined),
+    voters: wantedVoters(settings, { cluster: "story" }),
     schedule,
     observers: machineObservers(),
     md5Hex,

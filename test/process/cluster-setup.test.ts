@@ -68,7 +68,7 @@ test("two nodes are set up by flags alone, and a third joins while the service r
   assert.doesNotMatch(await does(2, ...joining(2)), /the other has no quorum/);
   const second = loadConfig(join(directory(2), "node.json"));
   assert.deepEqual(
-    [second.quorum.twoNode, second.detectionTimeoutMs, second.persistTimeoutMs, second.metrics],
+    [second.quorum.mode === "fence", second.detectionTimeoutMs, second.persistTimeoutMs, second.metrics],
     [true, 3_000, 20_000, { address: "10.99.2.2", port: 7406 }],
   );
   assert.doesNotMatch(readFileSync(join(directory(2), "node.log"), "utf8"), /accept-loss|fence confirm/);

@@ -21,7 +21,7 @@ import { quorumUnder } from "../../runtime/services/validation.ts";
 import { runs } from "../runs.ts";
 
 const MIDNIGHT = Date.UTC(2030, 0, 1) / 1000;
-const VOTES = { nodes: [], twoNode: false, waitForAll: false, autoTieBreaker: false, acceptLoss: false };
+const VOTES = { nodes: [], mode: "majority" as const, acceptLoss: false };
 const FLAG = ["true", "false", "#default"];
 
 type Choices = Readonly<Record<string, readonly string[]>>;

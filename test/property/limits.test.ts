@@ -20,7 +20,7 @@ import type { Action } from "../unit/services/scripted-plugins.ts";
 const SETTLE_MS = 3_000;
 const codec = createMessageCodec();
 const nodes = [1, 2].map((id) => ({ id, name: `n${id}`, votes: 1 }));
-const SETTINGS = { nodes, twoNode: true, waitForAll: true, autoTieBreaker: false, acceptLoss: true };
+const SETTINGS = { nodes, mode: "fence" as const, acceptLoss: true };
 
 const PLAIN = {
   id: "web",

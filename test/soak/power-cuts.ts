@@ -66,9 +66,7 @@ class NodeIncarnation {
     const nodes = [{ id: 1, name: "n1", votes: 1 }];
     const quorum = {
       nodes,
-      twoNode: false,
-      waitForAll: false,
-      autoTieBreaker: false,
+      mode: "majority" as const,
       fencing: true,
       acceptLoss: false,
     };

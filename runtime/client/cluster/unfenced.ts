@@ -1,17 +1,24 @@
 // Switches the unfenced mode.
 
+import type { Element } from "../../kernel/cib/element.ts";
 import { FEATURES } from "../../kernel/release.ts";
 import { unfencedEdits, unfencedObstacle } from "../../model/unfenced.ts";
 import { refused } from "../../os/errors.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import { admitUnfenced } from "../../services/unfenced.ts";
 import { Change } from "../change/change.ts";
-import type { Session } from "../session.ts";
+import { queryReport, type Session } from "../session.ts";
+import { quorumConfigOf } from "../what-if/survivors.ts";
 
 export interface UnfencedOptions {
   /** The mode takes resources that are not stateless, also later. */
   readonly force?: boolean | undefined;
 }
 
-/** Without a fence, a node that is alone runs all services. Switching it off needs all nodes. */
+/**
+ * Without a fence, a node that is alone runs all services. Switching it off needs all nodes, and is refused if a pair
+ * would lose its failover.
+ */
 export function setUnfenced(session: Session, wanted: boolean, { force = false }: UnfencedOptions = {}): Change {
   return new Change(session, {
     edit: (cib) => unfencedEdits(cib, wanted, { force }),
@@ -23,9 +30,18 @@ export function setUnfenced(session: Session, wanted: boolean, { force = false }
           "node-too-old",
           "This node runs an older release, which has no unfenced mode. Upgrade all nodes first.",
         );
-      const obstacle = unfencedObstacle(after, before);
+      const obstacle = wanted ? unfencedObstacle(after, before) : await exitObstacle(session, before, after);
       if (obstacle !== undefined) throw refused("unfenced-mode", `Nothing was changed: ${obstacle}`);
       return [];
     },
   });
+}
+
+async function exitObstacle(session: Session, previous: Element, next: Element): Promise<string | undefined> {
+  const { standing, ...report } = await queryReport(session);
+  if (standing === undefined) return undefined;
+
+  const quorum = (cib: Element) => quorumConfigOf({ ...report, standing, cib }, momentNow());
+  const admitted = admitUnfenced({ previous, next }, standing, quorum);
+  return "code" in admitted ? admitted.text : undefined;
 }

@@ -98,18 +98,24 @@ export function startsAlone({ report, moment }: QuorumInput, { id }: NamedNode):
   return !waits && holdsQuorumAlone(effectiveQuorum(quorumConfigOf(report, moment), coldView), [id]);
 }
 
-function quorumConfigOf(report: JoinedReport, moment: Moment): QuorumConfig {
+/** The report stands in for the file of a node that has no recorded rules. */
+export function quorumConfigOf(report: JoinedReport, moment: Moment): QuorumConfig {
   const { expectedVotes, view } = report.standing;
   const settings = {
     nodes: report.nodes,
     expectedVotes: expectedVotes - (view.backendVotes?.device ?? 0),
-    twoNode: report.quorum?.twoNode ?? false,
-    autoTieBreaker: report.quorum?.autoTieBreaker ?? false,
+    mode: reportedMode(report),
     // Only matters at a start of the whole cluster.
     waitForAll: false,
     acceptLoss: report.acceptsLoss,
   };
   return quorumUnder(report.cib, settings, moment);
+}
+
+function reportedMode({ quorum, arbiter }: JoinedReport): QuorumConfig["mode"] {
+  if (quorum?.twoNode) return "fence";
+  if (quorum?.autoTieBreaker) return "lowest-id";
+  return arbiter === undefined ? "majority" : "arbiter";
 }
 
 function countVotes(
@@ -150,7 +156,8 @@ function describe(
   if (quorate) {
     const isTie = votes < quorumVotes && report.standing.view.backendVotes?.device === undefined;
     const help = votes >= quorumVotes ? "" : `, with the ${isTie ? "tie breaker" : "quorum device"}`;
-    const how = arbiter === "granted" ? ", with the arbiter" : report.quorum?.twoNode ? ", by the two-node rule" : help;
+    const { twoNode } = effectiveQuorum(quorumConfigOf(report, moment), report.standing.view);
+    const how = arbiter === "granted" ? ", with the arbiter" : twoNode ? ", by the two-node rule" : help;
     return { code: "kept", text: `Quorum is kept: ${count}${how}.` };
   }
 

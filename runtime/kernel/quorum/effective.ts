@@ -10,10 +10,15 @@
 // setting.
 
 import type { BackendVotes, NodeId, View } from "../membership/view.ts";
-import type { QuorumConfig } from "./types.ts";
+import type { QuorumConfig, QuorumRules } from "./types.ts";
 
 /** The settings that hold for one view. Options that another one overrides are already resolved. */
-export interface EffectiveQuorum extends Omit<QuorumConfig, "autoTieBreaker" | "expectedVotes"> {
+export interface EffectiveQuorum extends QuorumConfig {
+  /** One of two votes is a quorum, and the survivor waits for the fence. */
+  readonly twoNode: boolean;
+  readonly waitForAll: boolean;
+  /** Even the last survivor of two nodes waits. */
+  readonly alwaysWaitsForAll: boolean;
   /** The votes of all nodes: what a strict majority is measured against. */
   readonly nodeVotes: number;
   /** Including those of the quorum device and any that the engine expects in addition. */
@@ -38,27 +43,52 @@ export function hasRunningMember(view: View): boolean {
   return view.members.some((member) => member.seniority > 0 && member.primaryNumber > 0);
 }
 
+/** The mode as operators know it. */
+export function modeOf({ mode, unfenced }: Pick<QuorumConfig, "mode" | "unfenced">): QuorumRules["mode"] | "unfenced" {
+  return unfenced === true ? "unfenced" : mode;
+}
+
+/** The mode that decides which half may write the log. An unfenced pair counts as one that fences. */
+export function tieModeOf({ mode, unfenced }: Pick<QuorumConfig, "mode" | "unfenced">): QuorumRules["mode"] {
+  return unfenced === true && mode === "majority" ? "fence" : mode;
+}
+
 /** Without a view, the configuration alone counts. */
-export function effectiveQuorum(config: QuorumConfig, view: View | undefined): EffectiveQuorum {
-  const { autoTieBreaker, expectedVotes: configured, ...unchanged } = config;
+export function effectiveQuorum(recorded: QuorumConfig, view: View | undefined): EffectiveQuorum {
+  const config = view?.members.length === 1 ? { ...recorded, ...recorded.loneRules } : recorded;
+  const { expectedVotes: configured } = config;
   const engine = view?.backendVotes;
   const nodeVotes = configuredVotes(config);
   const isRunning = view !== undefined && hasRunningMember(view);
   const counted = countWithEngine(config, engine, configured ?? nodeVotes, isRunning);
-  const hasArbiter = config.arbiter !== undefined;
-  const twoNode = (config.twoNode || engine?.twoNode === true) && counted.expectedVotes === 2 && !hasArbiter;
+
+  const mode = modeWithEngine(config, engine);
+  const isPair = counted.expectedVotes === 2 && config.arbiter === undefined;
+  const twoNode = isPair && mode === "fence";
   const voters = config.nodes.filter(({ votes }) => votes > 0).map(({ id }) => id);
-  const hasOutgrownPair = config.twoNode && nodeVotes > 2 && config.pair === undefined && !config.alwaysWaitsForAll;
+
+  // Of two nodes, one that was fenced must not start alone with old data.
+  const waitsByDefault = mode === "fence" && (nodeVotes <= 2 || config.pair !== undefined);
+  const mustWait = engine?.twoNode === true || (isPair && config.unfenced === true);
   return {
-    ...unchanged,
+    ...config,
     ...counted,
+    mode,
     nodeVotes,
     twoNode,
     quorumVotes: twoNode ? 1 : counted.quorumVotes,
-    // With two_node, a node that was fenced must not start alone with old data.
-    waitForAll: (config.waitForAll && !hasOutgrownPair) || engine?.twoNode === true,
-    tieBreaker: autoTieBreaker && !hasArbiter && voters.length > 0 ? Math.min(...voters) : undefined,
+    waitForAll: mustWait || (config.waitForAll ?? waitsByDefault),
+    alwaysWaitsForAll: config.waitForAll === true,
+    tieBreaker: mode === "lowest-id" && voters.length > 0 ? Math.min(...voters) : undefined,
   };
+}
+
+/** An arbiter that has a vote decides alone. */
+function modeWithEngine(config: QuorumConfig, engine: BackendVotes | undefined): QuorumRules["mode"] {
+  if (config.arbiter !== undefined) return "arbiter";
+
+  const followsEngine = config.mode === "majority" || config.mode === "lowest-id";
+  return followsEngine && engine?.twoNode === true ? "fence" : tieModeOf(config);
 }
 
 /** Whether these nodes have quorum by their own votes, whatever an arbiter or a quorum device says. */

@@ -10,17 +10,17 @@ export function refuseLossy(config: QuorumConfig): string | undefined {
   if (config.expectedVotes !== undefined && config.expectedVotes < sum) {
     return `expected votes of ${config.expectedVotes} are fewer than the ${sum} votes that are configured, so a network partition could cause a split brain, each side losing the other's changes. Expect at least ${sum}, ${remedy}`;
   }
-  if (config.twoNode && !config.fencing && config.unfenced !== true && config.arbiter === undefined) {
+  if (config.mode === "fence" && !config.fencing && config.unfenced !== true && config.arbiter === undefined) {
     return `two_node without fencing allows a split brain in a network partition, each side losing the other's changes. Configure a fence device, or an arbiter in the place of two_node, or for stateless services run "systole cluster unfenced on", ${remedy}`;
   }
-  if (config.twoNode && !config.waitForAll && config.arbiter === undefined) {
+  if (config.mode === "fence" && config.waitForAll === false && config.arbiter === undefined) {
     return `two_node without wait_for_all lets a node that was fenced start alone with old data. Set wait_for_all, ${remedy}`;
   }
   return undefined;
 }
 
 /** Returns an error message for inconsistent vote counts. */
-export function refuseImpossible(config: QuorumConfig): string | undefined {
+export function refuseImpossible(config: Omit<QuorumConfig, "fencing">): string | undefined {
   const ids = new Set(config.nodes.map((node) => node.id));
   if (ids.size !== config.nodes.length) return `Two nodes have the same id in the configuration. Give each its own.`;
   const odd = config.nodes.find((node) => !Number.isInteger(node.votes) || node.votes < 0);
@@ -31,15 +31,15 @@ export function refuseImpossible(config: QuorumConfig): string | undefined {
   if (!Number.isInteger(expected) || expected < 1)
     return `expected_votes is ${expected}. Use a whole number of at least 1.`;
   const needed = Math.floor(expected / 2) + 1;
-  if (needed > sum && !config.autoTieBreaker) {
+  if (needed > sum && config.mode !== "lowest-id") {
     return `expected_votes is ${expected}, so ${needed} votes would be a quorum and all nodes together have ${sum}: nothing could ever be quorate, and the setting could not be reverted. Use at most ${2 * sum - 1}.`;
   }
   // The mode takes effect when two votes are expected: the first node is alone at first, and a third may join.
   const fitsPair = config.nodes.every(({ votes }) => votes <= 1) && sum >= Math.min(2, config.nodes.length);
-  if (config.twoNode && (!fitsPair || expected !== sum)) {
+  if (config.mode === "fence" && (!fitsPair || expected !== sum)) {
     return (
-      `two_node is for nodes of one vote each; ${config.nodes.length} nodes with ${sum} votes are configured ` +
-      `(expected votes ${expected}). Turn two_node off.`
+      `The quorum mode fence (two_node) is for nodes of one vote each; ${config.nodes.length} nodes with ${sum} votes are configured ` +
+      `(expected votes ${expected}). Use another mode.`
     );
   }
   return undefined;

@@ -22,31 +22,37 @@ export interface SparedNode {
   readonly cause: string;
 }
 
-/** Quorum options, named as in Corosync's votequorum. */
-export interface QuorumConfig {
-  readonly nodes: readonly QuorumNode[];
-  /** Defaults to the sum over `nodes`. Changes only through the log. */
-  readonly expectedVotes?: number;
-  /** While there are two votes: one vote is a quorum, and the survivor waits for the fence. */
-  readonly twoNode: boolean;
+/** How a tie between two halves is decided: not at all, by a fence (only of two votes), by an arbiter, or by id. */
+export const TIE_MODES = ["majority", "fence", "arbiter", "lowest-id"] as const;
+
+/** What the operator chooses. The log records it (model/records/quorum.ts). */
+export interface QuorumRules {
+  /** `changing` lies between any two modes. No half has quorum then. */
+  readonly mode: (typeof TIE_MODES)[number] | "changing";
   /**
-   * While the voters grow from two or shrink to two: the nodes that may count by `twoNode`, and so cannot be outvoted.
+   * After a cluster start, there is no quorum until all nodes have been present together once. By default only a pair
+   * in the mode `fence` waits, except for its last survivor (last-survivor.ts).
    */
-  readonly pair?: readonly NodeId[];
-  /**
-   * After a cluster start, there is no quorum until all nodes have been present together once. Needed with `twoNode`.
-   */
-  readonly waitForAll: boolean;
-  /** The operator has set `waitForAll` explicitly, so even the last survivor of two nodes waits (last-survivor.ts). */
-  readonly alwaysWaitsForAll?: boolean;
-  /** The last survivor waits for these, too. */
-  readonly spared?: readonly SparedNode[];
-  /** Of two equal halves, the one with the lowest configured id is quorate. */
-  readonly autoTieBreaker: boolean;
-  /** Fencing is enabled and has a device. */
-  readonly fencing: boolean;
+  readonly waitForAll?: boolean | undefined;
+  /** Defaults to the sum of the nodes' votes. */
+  readonly expectedVotes?: number | undefined;
   /** The operator has accepted that acknowledged changes may be lost. Status shows it. */
   readonly acceptLoss: boolean;
+}
+
+/** All that a vote count takes from the CIB. */
+export interface QuorumConfig extends QuorumRules {
+  readonly nodes: readonly QuorumNode[];
+  /** Replaces the rules while this node is alone: its file was edited, and sets `acceptLoss`. */
+  readonly loneRules?: QuorumRules;
+  /**
+   * While the voters grow from two or shrink to two: the nodes that may count as a pair, and so cannot be outvoted.
+   */
+  readonly pair?: readonly NodeId[];
+  /** The last survivor waits for these, too. */
+  readonly spared?: readonly SparedNode[];
+  /** Fencing is enabled and has a device. */
+  readonly fencing: boolean;
   /** The unfenced mode is on (unfenced.ts). */
   readonly unfenced?: boolean;
   /** The committed id of the arbiter's register; absent if no arbiter has a vote. */

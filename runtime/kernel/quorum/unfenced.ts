@@ -21,12 +21,8 @@ export function evaluateView(
   states: readonly VoterState[],
   vote?: ArbiterVote,
 ): QuorumVerdict {
-  if (config.unfenced !== true) return evaluateQuorum(config, view, states, vote);
-
-  // As with two_node, one of two nodes is primary after the other has left cleanly, and not after a start alone.
-  const asPair = { ...config, twoNode: true, waitForAll: true };
-  const verdict = evaluateQuorum(effectiveQuorum(asPair, view).twoNode ? asPair : config, view, states, vote);
-  if (verdict.primary) return verdict;
+  const verdict = evaluateQuorum(config, view, states, vote);
+  if (verdict.primary || config.unfenced !== true) return verdict;
 
   const areOff = recoveryOf(effectiveQuorum(config, view), view, states)?.unconfirmed.length === 0;
   return withoutMajority(verdict, config, view, areOff);

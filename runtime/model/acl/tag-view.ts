@@ -26,7 +26,7 @@ const DEVICE_OPTIONS = ["target-role", "is-managed", "maintenance"];
 const RESOURCE_ATTRIBUTES = ["fail-count-", "last-failure-", "master-"];
 /** Without these, the status would be wrong. Any other attribute or record may be about any resource. */
 const NODE_ATTRIBUTES = ["standby", "maintenance", "shutdown", "terminate", CUT_OFF, KEPT_SERVICES, WATCHDOG_PROMISE];
-const RECORDS = ["systole-voters", "systole-arbiter", "systole-pair", UNFENCED, ACTIVATION_PREFIX];
+const RECORDS = ["systole-voters", "systole-arbiter", "systole-pair", "systole-quorum", UNFENCED, ACTIVATION_PREFIX];
 
 const startsWithAny = (operand: string, prefixes: readonly string[]): string =>
   prefixes.map((prefix) => `starts-with(${operand},'${prefix}')`).join(" or ");

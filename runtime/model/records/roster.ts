@@ -153,7 +153,7 @@ function pairId(property: string): string {
   return property.replace("systole", RECORD_SET);
 }
 
-function recordEdit(property: string, record: Roster | KeyState): CibEdit {
+export function recordEdit(property: string, record: object): CibEdit {
   const path = propertyPath(RECORD_SET, pairId(property));
   return { edit: "set", path, attributes: { name: property, value: JSON.stringify(record) } };
 }
@@ -162,7 +162,7 @@ function recordEdit(property: string, record: Roster | KeyState): CibEdit {
  * The same element gives the same object, so callers may compare records by identity. An unreadable record counts as
  * absent.
  */
-function recordReader<Value>(
+export function recordReader<Value>(
   property: string,
   validator: { Check(value: unknown): value is Value },
 ): (cib: Element) => Value | undefined {

@@ -9,8 +9,9 @@ import { Compile } from "typebox/schema";
 import { parseJson } from "../../formats/json.ts";
 import { readText, TextError } from "../../formats/text.ts";
 import { given } from "../../kernel/objects.ts";
+import { configuredVotes } from "../../kernel/quorum/effective.ts";
 import { refuseImpossible, refuseLossy } from "../../kernel/quorum/settings-check.ts";
-import type { QuorumConfig, QuorumNode } from "../../kernel/quorum/types.ts";
+import type { QuorumNode } from "../../kernel/quorum/types.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { caseTwinOf } from "../../model/node-list.ts";
 import { readFileBounded, TooLargeError } from "../../os/bounded-read.ts";
@@ -19,6 +20,7 @@ import { AGENT_DIRECTORIES, DEFAULT_SOCKET, FENCE_DIRECTORIES } from "../../os/p
 import type { ArbiterSetting } from "../../plugin-host/contracts.ts";
 import { readTrustedKey, type SignatureRules } from "../../plugin-host/signatures.ts";
 import { type ConfigFile, configSchema, type MachineFile } from "../../protocol/config-schema.ts";
+import type { VoteSettings } from "../../services/validation.ts";
 import type { WatchdogSettings } from "../fencing/watchdog-device.ts";
 
 /** Linux allows 108 bytes for a Unix socket path, including the final zero and the temporary suffix of listen.ts. */
@@ -61,10 +63,10 @@ export interface NodeConfig {
   readonly detectionTimeoutMs: number;
   readonly mainSilenceMs: number;
   readonly persistTimeoutMs: number;
-  /** Whether there is a fence device comes from the CIB. */
-  readonly quorum: Omit<QuorumConfig, "fencing">;
-  /** The arbiter that is to have a vote. Whether it has one is committed in the CIB. */
-  readonly arbiter?: ArbiterSetting;
+  /** Only a request: the rules in effect come from `quorumUnder`. node-settings.ts changes it in place. */
+  readonly quorum: VoteSettings;
+  /** How this node reaches the arbiter. Whether that has a vote is committed in the CIB. */
+  arbiter?: ArbiterSetting | undefined;
   /** Batches recurring monitors that are due at nearly the same time. Default: true. */
   readonly gatherMonitors: boolean;
   readonly plugins: readonly string[];
@@ -313,7 +315,7 @@ function withDefaults(config: ConfigFile, text: string, file: string): NodeConfi
     nodes,
     transport: { name: config.transport?.name ?? "udp", parameters: config.transport?.parameters ?? {} },
     ...timing(config, file),
-    quorum: quorum(config, nodes, file),
+    quorum: { ...quorum(config, nodes, file), self: self.id },
     ...arbiter(config, file),
     gatherMonitors: config.gatherMonitors ?? true,
     dropInDirectory: absolute(config.dropInDirectory ?? "plugins.d"),
@@ -403,26 +405,24 @@ function arbiter(config: ConfigFile, file: string): { readonly arbiter?: Arbiter
   if (named === undefined) return {};
   const other = twoNode === true ? "twoNode" : autoTieBreaker === true ? "autoTieBreaker" : undefined;
   if (other !== undefined) {
-    const what = `cannot be combined with "quorum.${other}": the arbiter replaces it. Remove ${other} on all nodes, restart them one at a time, then add the arbiter`;
+    const what = `cannot be combined with "quorum.${other}": the arbiter replaces it. Remove ${other}`;
     throw invalid(file, `"quorum.arbiter"`, what);
   }
   return { arbiter: { plugin: named.plugin, parameters: named.parameters ?? {} } };
 }
 
+/** With both keys, `twoNode` serves a pair that may have grown by one, and `autoTieBreaker` a larger cluster. */
+export function modeIn(section: NonNullable<ConfigFile["quorum"]>, nodes: readonly QuorumNode[]): VoteSettings["mode"] {
+  if (section.arbiter !== undefined) return "arbiter";
+  if (section.autoTieBreaker && !(section.twoNode && configuredVotes({ nodes }) <= 3)) return "lowest-id";
+  return section.twoNode ? "fence" : "majority";
+}
+
 function quorum(config: ConfigFile, nodes: readonly ConfiguredNode[], file: string): NodeConfig["quorum"] {
-  const section = config.quorum ?? {};
-  const twoNode = section.twoNode ?? false;
-  const settings = {
-    nodes,
-    ...given({ expectedVotes: section.expectedVotes }),
-    twoNode,
-    // As votequorum does: two_node implies it.
-    waitForAll: section.waitForAll ?? twoNode,
-    ...given({ alwaysWaitsForAll: section.waitForAll }),
-    autoTieBreaker: section.autoTieBreaker ?? false,
-    acceptLoss: section.acceptLoss ?? false,
-  };
-  const impossible = refuseImpossible({ ...settings, fencing: true });
+  const { expectedVotes, waitForAll, acceptLoss = false } = config.quorum ?? {};
+  const settings = { nodes, mode: modeIn(config.quorum ?? {}, nodes), waitForAll, expectedVotes, acceptLoss };
+
+  const impossible = refuseImpossible(settings);
   if (impossible !== undefined) throw new SystoleError("config-invalid", `In the configuration ${file}: ${impossible}`);
   const lossy = refuseLossy({ ...settings, fencing: true });
   if (lossy !== undefined) throw new SystoleError("config-lossy", `The configuration ${file} is refused: ${lossy}`);

@@ -4,7 +4,10 @@
 import { parse } from "@humanwhocodes/momoa";
 import { assert } from "../../kernel/assert.ts";
 import { given } from "../../kernel/objects.ts";
-import type { NodeList } from "../../model/node-list.ts";
+import type { QuorumRules } from "../../kernel/quorum/types.ts";
+import { type NodeList, votesOf } from "../../model/node-list.ts";
+import type { ArbiterSetting } from "../../plugin-host/contracts.ts";
+import type { ConfigFile } from "../../protocol/config-schema.ts";
 import { type ConfiguredNode, parseConfigFile } from "./config.ts";
 
 /** JSON on one line, with spaces as in a hand-written file. */
@@ -12,7 +15,7 @@ function inlineJson(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(inlineJson).join(", ")}]`;
   if (typeof value !== "object" || value === null) return JSON.stringify(value);
   const members = Object.entries(value).map(([key, member]) => `${JSON.stringify(key)}: ${inlineJson(member)}`);
-  return `{ ${members.join(", ")} }`;
+  return members.length === 0 ? "{}" : `{ ${members.join(", ")} }`;
 }
 
 /** The text of a new file: one line for each defined key and for each node. */
@@ -42,22 +45,45 @@ export function withNodesAndMetrics(text: string, file: string, nodes: NodeList)
   return replaced(written, "metrics", () => inlineJson({ ...metrics, address }));
 }
 
+/** Sets `quorum` to the keys that mean these rules. */
+export function withQuorum(text: string, rules: QuorumRules, arbiter: ArbiterSetting | undefined): string {
+  const { mode, expectedVotes, waitForAll, acceptLoss } = rules;
+  const section = given({
+    twoNode: mode === "fence" || undefined,
+    autoTieBreaker: mode === "lowest-id" || undefined,
+    arbiter: mode === "arbiter" ? arbiter : undefined,
+    expectedVotes,
+    waitForAll,
+    acceptLoss: acceptLoss || undefined,
+  });
+  return replaced(text, "quorum", () => inlineJson(section));
+}
+
+/** Deletes expected votes of which these nodes could never be a majority. */
+export function withReachableVotes(text: string, file: string, nodes: NodeList): string {
+  const { expectedVotes = 0, ...section } = parseConfigFile(text, file).quorum ?? {};
+  const votes = nodes.reduce((sum, node) => sum + votesOf(node), 0);
+  const isReachable = section.twoNode ? expectedVotes <= votes : expectedVotes < 2 * votes;
+  return isReachable ? text : replaced(text, "quorum", () => inlineJson(section));
+}
+
 /** Replaces the name of the local node. */
 export function withNode(text: string, name: string): string {
   return replaced(text, "node", () => JSON.stringify(name));
 }
 
-function replaced(text: string, key: "node" | "nodes" | "metrics", valueText: (indent: string) => string): string {
+/** A key that the file lacks is added at its end. */
+function replaced(text: string, key: keyof ConfigFile, valueText: (indent: string) => string): string {
   const { body } = parse(text, { ranges: true });
-  const member =
-    body.type === "Object"
-      ? body.members.find(({ name }) => (name.type === "String" ? name.value : name.name) === key)
-      : undefined;
-  const range = member?.value.range;
-  assert(range !== undefined, "a configuration without this key is refused before");
+  const members = body.type === "Object" ? body.members : [];
+  const member = members.find(({ name }) => (name.type === "String" ? name.value : name.name) === key);
+  const range = (member ?? members.at(-1))?.value.range;
+  assert(range !== undefined, "an empty configuration is refused before");
+
   const lineStart = text.lastIndexOf("\n", range[0]) + 1;
   const indent = /^\s*/.exec(text.slice(lineStart))?.[0] ?? "";
-  return `${text.slice(0, range[0])}${valueText(indent)}${text.slice(range[1])}`;
+  const head = member === undefined ? `${text.slice(0, range[1])},\n${indent}"${key}": ` : text.slice(0, range[0]);
+  return `${head}${valueText(indent)}${text.slice(range[1])}`;
 }
 
 /** Converts to the form in the file, without defaults. */

@@ -1,11 +1,16 @@
 // Applies the orders of the roster service (services/roster/) to the configuration file, the key files and the
 // transport, and reports the resulting state. Also runs the steps that other nodes request directly.
 
+import { chmodSync, statSync } from "node:fs";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
+import { parseLineage } from "../../kernel/quorum/lineage.ts";
+import type { QuorumRules } from "../../kernel/quorum/types.ts";
 import { endpointsOf, entryOf, mergeLists, type NodeList, votesOf } from "../../model/node-list.ts";
+import { rulesOf } from "../../model/records/quorum.ts";
 import { checkWritable, writeFileAtomic } from "../../os/atomic-file.ts";
 import { errorText } from "../../os/errors.ts";
+import type { PluginHost } from "../../plugin-host/contracts.ts";
 import type { SettingsStep } from "../../protocol/peer/settings.ts";
 import type { Contact, RosterHostInput, RosterOrder } from "../../services/roster/contract.ts";
 import { hasAddress } from "../network/address-search.ts";
@@ -15,11 +20,12 @@ import { networkNode, networkPeers } from "../network/worker-settings.ts";
 import { type NodeConfig, parseConfig, readConfigText } from "./config.ts";
 import { keyFingerprint } from "./key.ts";
 import type { KeyFiles } from "./key-files.ts";
-import { listOf, withNodes, withNodesAndMetrics } from "./node-file.ts";
+import { listOf, withNodes, withNodesAndMetrics, withQuorum, withReachableVotes } from "./node-file.ts";
 
 export interface NodeSettingsDeps {
   readonly config: NodeConfig;
   readonly keys: KeyFiles;
+  readonly plugins: Pick<PluginHost, "readArbiter" | "useArbiter">;
   readonly network: Pick<NetworkLink, "configure" | "post" | "takesPeers">;
 }
 
@@ -61,6 +67,9 @@ export class NodeSettings {
       case "write-nodes":
         this.#runAndReport(() => this.#writeEntries(order.entries, order.nodes));
         break;
+      case "write-quorum":
+        this.#runAndReport(() => this.#writeQuorum(order.rules));
+        break;
       case "key":
         this.#runAndReport(() => keys[order.step](order.fingerprint) ?? this.#configureNetwork(keys.read()));
         break;
@@ -76,9 +85,47 @@ export class NodeSettings {
   /** Never rejects. */
   async runStep(step: SettingsStep): Promise<Problem> {
     if (step.what === "key") return this.#learnKey(step);
+    if (step.what === "quorum") return this.#runQuorumStep(step);
 
     const nodes = step.nodes.map((node) => ({ ...node, links: [...node.links] }));
     return step.what === "addresses" ? this.#checkAddresses(nodes) : this.#enqueue(() => this.#checkNodes(nodes));
+  }
+
+  async #runQuorumStep({ step, rules, arbiter }: Extract<SettingsStep, { what: "quorum" }>): Promise<Problem> {
+    const { config, plugins } = this.#deps;
+    if (step === "write") {
+      const problem = await this.#enqueue(() => this.#writeQuorum(rules, arbiter));
+      this.#reportFiles(undefined);
+      return problem;
+    }
+
+    const read = arbiter && (await plugins.readArbiter(arbiter));
+    if (read !== undefined && "reason" in read) return `it cannot use the arbiter: ${read.reason}`;
+    if (read?.outcome === "read" && parseLineage(read.text)?.cluster !== config.cluster)
+      return "the arbiter's register belongs to something else. Give this cluster a register of its own";
+
+    return this.#enqueue(() => {
+      const text = withQuorum(readConfigText(config.file), rules, arbiter ?? config.arbiter);
+      parseConfig(text, config.file);
+      checkWritable(config.file, text, { preserve: true, durable: true });
+      return undefined;
+    });
+  }
+
+  #writeQuorum(rules: QuorumRules, arbiter = this.#deps.config.arbiter): Problem {
+    const { config, plugins } = this.#deps;
+    const { file } = config;
+    const text = withQuorum(readConfigText(file), rules, arbiter);
+    const written = parseConfig(text, file);
+
+    // Other users must not read the arbiter's token.
+    if (written.arbiter !== undefined) chmodSync(file, statSync(file).mode & 0o770);
+    writeFileAtomic(file, text, { preserve: true, durable: true });
+
+    Object.assign(config.quorum, written.quorum, { nodes: config.nodes, self: config.self.id });
+    config.arbiter = written.arbiter;
+    plugins.useArbiter(written.arbiter);
+    return undefined;
   }
 
   async #checkAddresses(nodes: NodeList): Promise<Problem> {
@@ -109,7 +156,7 @@ export class NodeSettings {
   #reportFiles(problem: Problem): void {
     const { key, otherKey } = this.#keys;
     const fingerprints = { key: keyFingerprint(key), ...given({ otherKey: otherKey && keyFingerprint(otherKey) }) };
-    const files = { nodes: listOf(this.#file), ...fingerprints };
+    const files = { nodes: listOf(this.#file), quorum: rulesOf(this.#deps.config.quorum), ...fingerprints };
     const { takesPeers } = this.#deps.network;
     this.#report({ type: "roster", report: "files", files, takesPeers, ...given({ problem }) });
   }
@@ -135,12 +182,15 @@ export class NodeSettings {
       );
     const { config } = this.#deps;
     const { file } = config;
-    const text = readConfigText(file);
-    const written = withNodesAndMetrics(text, file, rewrite(parseConfig(text, file).nodes));
+    const present = readConfigText(file);
+    const list = rewrite(parseConfig(present, file).nodes);
+    const text = withReachableVotes(present, file, list);
+    const written = withNodesAndMetrics(text, file, list);
     const { metrics } = parseConfig(written, file);
     const known = parseConfig(withNodes(text, rewrite(this.#file)), file).nodes;
     writeFileAtomic(file, written, { preserve: true, durable: true });
     this.#file = known;
+    if (text !== present) Object.assign(config.quorum, { expectedVotes: undefined });
     this.#useNodes(listOf(config.nodes));
     if (metrics !== undefined && entries.includes(config.self.id)) config.metrics = metrics;
     return undefined;
@@ -154,7 +204,7 @@ export class NodeSettings {
     const present = readConfigText(config.file);
     // The file may have been edited since the start. This throws if it is invalid now.
     parseConfig(present, config.file);
-    const text = withNodes(present, nodes);
+    const text = withNodes(withReachableVotes(present, config.file, nodes), nodes);
     const next = parseConfig(text, config.file);
     if (next.self.id !== config.self.id || `${endpointsOf(next.self)}` !== `${endpointsOf(config.self)}`)
       return `its own id or address would change. Change them in ${config.file}, and start it again`;

@@ -7,45 +7,61 @@ import { oneLine } from "../../model/one-line.ts";
 import { errorText } from "../../os/errors.ts";
 import type { PluginPool } from "../sandbox/plugin-pool.ts";
 import type { ArbiterSetting } from "../types.ts";
-import type { CallPlan } from "./calls.ts";
+import type { CallPlan, Calls } from "./calls.ts";
 import { createInstance, type Instance, type InstanceDeps } from "./instance.ts";
 
 /** Longer tags are refused, because every replacement carries one. */
 const MAX_TAG_CHARACTERS = 1_024;
 const SUBJECT = "arbiter";
+/** The timeout covers the start of the plugin, and is below that of the request which waits for it. */
+const TRIAL = { id: "trial", verb: "read", timeoutMs: 10_000 } as const;
 
 export class ArbiterCalls {
-  readonly #setting: ArbiterSetting | undefined;
+  /** The arbiter in use. */
+  setting: ArbiterSetting | undefined;
   readonly #plugins: Pick<PluginPool, "load">;
   readonly #deps: InstanceDeps;
 
   constructor(setting: ArbiterSetting | undefined, plugins: Pick<PluginPool, "load">, deps: InstanceDeps) {
-    this.#setting = setting;
+    this.setting = setting;
     this.#plugins = plugins;
     this.#deps = deps;
   }
 
-  plan(call: ArbiterCall): CallPlan<ArbiterOutcome> {
+  /** The arbiter, if any, as a plugin to keep ready. */
+  get references(): { readonly kind: "arbiter"; readonly name: string }[] {
+    return this.setting === undefined ? [] : [{ kind: "arbiter", name: this.setting.plugin }];
+  }
+
+  use(setting: ArbiterSetting | undefined): void {
+    this.setting = setting;
+  }
+
+  read(setting: ArbiterSetting, calls: Calls): Promise<ArbiterOutcome> {
+    return calls.make("arbiter", TRIAL, this.plan(TRIAL, setting));
+  }
+
+  plan(call: ArbiterCall, setting = this.setting): CallPlan<ArbiterOutcome> {
     const error = (reason: string): ArbiterOutcome => ({ outcome: "error", reason });
     return {
       subject: SUBJECT,
-      plugin: this.#setting?.plugin ?? "",
-      perform: (signal) => this.#perform(call, signal),
+      plugin: setting?.plugin ?? "",
+      perform: (signal) => this.#perform(call, setting, signal),
       failed: (thrown) => error(oneLine(errorText(thrown))),
       timedOut: (reason) => ({ outcome: "timeout", reason }),
       aborted: error,
     };
   }
 
-  async #perform(call: ArbiterCall, signal: AbortSignal): Promise<ArbiterOutcome> {
-    if (this.#setting === undefined) {
+  async #perform(call: ArbiterCall, setting: ArbiterSetting | undefined, signal: AbortSignal): Promise<ArbiterOutcome> {
+    if (setting === undefined) {
       const reason = `This node's configuration names no arbiter, although the cluster has one: add "arbiter" to its "quorum", as on the other nodes.`;
       return { outcome: "error", reason };
     }
     let instance: Instance | undefined;
     try {
-      const { manifest, pluginProcess } = await this.#plugins.load("arbiter", this.#setting.plugin, signal);
-      instance = await createInstance(manifest, SUBJECT, this.#setting.parameters, this.#deps);
+      const { manifest, pluginProcess } = await this.#plugins.load("arbiter", setting.plugin, signal);
+      instance = await createInstance(manifest, SUBJECT, setting.parameters, this.#deps);
       const caller = instance.caller(signal);
       if (call.verb === "read") return readOutcome(await pluginProcess.call("read", [], 0, caller));
       const { text, expectedTag } = call;

@@ -60,7 +60,7 @@ export interface ProbeOptions {
   readonly deps: InstanceDeps;
   /** The queue of the node's own device calls. */
   readonly enqueue: Bmcs["enqueue"];
-  readonly arbiter: ArbiterSetting | undefined;
+  readonly arbiter: () => ArbiterSetting | undefined;
   /** Fires when the plugin host closes. */
   readonly signal: AbortSignal;
 }
@@ -89,7 +89,8 @@ export class Probes {
    * ignored.
    */
   async refusal(present: Manifest | undefined, candidate: Manifest): Promise<PluginProof | undefined> {
-    const { arbiter, deps } = this.#options;
+    const { deps } = this.#options;
+    const arbiter = this.#options.arbiter();
     const uses = configuredUses(this.#cib, candidate);
     if (candidate.kind === "arbiter" && arbiter?.plugin === candidate.name)
       uses.push({ id: "The arbiter", parameters: arbiter.parameters });

@@ -2,9 +2,11 @@
 
 import * as Type from "typebox";
 import { nodeListSchema } from "../../model/node-list.ts";
+import { quorumModeSchema } from "../../model/records/quorum.ts";
 import { closed } from "../../model/values/schema.ts";
 import { count, text as peerText } from "../../services/wire/fields.ts";
 import { secretNameSchema } from "../peer/secrets.ts";
+import { arbiterSettingSchema } from "../peer/settings.ts";
 
 const text = Type.String({ maxLength: 4_096 });
 const id = Type.String({ maxLength: 1_024 });
@@ -66,6 +68,21 @@ export const MEMBER_METHODS = {
   "member-remove": {
     params: closed({ who: text, node: id }),
     result: closed(changedNodes),
+    access: { role: "change", acl: "writes-all" },
+  },
+  /**
+   * Changes the quorum mode, and responds when it is in effect. The nodes in `absent` follow when they rejoin. `arbiter`
+   * defaults to that of this node's file. `force`: the unfenced mode takes any resource. `plan`: only the checks run.
+   */
+  "quorum-mode": {
+    params: closed({
+      who: text,
+      mode: quorumModeSchema,
+      arbiter: Type.Optional(arbiterSettingSchema),
+      force: Type.Optional(Type.Boolean()),
+      plan: Type.Optional(Type.Boolean()),
+    }),
+    result: closed({ absent: changedNodes.absent }),
     access: { role: "change", acl: "writes-all" },
   },
   /**

@@ -2,14 +2,27 @@
 
 import * as Type from "typebox";
 import { nodeListSchema } from "../../model/node-list.ts";
+import { quorumRulesSchema } from "../../model/records/quorum.ts";
 import { closed } from "../../model/values/schema.ts";
 import type { Infer } from "../../services/wire/fields.ts";
+
+export const arbiterSettingSchema = closed({
+  plugin: Type.String({ maxLength: 1_024 }),
+  parameters: Type.Record(Type.String(), Type.String({ maxLength: 65_536 })),
+});
 
 export const settingsStepSchema = Type.Union([
   /** Tests whether the node could adopt the list. */
   closed({ what: Type.Literal("nodes"), step: Type.Literal("check"), nodes: nodeListSchema }),
   /** Tests whether the node could change to the addresses of this list. */
   closed({ what: Type.Literal("addresses"), nodes: nodeListSchema }),
+  /** Tests whether the node could write these rules and reach the arbiter, or writes them. */
+  closed({
+    what: Type.Literal("quorum"),
+    step: Type.Enum(["check", "write"]),
+    rules: quorumRulesSchema,
+    arbiter: Type.Optional(arbiterSettingSchema),
+  }),
   /** Accepts this key beside the current one. Without `key`, the node already has its file. */
   closed({
     what: Type.Literal("key"),

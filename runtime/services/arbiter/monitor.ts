@@ -2,7 +2,7 @@
 //
 // The vote is a committed log entry that names the register, so both sides of a partition agree on it. Only a majority
 // of the nodes themselves changes it. It is granted, with a freshly initialised register, when the voter list is
-// settled and its total is even. It is revoked before that list changes, when no arbiter is configured, and when the
+// settled and its total is even. It is revoked before that list or the quorum mode changes, and when the
 // register has lost its state or would refuse everybody.
 
 import type { Element } from "../../kernel/cib/element.ts";
@@ -12,6 +12,7 @@ import type { Machine, Tick } from "../../kernel/machine.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { ArbiterCall, ArbiterOutcome, ChangeOutcome, ChangeRequest, QuorumState } from "../../kernel/messages.ts";
 import { formatLineage, type Lineage, parseLineage } from "../../kernel/quorum/lineage.ts";
+import { recordedRules } from "../../model/records/quorum.ts";
 import { nodeName } from "../../model/values/wording.ts";
 import type { PluginCall, PluginOutcome } from "../calls.ts";
 import type { WantedVoters } from "../controller/effects.ts";
@@ -21,8 +22,8 @@ import {
   committedVoters,
   formatVoters,
   hasMajority,
+  nextStep,
   totalVotes,
-  votesBetween,
 } from "../controller/voters.ts";
 import type { UntimedEvent } from "../node-events.ts";
 
@@ -181,6 +182,8 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     this.#cib = cib;
     const same = committedArbiter(before) === committedArbiter(cib) && committedVoters(before) === committedVoters(cib);
     if (!same) this.#soon(SETTLE_MS, nowMs);
+    // After a change of the mode, a pair has no failover until the vote is granted.
+    if (recordedRules(before)?.mode === "changing") this.#soon(0, nowMs);
   }
 
   #soon(delayMs: number, nowMs: number): void {
@@ -190,10 +193,15 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
 
   #check(nowMs: number): void {
     this.#nextMs = nowMs + CHECK_INTERVAL_MS;
+    // This needs no response, so that an arbiter which is gone can be given up.
+    const obstacle = this.#obstacle;
+    if (obstacle !== undefined) this.#revokeVote(obstacle);
+    if (this.#pending !== undefined) return;
+
     if (this.#config.wanted?.arbiter === undefined) {
       this.#nextMs = undefined;
       this.#request = undefined;
-      this.#revokeVote("the coordinator's configuration names no arbiter");
+      this.#reachable = undefined;
       return;
     }
     if (this.#request === "due") this.#request = "running";
@@ -259,8 +267,13 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
   get #obstacle(): string | undefined {
     const { wanted } = this.#config;
     const votes = committedVoters(this.#cib);
-    if (wanted === undefined || votes === undefined || votesBetween(votes, wanted.votes) > 0)
-      return "the votes of the nodes are about to change";
+    const members = this.#quorumState?.view.members.map(({ id }) => id) ?? [];
+    if (wanted === undefined || votes === undefined || nextStep(this.#cib, wanted, members) !== undefined)
+      return "the votes or the quorum mode are about to change";
+
+    const { mode } = recordedRules(this.#cib) ?? wanted;
+    if (mode !== "arbiter") return `the quorum mode is ${mode}`;
+
     const all = Math.max(totalVotes(votes), wanted.expectedVotes(this.#cib) ?? 0);
     return all % 2 === 0 ? undefined : `the number of votes (${all}) is odd, so there can be no tie`;
   }
@@ -368,5 +381,5 @@ function event(code: EventCode, text: string, severity: UntimedEvent["severity"]
 }
 
 function wantedText({ wanted }: ArbiterMonitorConfig): string {
-  return wanted === undefined ? "" : formatVoters(wanted.votes);
+  return wanted === undefined ? "" : `${wanted.mode} ${formatVoters(wanted.votes)}`;
 }

@@ -3,6 +3,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeRequest, LogSnapshot } from "../../kernel/messages.ts";
+import type { QuorumRules } from "../../kernel/quorum/types.ts";
 import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
@@ -28,15 +29,14 @@ import type { StatusWriter } from "./status/status-writer.ts";
 
 export type Scheduler = (cib: Element, options: ScheduleOptions) => Schedule & Plan;
 
-/** The voters according to this node's configuration. */
+/** From this node's file. `votes` and `mode` count until the log has a roster and rules. */
 export interface WantedVoters {
   readonly votes: ReadonlyMap<NodeId, number>;
   /** The minimum expected votes, configured or committed. */
   readonly expectedVotes: (cib: Element) => number | undefined;
-  /** With two votes, each node can go on alone. */
-  readonly twoNode?: boolean;
-  /** An arbiter should have a vote if the total is even. */
-  readonly arbiter?: { readonly cluster: string };
+  readonly mode: QuorumRules["mode"];
+  /** Set if the file names an arbiter. */
+  readonly arbiter?: { readonly cluster: string } | undefined;
 }
 
 export interface ControllerConfig {

@@ -1,23 +1,26 @@
-// Reconfigures the voter list through the log, one vote at a time, like Raft's single-server changes.
+// Moves the voters towards the roster, and the quorum rules towards their request, one committed step at a time.
 //
-// Configuration files cannot change on all nodes at once, and lists that differ by more than one vote allow two
-// disjoint majorities. So the list in the CIB counts, and the coordinator of a primary view moves it towards the
-// configured one in steps that keep its own majority. The arbiter's vote is a separate entry, granted when the list is
-// settled and revoked before it changes (services/arbiter).
-//
-// With two_node, one of two votes is a quorum, and need not overlap a majority of three. So the list passes through a
-// joint state on its way from two votes and back: it needs a majority, and still cannot outvote a node of the pair.
+// A partition can leave a step on some disks only, so no two sides may have quorum by neighbouring states:
+// - The list changes by one vote, like Raft's single-server changes, and the coordinator keeps its majority.
+// - Between two modes lies `changing`, in which no half has quorum. Voters change there too if a half could win a tie.
+// - An arbiter loses its vote before any step, and gets it after the last (services/arbiter).
+// - Between two votes and three, the mode `fence` has a joint state: it needs a majority, and cannot outvote the pair.
 // docs/internals/roster.md has the argument.
 
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit, CibPath, QuorumState } from "../../kernel/messages.ts";
 import { memoize } from "../../kernel/objects.ts";
+import { tieModeOf } from "../../kernel/quorum/effective.ts";
+import type { QuorumRules } from "../../kernel/quorum/types.ts";
 import { idOf } from "../../model/cib/elements.ts";
 import { CRM_CONFIG, configSection } from "../../model/cib/sections.ts";
 import { isUnfenced } from "../../model/cib/unfenced-mode.ts";
+import { votesOf } from "../../model/node-list.ts";
 import { foundingActivations } from "../../model/records/activation.ts";
-import { type ControllerConfig, type ControllerContext, nodeName } from "./effects.ts";
+import { isSameRules, quorumRequestOf, recordedRules, rulesEdit } from "../../model/records/quorum.ts";
+import { type Roster, rosterOf } from "../../model/records/roster.ts";
+import { type ControllerConfig, type ControllerContext, nodeName, type WantedVoters } from "./effects.ts";
 
 /** The cluster property with ids and votes: `1:1 2:1 3:1`. */
 export const VOTERS = "systole-voters";
@@ -143,6 +146,58 @@ export function hasMajority(votes: Votes, ids: readonly NodeId[], expectedVotes 
   return totalVotes(votes, ids) * 2 > Math.max(totalVotes(votes), expectedVotes);
 }
 
+export function votesIn({ nodes }: Roster): Votes {
+  return new Map(nodes.map((node) => [node.id, votesOf(node)]));
+}
+
+export interface VotingStep {
+  readonly edits: readonly CibEdit[];
+  /** The new list, if it changes. */
+  readonly votes?: Votes | undefined;
+}
+
+/** The next step of a primary view of these members, once no arbiter has a vote. */
+export function nextStep(cib: Element, file: WantedVoters, present: readonly NodeId[]): VotingStep | undefined {
+  const roster = rosterOf(cib);
+  const wanted = roster === undefined ? file.votes : votesIn(roster);
+  const committed = committedVoters(cib);
+  if (committed === undefined) return { edits: [votersEdit(wanted), ...foundingActivations(cib)] };
+
+  const rules = recordedRules(cib);
+  const mode = tieModeOf({ mode: (rules ?? file).mode, unfenced: isUnfenced(cib) });
+  const pair = textsOf(cib)?.pair;
+  const next = nextVoters(committed, wanted, present, file.expectedVotes(cib));
+  const step = stepTowards(committed, next, pair, mode === "fence");
+
+  // A half that wins a tie need not overlap a majority of one vote less.
+  const hasOneVote = [committed, step.votes].some((votes) => votes !== undefined && totalVotes(votes) === 1);
+  if (rules !== undefined && step.votes !== undefined && (mode === "lowest-id" || (mode === "fence" && hasOneVote))) {
+    if (hasMajority(committed, present)) return { edits: [rulesEdit({ ...rules, mode: "changing" })] };
+    // The winner of a tie needs its mode. It takes only the vote of a removed node, which joins no half again.
+    if ([...wanted.keys()].some((id) => step.votes?.get(id) !== committed.get(id))) return undefined;
+  }
+
+  const edits = step.pair === pair ? [] : [propertyEdit(PAIR, "pair", step.pair)];
+  if (step.votes !== undefined) edits.push(votersEdit(step.votes));
+  if (edits.length > 0) return { edits, votes: step.votes };
+
+  const request = quorumRequestOf(cib)?.wanted;
+  const changed = rules && request && nextRules(rules, request, committed, present);
+  return changed && { edits: [rulesEdit(changed)] };
+}
+
+/** Only a majority changes the rules, so that every half has a member which is at most one step behind. */
+function nextRules(rules: QuorumRules, wanted: QuorumRules, votes: Votes, present: readonly NodeId[]) {
+  const { expectedVotes = totalVotes(votes), acceptLoss } = wanted;
+  if (!acceptLoss && !hasMajority(votes, present)) return undefined;
+  if (rules.mode !== wanted.mode && rules.mode !== "changing") return { ...rules, mode: "changing" } as const;
+
+  const keepsQuorum = expectedVotes <= totalVotes(votes) || hasMajority(votes, present, expectedVotes);
+  const fits = keepsQuorum && (acceptLoss || expectedVotes >= totalVotes(votes));
+  const next = fits ? wanted : { ...wanted, expectedVotes: undefined };
+  return isSameRules(next, rules) || isSameRules(wanted, rules) ? undefined : next;
+}
+
 /** On the coordinator of a primary view: takes the next step once the previous one is committed. */
 export function reconcileVoters(
   config: ControllerConfig,
@@ -150,30 +205,18 @@ export function reconcileVoters(
   quorumState: QuorumState,
   context: ControllerContext,
 ): void {
-  const wanted = config.voters;
-  if (committedArbiter(committedCib) !== undefined || committedArbiter(context.writer.working) !== undefined) return;
-  // Wait for the previous step to commit.
-  if (wanted === undefined || votersText(context.writer.working) !== votersText(committedCib)) return;
-  if (textsOf(context.writer.working)?.pair !== textsOf(committedCib)?.pair) return;
+  const { working } = context.writer;
+  const stateOf = (cib: Element) => JSON.stringify([textsOf(cib), recordedRules(cib)]);
+  if (config.voters === undefined || committedArbiter(working) !== undefined) return;
 
-  const committed = committedVoters(committedCib);
-  if (committed === undefined) {
-    context.writer.write([votersEdit(wanted.votes), ...foundingActivations(context.writer.working)]);
-    return;
-  }
-
-  const pair = textsOf(committedCib)?.pair;
-  if (pair === undefined && votesBetween(committed, wanted.votes) === 0) return;
   const present = quorumState.view.members.map((member) => member.id);
-  const next = nextVoters(committed, wanted.votes, present, wanted.expectedVotes(committedCib));
-  const step = stepTowards(committed, next, pair, wanted.twoNode === true || isUnfenced(committedCib));
-
-  const edits = step.pair === pair ? [] : [propertyEdit(PAIR, "pair", step.pair)];
-  if (step.votes !== undefined) edits.push(votersEdit(step.votes));
-  if (edits.length > 0) context.writer.write(edits);
+  const step = nextStep(working, config.voters, present);
+  if (step === undefined || stateOf(working) !== stateOf(committedCib)) return;
+  // A step depends on the members, so it must not be repeated in the next view.
+  context.writer.report(step.edits, undefined);
 
   if (step.votes === undefined) return;
-  const changed = [...step.votes].filter(([id, votes]) => votes !== (committed.get(id) ?? 0));
+  const changed = [...step.votes].filter(([id, votes]) => votes !== (committedVoters(committedCib)?.get(id) ?? 0));
   const phrases = changed.map(([id, votes]) => `${nodeName(config, id)} has ${votes === 0 ? "no vote" : `${votes}`}`);
   const text = `the votes change to match the nodes' configuration, one at a time: ${phrases.join(", ")} from now on`;
   context.report({ kind: "view", code: "voters", text, severity: "info" });

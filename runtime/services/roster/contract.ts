@@ -3,7 +3,10 @@
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import type { NodeId } from "../../kernel/membership/view.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import type { QuorumRules } from "../../kernel/quorum/types.ts";
 import { type Links, type NodeList, nodeEntrySchema, nodeListSchema } from "../../model/node-list.ts";
+import { quorumModeSchema, quorumRulesSchema } from "../../model/records/quorum.ts";
 import { fingerprintSchema } from "../../model/records/roster.ts";
 import { closed } from "../../model/values/schema.ts";
 
@@ -16,6 +19,8 @@ const routeSchema = closed({ node: entry.id, from: Type.String(), at: Type.Strin
 
 const filesSchema = closed({
   nodes: nodeListSchema,
+  /** Only between nodes of the feature level `recordedQuorum`. */
+  quorum: Type.Optional(quorumRulesSchema),
   /** The sending key, and the second key that is accepted during a key change. */
   key: fingerprintSchema,
   otherKey: Type.Optional(fingerprintSchema),
@@ -46,6 +51,8 @@ const commandSchema = Type.Union([
     links: Type.Optional(entry.links),
     invitation: Type.Optional(id),
   }),
+  /** Answered when the request is committed; the steps follow. `force`: the unfenced mode takes any resource. */
+  closed({ command: Type.Literal("mode"), mode: quorumModeSchema, force: Type.Optional(Type.Boolean()) }),
   /** Revokes all earlier invitations. */
   closed({ command: Type.Literal("invite"), invitation: id }),
   /** The caller then distributes the key, and the rest is automatic. Keys never enter the log. */
@@ -62,6 +69,14 @@ export type NodeFiles = Static<typeof filesSchema>;
 export type RosterMessage = Static<typeof rosterMessageSchema>;
 export type RosterCommand = Static<typeof commandSchema>;
 export type RosterRequest = Static<typeof rosterRequestSchema>;
+
+/** One change of the log; no edits if there is nothing to do. */
+export interface Decision {
+  readonly edits: readonly CibEdit[];
+  readonly why: string;
+  /** Bookkeeping that is not worth an event. */
+  readonly isRoutine?: boolean;
+}
 
 export interface Refusal {
   readonly refused: string;
@@ -115,6 +130,8 @@ export type RosterOrder =
     }
   /** Rewrites these entries in the configuration file; those that `nodes` lacks are deleted. */
   | { readonly order: "write-nodes"; readonly entries: readonly NodeId[]; readonly nodes: NodeList }
+  /** Rewrites `quorum` in that file, and is answered by `files` too. */
+  | { readonly order: "write-quorum"; readonly rules: QuorumRules }
   | { readonly order: "key"; readonly step: "use" | "forget" | "drop"; readonly fingerprint: string }
   | { readonly order: "notify-removed"; readonly node: NodeId; readonly version?: number }
   | { readonly order: "announce"; readonly announcement: Announcement; readonly to: readonly NodeId[] };

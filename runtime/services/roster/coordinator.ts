@@ -1,7 +1,6 @@
-// Decides the next roster or key change on the coordinator, from a command or from the members' files.
+// Decides the next change of the roster, the quorum mode or the key on the coordinator, from a command or from the members' files.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
-import type { CibEdit } from "../../kernel/messages.ts";
 import { endpointsOf, entryOf, isSameEntry, mergeLists } from "../../model/node-list.ts";
 import {
   isUnderWay,
@@ -12,9 +11,9 @@ import {
   rosterEdit,
 } from "../../model/records/roster.ts";
 import { followRoutes, formatPending, requestAddresses } from "./address-changes.ts";
-import { isUnstarted } from "./admission.ts";
-import type { NodeFiles, Refusal, RosterCommand } from "./contract.ts";
+import type { Decision, NodeFiles, Refusal, RosterCommand } from "./contract.ts";
 import { beginKeyChange, dropKeyChange, keyChangeUnderWay, nextPhase } from "./key-changes.ts";
+import { followRules, type ModeFacts, requestMode } from "./mode-changes.ts";
 import { addNode, type ClusterFacts, firstRoster, followFiles, hasVotes, removeNode } from "./node-changes.ts";
 import { replaceNode } from "./replacement.ts";
 
@@ -24,18 +23,10 @@ export interface DecisionInput {
   readonly keys: KeyState;
   readonly facts: ClusterFacts;
   readonly files: ReadonlyMap<NodeId, NodeFiles>;
-  readonly twoNode: boolean;
+  readonly voting: ModeFacts;
   readonly takesPeers: boolean;
   readonly isKeyOverdue: boolean;
   readonly isFencing: (node: string) => boolean;
-}
-
-/** One change of the log; no edits if there is nothing to do. */
-export interface Decision {
-  readonly edits: readonly CibEdit[];
-  readonly why: string;
-  /** Bookkeeping that is not worth an event. */
-  readonly isRoutine?: boolean;
 }
 
 const PHASE_TEXTS: Readonly<Record<KeyChange["phase"], string>> = {
@@ -48,6 +39,16 @@ const PHASE_TEXTS: Readonly<Record<KeyChange["phase"], string>> = {
 
 /** The next change that needs no command, if any. */
 export function automaticChange(situation: DecisionInput): Decision | undefined {
+  const { roster, facts, voting, files } = situation;
+  const change = rosterOrKeyChange(situation);
+  if (roster !== undefined) return change ?? followRules(voting, roster, files);
+
+  // A new cluster records its nodes and its rules at once.
+  const rules = change && followRules(voting, firstRoster(facts), files);
+  return change && { ...change, edits: [...change.edits, ...(rules?.edits ?? [])] };
+}
+
+function rosterOrKeyChange(situation: DecisionInput): Decision | undefined {
   const { roster, keys, facts, files, isKeyOverdue } = situation;
   if (roster === undefined) {
     const first = firstRoster(facts);
@@ -93,6 +94,8 @@ export function commandedChange(command: RosterCommand, situation: DecisionInput
       if ("refused" in next) return next;
       return refuseDuringFence(command.node, situation) ?? rosterDecision(next, `${command.node} ${what}`, situation);
     }
+    case "mode":
+      return requestMode(command, situation.voting, situation.files);
     case "invite":
       return {
         edits: [keyStateEdit({ ...keys, invitation: command.invitation })],
@@ -162,14 +165,11 @@ function refuseDuringFence(name: string, { isFencing }: DecisionInput): Refusal 
   return { refused: `${name} is being fenced. Try again when "systole status" shows that this has ended.` };
 }
 
-/** Each of a pair can go on alone, so neither may decide that only its own vote counts. */
-function refuseEndOfPair(name: string, roster: Roster, { twoNode, facts }: DecisionInput): Refusal | undefined {
-  const node = roster.nodes.find((one) => one.name === name);
-  if (!twoNode || node === undefined || roster.nodes.length > 2 || isUnstarted(facts.cib, roster, node.id))
-    return undefined;
-  const how = `Run "systole maintenance on", so that services keep running. Take it out of both configuration files, restart the nodes one after the other, remove ${name}, and end the maintenance`;
-  const instead = `For a new machine in its place, run "systole member replace ${name}" instead`;
-  return { refused: `This cluster has "quorum.twoNode", which needs two nodes. ${how}. ${instead}.` };
+/** The other node of such a pair keeps quorum, so this one need not give up its vote first. */
+function refuseEndOfPair(name: string, roster: Roster, { voting, facts }: DecisionInput): Refusal | undefined {
+  const isOnline = roster.nodes.some((node) => node.name === name && facts.members.includes(node.id));
+  if (voting.quorum.mode !== "fence" || roster.nodes.length > 2 || !isOnline) return undefined;
+  return { refused: `${name} runs. Run "systole stop" there first.` };
 }
 
 function rosterDecision(next: Roster, why: string, situation: DecisionInput): Decision | Refusal {

@@ -26,7 +26,7 @@ import { linksIn, outdatedEntries, type Roster } from "../../model/records/roste
 import { sameText } from "../../model/values/text.ts";
 import { activeResources } from "../controller/status/history.ts";
 import { isDown } from "../controller/status/node-states.ts";
-import { committedArbiter, committedVoters, hasMajority } from "../controller/voters.ts";
+import { committedVoters, hasMajority, votesIn } from "../controller/voters.ts";
 import { isUnstarted } from "./admission.ts";
 import type { Refusal, RosterCommand } from "./contract.ts";
 
@@ -100,11 +100,6 @@ export function removeNode(roster: Roster, name: string, facts: ClusterFacts): R
   const isUnused = isUnstarted(cib, roster, node.id) && nodeState(cib, `${node.id}`) === undefined;
   const obstacle = isUnused ? undefined : whyNotDown(cib, node);
   if (obstacle !== undefined) return { refused: obstacle };
-  if (committedArbiter(cib) !== undefined && isNeeded(node.id, roster, facts)) {
-    const why = `Without ${name} the others have quorum only by the arbiter, and then votes cannot change`;
-    const how = `Start ${name}, run this command, and then stop it. If it is lost for good, run "systole member replace ${name}"`;
-    return { refused: `${why}. ${how}.` };
-  }
   const nodes = roster.nodes.filter((one) => one !== node);
   return commanded(withNodes(roster, nodes, cib), node.id);
 }
@@ -210,7 +205,7 @@ export function whyNotDown(cib: Element, { id, name }: NodeEntry): string | unde
 
 /** True if the other members would lose quorum without this node. */
 function isNeeded(id: NodeId, roster: Roster, { cib, members, expectedVotes }: ClusterFacts): boolean {
-  const votes = committedVoters(cib) ?? new Map(roster.nodes.map((node) => [node.id, votesOf(node)]));
+  const votes = committedVoters(cib) ?? votesIn(roster);
   const others = members.filter((each) => each !== id);
   return (votes.get(id) ?? 0) > 0 && !hasMajority(votes, others, expectedVotes);
 }

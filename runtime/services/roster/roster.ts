@@ -7,6 +7,8 @@ import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, QuorumState } from "../../kernel/messages.ts";
 import type { QuorumConfig } from "../../kernel/quorum/types.ts";
+import { FEATURES } from "../../kernel/release.ts";
+import { configSection } from "../../model/cib/sections.ts";
 import { entryOf, isSameList, type NodeList } from "../../model/node-list.ts";
 import { keyStateOf, type Roster, replacementOf, rosterOf } from "../../model/records/roster.ts";
 import { nodeName } from "../../model/values/wording.ts";
@@ -15,6 +17,7 @@ import type { UntimedEvent } from "../node-events.ts";
 import type {
   Announcement,
   Contact,
+  Decision,
   NodeFiles,
   RosterHostEffect,
   RosterHostInput,
@@ -23,8 +26,9 @@ import type {
   RosterRequest,
   Route,
 } from "./contract.ts";
-import { automaticChange, commandedChange, type Decision, type DecisionInput } from "./coordinator.ts";
+import { automaticChange, commandedChange, type DecisionInput } from "./coordinator.ts";
 import { keyOrder, LEARN_TIMEOUT_MS } from "./key-changes.ts";
+import { rulesOrder } from "./mode-changes.ts";
 import { isRetired } from "./node-changes.ts";
 import { contactsOf, entriesToWrite, type ListSources, notifiedNodes, ownNodes } from "./own-list.ts";
 
@@ -90,6 +94,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   #used: UsedNodes | undefined;
   /** An order for the files is pending. */
   #isWriting = false;
+  #lastWrite: RosterOrder["order"] | undefined;
   #writeRetryMs: number | undefined;
   #routes: Route[] = [];
   #reportedIn: { readonly view: View; readonly files: NodeFiles; readonly routes: Route[] } | undefined;
@@ -148,7 +153,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     else if (input.type === "answer") this.#onResponse(input.requestId, input.outcome);
     else if (input.type === "roster") this.#fromHost(input);
     // A status change matters only while an unlisted node waits to be down.
-    const isSame = this.#roster === rosterOf(before) && keyStateOf(this.#cib) === keyStateOf(before);
+    const isSame = configSection(this.#cib, "crm_config") === configSection(before, "crm_config");
     if (input.type !== "cib" || !isSame || this.#hasUnlistedNode()) this.#isDecided = false;
   }
 
@@ -220,12 +225,15 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       this.#selfTerminate(`The id ${self} belonged to a node that was removed, and ids are never reused`);
     if (this.#isWriting || this.#writeRetryMs !== undefined) return;
     const entries = entriesToWrite(sources);
+    // A list of nodes may be valid only with the new rules, or the rules only with it. So a failed write yields.
+    const ofRules = rulesOrder(this.#cib, self, files.quorum);
     const order: RosterOrder | undefined =
-      entries.length > 0
+      entries.length > 0 && !(ofRules !== undefined && this.#lastWrite === "write-nodes")
         ? { order: "write-nodes", entries, nodes: roster.nodes }
-        : keyOrder(keyStateOf(this.#cib).change, files);
+        : (keyOrder(keyStateOf(this.#cib).change, files) ?? ofRules);
     if (order === undefined) return;
     this.#isWriting = true;
+    this.#lastWrite = order.order;
     this.#order(order);
   }
 
@@ -261,7 +269,13 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     const routes = this.#routes;
     if (last?.view === view && last.files === files && last.routes === routes) return;
     this.#reportedIn = { view, files, routes };
-    const report = routes.length > 0 ? { ...files, routes } : files;
+
+    const { quorum: _, ...withoutRules } = files;
+    const level = view.members.find(({ id }) => id === coordinator)?.featureLevel ?? 0;
+    const report = {
+      ...(level < FEATURES.recordedQuorum ? withoutRules : files),
+      ...(routes.length > 0 && { routes }),
+    };
     this.#effects.push({ type: "send", to: coordinator, message: { type: "node-files", files: report } });
   }
 
@@ -330,7 +344,8 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
 
   #decisionInput(view: View, { takesPeers }: HostState): DecisionInput {
     const { quorum, workingCib, isFencing } = this.#config;
-    const { twoNode, expectedVotes } = quorum(this.#cib);
+    const voting = { cib: this.#cib, quorum: quorum(this.#cib), view };
+    const { expectedVotes } = voting.quorum;
     const members = view.members.map(({ id }) => id);
     const files = new Map([...this.#files].filter(([id]) => members.includes(id)).sort(([a], [b]) => a - b));
     const lists = new Map([...files].map(([id, { nodes }]) => [id, nodes]));
@@ -339,7 +354,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       keys: keyStateOf(this.#cib),
       facts: { cib: workingCib() ?? this.#cib, members, files: lists, expectedVotes },
       files,
-      twoNode,
+      voting,
       takesPeers,
       isKeyOverdue: this.#nowMs >= (this.#learnUntilMs ?? Number.POSITIVE_INFINITY),
       isFencing,

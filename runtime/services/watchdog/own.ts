@@ -23,6 +23,7 @@ import {
   type WatchdogTerms,
 } from "../../kernel/watchdog/types.ts";
 import { lastWritten, type Moment } from "../../model/cib/moment.ts";
+import { isModeChanging } from "../../model/records/quorum.ts";
 import {
   isSamePromise,
   OWN_REQUEST,
@@ -113,7 +114,7 @@ export class OwnWatchdog {
     if (deviceVotes !== undefined)
       return "The quorum device of Corosync could give quorum to any other partition. Use a fence device instead of the watchdog.";
     if (twoNode && this.#use?.disk === undefined)
-      return "In a network partition, both nodes would be reset. Use an arbiter instead of twoNode, a shared disk, or a fence device.";
+      return "In a network partition, both nodes would be reset. Use an arbiter, a shared disk, or a fence device.";
     if (acceptLoss) return "With acceptLoss in a configuration file, two partitions could be active at once.";
     return this.#tooShort();
   }
@@ -315,7 +316,13 @@ export class OwnWatchdog {
 
   #otherPartition(): OtherPartition {
     const { self, quorum } = this.#config;
-    return otherPartitionOf(effectiveQuorum(quorum(this.#cib), this.#quorumState?.view), self, this.#quorumState);
+    const state = this.#quorumState;
+    const rules = effectiveQuorum(quorum(this.#cib), state?.view);
+    const other = otherPartitionOf(rules, self, state);
+
+    // The other half may be a step ahead or behind, unless this one has won the tie.
+    const hasWonTie = state?.primary === true && state.votes * 2 <= rules.nodeVotes;
+    return isModeChanging(this.#cib) && !hasWonTie ? { ...other, half: "any" } : other;
   }
 
   /** Requests a change of the promise. It promises only what the lease already guarantees. */

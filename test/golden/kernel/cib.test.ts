@@ -56,7 +56,10 @@ class Conversation {
   }
 
   #open(nodes: number, options: readonly string[]): void {
-    const quorum = { twoNode: options.includes("two_node"), waitForAll: options.includes("wait_for_all") };
+    const quorum = {
+      mode: options.includes("two_node") ? "fence" : "majority",
+      waitForAll: options.includes("wait_for_all"),
+    } as const;
     this.#diskMs.clear();
     this.#cluster = new Cluster({ nodes, quorum, persistMs: (id) => this.#diskMs.get(id) ?? 2 });
     this.#cluster.onEffect = (node, effect) => this.#logEffect(node.id, effect);

@@ -7,7 +7,7 @@ import { parseXml } from "../../../runtime/formats/xml.ts";
 import { pairs, sections } from "../options/configuration.ts";
 
 const nodes = [1, 2].map((id) => ({ id, name: `n${id}`, votes: 1 }));
-const quorum = { nodes, twoNode: true, waitForAll: true, autoTieBreaker: false, acceptLoss: false };
+const quorum = { nodes, mode: "fence" as const, acceptLoss: false };
 
 function notesOfN2(devices: string): string {
   const cib = parseXml(`<cib><configuration>${sections({ devices })}</configuration><status/></cib>`);

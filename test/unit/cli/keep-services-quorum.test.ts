@@ -114,7 +114,8 @@ for (const [settings, rules, code] of [
   test(`one of two nodes of an earlier release with ${settings} ${outcome}`, async (t) => {
     const node = await cluster(t, 2);
     const nodes = [1, 2].map((id) => ({ id, votes: 1 }));
-    node.quorumProblems = twoNodesProblems({ quorum: { ...quorum, nodes, acceptLoss: false } });
+    const mode = quorum.twoNode ? "fence" : quorum.autoTieBreaker ? "lowest-id" : "majority";
+    node.quorumProblems = twoNodesProblems({ quorum: { mode, nodes, acceptLoss: false } });
     assert.equal(JSON.parse((await node.run(`${STOP} --json`)).out).error?.code, code);
   });
 }

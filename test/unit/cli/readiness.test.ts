@@ -63,15 +63,15 @@ test("a good verdict states the age of its checks", () => {
 test("two nodes are warned unless the vote count lets each go on alone", () => {
   const isWarned = (votes: readonly number[], rules = {}) => {
     const nodes = votes.map((count, at) => ({ id: at + 1, votes: count }));
-    const quorum = { nodes, twoNode: false, waitForAll: false, autoTieBreaker: false, acceptLoss: false, ...rules };
+    const quorum = { nodes, mode: "majority" as const, acceptLoss: false, ...rules };
     return twoNodesProblems({ quorum }).length > 0;
   };
-  assert.deepEqual([isWarned([1, 1], { twoNode: true }), isWarned([1, 1, 1])], [false, false]);
+  assert.deepEqual([isWarned([1, 1], { mode: "fence" as const }), isWarned([1, 1, 1])], [false, false]);
   assert.deepEqual(
-    [isWarned([1, 1]), isWarned([1, 1], { autoTieBreaker: true }), isWarned([2, 1])],
+    [isWarned([1, 1]), isWarned([1, 1], { mode: "lowest-id" as const }), isWarned([2, 1])],
     [true, true, true],
   );
-  assert.equal(isWarned([1, 1], { twoNode: true, expectedVotes: 3 }), true);
+  assert.equal(isWarned([1, 1], { mode: "fence" as const, expectedVotes: 3 }), true);
 });
 
 test("a departure is a danger if it ends quorum, or takes away the only caller of a fence device", () => {

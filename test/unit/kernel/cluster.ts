@@ -147,9 +147,7 @@ export class Cluster {
     }));
     const quorum: QuorumConfig = {
       nodes,
-      twoNode: false,
-      waitForAll: false,
-      autoTieBreaker: false,
+      mode: "majority" as const,
       fencing: true,
       acceptLoss: false,
       ...this.#options.quorum,

@@ -189,7 +189,7 @@ test("if the coordinator dies during a change, the client's node retries with th
 });
 
 test("two nodes: the survivor waits for the fence, then acts in the same view", () => {
-  const cluster = new Cluster({ nodes: 2, quorum: { twoNode: true, waitForAll: true } });
+  const cluster = new Cluster({ nodes: 2, quorum: { mode: "fence" as const } });
   cluster.view([1, 2]);
   cluster.run(20);
   assert.equal(cluster.node(2).kernel.standing?.primary, true);

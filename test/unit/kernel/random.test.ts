@@ -45,9 +45,9 @@ class Scenario {
     this.count = 2 + Math.floor(random() * 4);
     const quorum =
       this.count === 2
-        ? { twoNode: true, waitForAll: true }
+        ? { mode: "fence" as const }
         : this.count === 4
-          ? { autoTieBreaker: random() < 0.5 }
+          ? ({ mode: random() < 0.5 ? "lowest-id" : "majority" } as const)
           : {};
     this.cluster = new Cluster({
       nodes: this.count,

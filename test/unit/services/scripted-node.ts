@@ -57,9 +57,7 @@ export function membersConfig(count: number) {
   const nodes = Array.from({ length: count }, (_, at) => ({ id: at + 1, name: `n${at + 1}`, votes: 1 }));
   const quorum = {
     nodes,
-    twoNode: count === 2,
-    waitForAll: count === 2,
-    autoTieBreaker: false,
+    mode: count === 2 ? ("fence" as const) : ("majority" as const),
     fencing: true,
     acceptLoss: false,
   };

@@ -15,12 +15,12 @@ import { clusterRemarks } from "../../../runtime/model/status/problems/cluster.t
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { twoNodesProblems, UNFENCED_COMMAND } from "../../../runtime/model/two-nodes.ts";
 import { statefulResources, unfencedEdits, unfencedMode } from "../../../runtime/model/unfenced.ts";
-import { refusedByUnfencedMode } from "../../../runtime/services/unfenced.ts";
+import { admitUnfenced } from "../../../runtime/services/unfenced.ts";
 import { createValidator, quorumUnder } from "../../../runtime/services/validation.ts";
 import { Running } from "../options/running.ts";
 
 const NODES = [1, 2].map((id) => ({ id, name: `n${id}`, votes: 1 }));
-const TWO_NODE = { nodes: NODES, twoNode: true, waitForAll: true, autoTieBreaker: false, acceptLoss: false };
+const TWO_NODE = { nodes: NODES, mode: "fence" as const, acceptLoss: false };
 const ON = { "systole-unfenced": "true" };
 
 function set(kind: string, id: string, values: Readonly<Record<string, string>>): string {
@@ -57,7 +57,8 @@ function standingOf(...levels: readonly number[]): QuorumState {
 }
 
 function refusal(previous: Element, next: Element, standing = standingOf(6, 6)): string | undefined {
-  return refusedByUnfencedMode({ previous, next }, standing)?.code;
+  const admitted = admitUnfenced({ previous, next }, standing, (cib) => quorumUnder(cib, TWO_NODE));
+  return "code" in admitted ? admitted.code : undefined;
 }
 
 function switched(cib: Element, wanted: boolean, force = false): Element {
@@ -106,14 +107,14 @@ test("the mode refuses remote and guest nodes, at the switch and later, also whe
 });
 
 test("it ends only with all nodes", () => {
-  assert.equal(refusal(cibOf(ON), cibOf({}), standingOf(6)), "unfenced-mode");
-  assert.equal(refusal(cibOf(ON), cibOf({})), undefined);
+  assert.equal(refusal(cibOf(ON), cibOf({}, DEVICE), standingOf(6)), "unfenced-mode");
+  assert.equal(refusal(cibOf(ON), cibOf({}, DEVICE)), undefined);
 });
 
 test("it applies to two nodes of which one has lost its store", () => {
   const verdict = (cib: Element) => {
     const { view } = standingOf(6, 7);
-    const config = quorumUnder(cib, { ...TWO_NODE, twoNode: false, waitForAll: false });
+    const config = quorumUnder(cib, { ...TWO_NODE, mode: "majority" as const });
     const states = [1, 2].map((id) => ({
       id,
       incarnation: 1,
@@ -150,8 +151,8 @@ test("two nodes without fencing are told of the command, unless they are in the 
   assert.ok(namesCommand(clusterRemarks(clusterStatus(cibOf({ "stonith-enabled": "false" })))));
   assert.ok(!namesCommand(clusterRemarks(clusterStatus(cibOf(ON)))));
 
-  for (const twoNode of [true, false]) {
-    const quorum = { ...TWO_NODE, twoNode };
+  for (const mode of ["fence", "majority"] as const) {
+    const quorum = { ...TWO_NODE, mode };
     assert.ok(namesCommand(twoNodesProblems({ quorum, isFencingDisabled: true })));
     assert.deepEqual(twoNodesProblems({ quorum: { ...quorum, unfenced: true }, isFencingDisabled: true }), []);
   }

@@ -65,6 +65,17 @@ export const clusterCommand = commandGroup("cluster", "create, join, stop and st
     .option("--without <node,...>", "do not wait for these nodes: their services start elsewhere")
     .option("--no-wait", "do not wait until all services run")
     .runs(handlers, "runStart"),
+  nodeVerb("quorum", "show or change how a tie between two halves is decided; services keep running", [
+    "systole cluster quorum",
+    "systole cluster quorum fence --plan",
+  ])
+    .argument("[mode]", "majority, fence, arbiter, lowest-id or unfenced")
+    .option("--plan", "only check the change, and show which losses the cluster would survive")
+    .option("--arbiter <url>", "the URL of the arbiter; by default that in this node's file")
+    .option("--arbiter-token-file <file>", "the file with the arbiter's token")
+    .option("--arbiter-fingerprint <sha256>", "the fingerprint of the arbiter's certificate")
+    .option("--force", "allow stateful resources in the unfenced mode; a partition can destroy their data")
+    .runs(() => import("./quorum.ts"), "runQuorum"),
   previewVerb("unfenced", "fail over without fencing, as keepalived does; only for stateless services", [
     "systole cluster unfenced on --plan",
   ])

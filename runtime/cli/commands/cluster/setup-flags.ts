@@ -5,9 +5,10 @@ import * as Type from "typebox";
 import { Compile } from "typebox/schema";
 import { type Setting, withSettings } from "../../../client/cluster/settings.ts";
 import { usage } from "../../../client/errors.ts";
-import { isRecord } from "../../../kernel/objects.ts";
+import { given, isRecord } from "../../../kernel/objects.ts";
 import { didYouMean } from "../../../model/nearest.ts";
 import { parseMilliseconds } from "../../../model/values/duration.ts";
+import type { ArbiterSetting } from "../../../plugin-host/contracts.ts";
 import { type ConfigFile, configSchema } from "../../../protocol/config-schema.ts";
 
 /** The flags of `cluster init` that apply to the whole cluster. */
@@ -74,18 +75,22 @@ function detectionSetting(text: string): Setting {
   return checked("detectionTimeoutMs", timeoutMs, `--detection-timeout ${text}`);
 }
 
-function arbiterSettings(flags: ClusterFlags, token: string | undefined): Setting[] {
+export function arbiterOf(flags: ClusterFlags, token: string | undefined): ArbiterSetting | undefined {
   const { arbiter: url, arbiterFingerprint: pinSha256 } = flags;
-  if (url === undefined) {
-    if (token === undefined && pinSha256 === undefined) return [];
-    throw usage("--arbiter-token-file and --arbiter-fingerprint need --arbiter.");
-  }
+  if (url !== undefined) return { plugin: "http-register", parameters: { url, ...given({ token, pinSha256 }) } };
+  if (token === undefined && pinSha256 === undefined) return undefined;
+  throw usage("--arbiter-token-file and --arbiter-fingerprint need --arbiter.");
+}
+
+function arbiterSettings(flags: ClusterFlags, token: string | undefined): Setting[] {
+  const arbiter = arbiterOf(flags, token);
+  if (arbiter === undefined) return [];
   if (flags.twoNode) throw usage("An arbiter replaces two-node mode. Give either --two-node or --arbiter.");
+
+  const path = ["quorum", "arbiter"];
   return [
-    { path: ["quorum", "arbiter", "plugin"], value: "http-register" },
-    ...Object.entries({ url, token, pinSha256 })
-      .filter(([, value]) => value !== undefined)
-      .map(([name, value]) => ({ path: ["quorum", "arbiter", "parameters", name], value })),
+    { path: [...path, "plugin"], value: arbiter.plugin },
+    ...Object.entries(arbiter.parameters).map(([name, value]) => ({ path: [...path, "parameters", name], value })),
   ];
 }
 

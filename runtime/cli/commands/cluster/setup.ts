@@ -15,6 +15,7 @@ import { queryCib } from "../../../client/session.ts";
 import { readText } from "../../../formats/text.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import { isUnfenced } from "../../../model/cib/unfenced-mode.ts";
+import { quorumRequestOf } from "../../../model/records/quorum.ts";
 import {
   failoverChoiceLines,
   TWO_NODE_REMEDY,
@@ -65,7 +66,7 @@ export async function runInit(io: CliIo, flags: InitFlags, cluster: string): Pro
   const lines = [`The cluster ${cluster} runs, with ${node} as its first node. ${formatLaunch(config, launched)}`];
   if (options.unfenced) lines.push(UNFENCED_REMARK);
   else if (!hasChosen(options, given)) lines.push(...failoverChoiceLines("running"), TWO_NODE_SETTING);
-  const next = `Run this on ${config.quorum.twoNode ? "the second" : "each further"} machine, within an hour:\n  systole cluster join ${token}`;
+  const next = `Run this on ${config.quorum.mode === "fence" ? "the second" : "each further"} machine, within an hour:\n  systole cluster join ${token}`;
   printResult(io, options, { cluster, node, file: config.file, token, untilEpochMs }, next, lines);
 }
 
@@ -113,12 +114,14 @@ function formatLaunch({ file }: NodeConfig, { logFile }: LaunchedNode): string {
   return `It runs in the background and writes to ${logFile}. After a reboot: systole node ${file}`;
 }
 
-interface JoinedNode extends Pick<NodeConfig, "quorum" | "arbiter"> {
+interface JoinedNode extends Pick<NodeConfig, "quorum"> {
   readonly self: { readonly name: string };
 }
 
 export function twoNodeNotes(config: JoinedNode, cib: Element): string[] {
-  if (twoNodesProblems(config).length > 0)
+  // The new node may not have its vote yet.
+  const quorum = { ...(quorumRequestOf(cib)?.wanted ?? config.quorum), nodes: config.quorum.nodes };
+  if (twoNodesProblems({ quorum }).length > 0)
     return [
       `If one of the two nodes fails, the other has no quorum. ${TWO_NODE_REMEDY} Or add a third node.`,
       UNFENCED_REMEDY,
@@ -126,7 +129,7 @@ export function twoNodeNotes(config: JoinedNode, cib: Element): string[] {
 
   const { name } = config.self;
   const devices = readDevices(cib);
-  if (!config.quorum.twoNode || devices.some((device) => serves(device, name))) return [];
+  if (quorum.mode !== "fence" || devices.some((device) => serves(device, name))) return [];
   if (devices.length > 0 || config.quorum.nodes.length > 2)
     return [`Failover needs a fence device for ${name}, too. "systole status" says if it has none.`];
   return ["Failover between two nodes needs a fence device: systole fence-device create"];

@@ -5,6 +5,7 @@ import { childrenNamed, type Element, withChildren } from "../../../kernel/cib/e
 import { effectiveQuorum, holdsQuorumAlone } from "../../../kernel/quorum/effective.ts";
 import type { Moment } from "../../../model/cib/moment.ts";
 import { promiseEdits, watchdogUse } from "../../../model/watchdog.ts";
+import { modeIn } from "../../../node/config/config.ts";
 import type { ConfigFile } from "../../../protocol/config-schema.ts";
 import { usableLevels } from "../../../services/fence-coverage.ts";
 import type { CorosyncSettings } from "../../import/corosync-settings.ts";
@@ -35,9 +36,7 @@ function keepsQuorum({ nodeFile, corosync }: FailoverInput, lost: string): boole
     {
       nodes,
       ...(quorum.expectedVotes !== undefined && { expectedVotes: quorum.expectedVotes }),
-      twoNode: quorum.twoNode === true || (hasCorosync && corosync.twoNode),
-      autoTieBreaker: quorum.autoTieBreaker === true,
-      waitForAll: false,
+      mode: hasCorosync && corosync.twoNode && nodes.length === 2 ? "fence" : modeIn(quorum, nodes),
       acceptLoss: false,
       fencing: true,
     },

@@ -3,7 +3,7 @@
 
 import { given } from "../../../kernel/objects.ts";
 import { commandLine } from "../../command-line.ts";
-import { UNFENCED_PAIR, UNFENCED_REMEDY } from "../../two-nodes.ts";
+import { TWO_NODE_REMEDY, UNFENCED_PAIR, UNFENCED_REMEDY } from "../../two-nodes.ts";
 import {
   failCountText,
   leftRunningText,
@@ -79,6 +79,21 @@ const PROBLEMS = {
     ...quoting("The arbiter cannot decide a tie")(phrases.arbiterText(arbiter)),
     isBenign: true,
   }),
+  "no-failover": () => ({
+    ...advice("The loss of one of these two nodes can cost quorum, and then nothing fails over", TWO_NODE_REMEDY),
+    isBenign: true,
+  }),
+  "quorum-changing": (mode: string) =>
+    advice(
+      `The change to the quorum mode ${mode} is not finished`,
+      'Start the nodes that are offline. If none is, "systole events" says what it waits for.',
+    ),
+  "quorum-files-differ": (nodes: Names, mode: string | undefined) => {
+    const command = commandLine("cluster", "quorum", mode ?? "fence");
+    const title = `The quorum settings in the configuration of ${named(nodes)} differ from ${mode ? "those in effect" : "each other"}`;
+    const fix = `Make "quorum" the same in all files and restart those nodes, or let the cluster rewrite them${mode ? "" : " for a mode of your choice"}: ${command}`;
+    return { ...advice(title, fix), command };
+  },
   "loss-accepted": () => ({ ...advice("acceptLoss is set: acknowledged changes may be lost"), isBenign: true }),
   override: () => ({ ...advice("Maintenance mode: nothing is started, stopped or monitored"), isBenign: true }),
   "no-fence-device": () => ({

@@ -9,9 +9,7 @@ import { evaluateQuorum } from "../../../../runtime/kernel/quorum/votes.ts";
 function config(nodes: number): QuorumConfig {
   return {
     nodes: Array.from({ length: nodes }, (_, i) => ({ id: i + 1, name: `n${i + 1}`, votes: 1 })),
-    twoNode: false,
-    waitForAll: false,
-    autoTieBreaker: false,
+    mode: "majority" as const,
     fencing: true,
     acceptLoss: false,
   };

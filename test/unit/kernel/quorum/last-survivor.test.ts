@@ -9,9 +9,7 @@ import { quorumUnder } from "../../../../runtime/services/validation.ts";
 
 const SETTINGS = {
   nodes: [1, 2].map((id) => ({ id, name: `n${id}`, votes: 1 })),
-  twoNode: true,
-  waitForAll: true,
-  autoTieBreaker: false,
+  mode: "fence" as const,
   acceptLoss: false,
 };
 const TWO: QuorumConfig = { ...SETTINGS, fencing: true };
@@ -51,7 +49,7 @@ test("a store proves nothing if its last view had both nodes, or if it is damage
 
 test("it waits without fencing, with an explicit waitForAll, for a removed peer, and if the engine sees no quorum", () => {
   const nodes = TWO.nodes.map((node) => ({ ...node, isRemoved: node.id === 2 }));
-  for (const change of [{ fencing: false }, { alwaysWaitsForAll: true }, { nodes }])
+  for (const change of [{ fencing: false }, { waitForAll: true }, { nodes }])
     assert.equal(stage({ ...TWO, ...change }, view([1]), state(1, [1])), "waits");
   assert.equal(stage(TWO, view([1], { backendQuorate: false }), state(1, [1])), "waits");
 });

@@ -72,9 +72,9 @@ function engines(count: number): readonly (readonly [BackendVotes | undefined, B
 function* settings(): Iterable<QuorumConfig> {
   for (const count of [2, 3, 4, 5]) {
     const nodes = Array.from({ length: count }, (_, at) => ({ id: at + 1, name: `n${at + 1}`, votes: 1 }));
-    const plain = { nodes, twoNode: false, waitForAll: false, autoTieBreaker: false, fencing: true, acceptLoss: false };
-    yield* [plain, { ...plain, autoTieBreaker: true }, { ...plain, expectedVotes: count + 1 }];
-    if (count === 2) yield { ...plain, twoNode: true, waitForAll: true };
+    const plain = { nodes, mode: "majority" as const, fencing: true, acceptLoss: false };
+    yield* [plain, { ...plain, mode: "lowest-id" as const }, { ...plain, expectedVotes: count + 1 }];
+    if (count === 2) yield { ...plain, mode: "fence" as const };
   }
 }
 

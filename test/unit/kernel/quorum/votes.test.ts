@@ -10,9 +10,7 @@ import { evaluateQuorum } from "../../../../runtime/kernel/quorum/votes.ts";
 function config(nodes: number, more: Partial<QuorumConfig> = {}): QuorumConfig {
   return {
     nodes: Array.from({ length: nodes }, (_, i) => ({ id: i + 1, name: `node${i + 1}`, votes: 1 })),
-    twoNode: false,
-    waitForAll: false,
-    autoTieBreaker: false,
+    mode: "majority" as const,
     fencing: true,
     acceptLoss: false,
     ...more,
@@ -79,7 +77,11 @@ describe("quorum", () => {
     for (let trial = 0; trial < 512; trial++) {
       const votes = [trial & 1, (trial >> 1) & 3, 1, (trial >> 3) & 1, 2];
       const nodes = ALL.map((id, i) => ({ id, name: `node${id}`, votes: votes[i] ?? 0 }));
-      const options = { nodes, autoTieBreaker: (trial & 16) !== 0, expectedVotes: ((trial >> 5) & 7) + 1 };
+      const options = {
+        nodes,
+        mode: trial & 16 ? "lowest-id" : "majority",
+        expectedVotes: ((trial >> 5) & 7) + 1,
+      } as const;
       for (let split = 1; split < 31; split++) {
         const one = ALL.filter((_, i) => (split >> i) & 1);
         const other = ALL.filter((id) => !one.includes(id));
@@ -110,7 +112,7 @@ describe("quorum", () => {
   });
 
   it("the tie breaker makes the half with the lowest id quorate, which still waits for the fence", () => {
-    const tie = config(4, { autoTieBreaker: true });
+    const tie = config(4, { mode: "lowest-id" as const });
     const one = evaluateQuorum(tie, view([1, 3]), states([1, 3], [1, 2, 3, 4]));
     assert.deepEqual([one.quorate, one.primary], [true, false]);
     assert.equal(evaluateQuorum(tie, view([2, 4]), states([2, 4], [1, 2, 3, 4])).quorate, false);
@@ -134,7 +136,7 @@ describe("quorum", () => {
 });
 
 describe("two nodes", () => {
-  const two = config(2, { twoNode: true, waitForAll: true });
+  const two = config(2, { mode: "fence" as const });
 
   it("the survivor has the quorum, and is primary only when the other is confirmed off", () => {
     const before = evaluateQuorum(two, view([1]), states([1], [1, 2]));
@@ -188,7 +190,7 @@ describe("start of the whole cluster", () => {
       nodes: settings.nodes.map((node) => ({ ...node, isRemoved: node === settings.nodes.at(-1) })),
     });
     const three = config(3, { waitForAll: true });
-    const two = config(2, { twoNode: true, waitForAll: true });
+    const two = config(2, { mode: "fence" as const });
     const isQuorate = (settings: QuorumConfig, ids: number[]) =>
       evaluateQuorum(settings, view(ids, false), states(ids, ids)).quorate;
 
@@ -210,7 +212,7 @@ describe("start of the whole cluster", () => {
   });
 
   it("of two nodes one damaged store is too many, unless the other is running", () => {
-    const two = config(2, { twoNode: true, waitForAll: true });
+    const two = config(2, { mode: "fence" as const });
     const reported = [...states([1], [1, 2]), ...states([2], [], { intact: false })];
     assert.equal(evaluateQuorum(two, view([1, 2], false), reported).quorate, false);
     assert.equal(evaluateQuorum(two, view([1, 2], true), reported).primary, true);
@@ -224,7 +226,7 @@ describe("start of the whole cluster", () => {
 describe("the previous primary view", () => {
   it("is the newest that any member knows", () => {
     const reported = [...states([1], [1, 2], {}), ...states([3], [2, 3], { promisedPrimary: 6 })];
-    const verdict = evaluateQuorum(config(4, { autoTieBreaker: true }), view([1, 3]), reported);
+    const verdict = evaluateQuorum(config(4, { mode: "lowest-id" as const }), view([1, 3]), reported);
     assert.deepEqual(
       verdict.missing.map(({ id, account }) => [id, account]),
       [[2, "unaccounted"]],
@@ -238,7 +240,7 @@ describe("the previous primary view", () => {
       members: now.members.map((m) => (m.id === 2 ? { ...m, incarnation: 2, seniority: 0 } : m)),
     };
     const reported = [...states([1], [1, 2]), ...states([2], [1, 2], { incarnation: 2 })];
-    const verdict = evaluateQuorum(config(2, { twoNode: true, waitForAll: true }), later, reported);
+    const verdict = evaluateQuorum(config(2, { mode: "fence" as const }), later, reported);
     assert.deepEqual(verdict.missing, []);
     assert.equal(verdict.primary, true);
   });
@@ -247,18 +249,18 @@ describe("the previous primary view", () => {
 describe("options that can lose changes", () => {
   it("are refused with a message that says what to do, unless the loss is accepted", () => {
     const lossy: [Partial<QuorumConfig>, RegExp][] = [
-      [{ twoNode: true, waitForAll: true, fencing: false }, /two_node without fencing.*Configure a fence device/],
-      [{ twoNode: true }, /two_node without wait_for_all/],
+      [{ mode: "fence" as const, fencing: false }, /two_node without fencing.*Configure a fence device/],
+      [{ mode: "fence", waitForAll: false }, /two_node without wait_for_all/],
     ];
     for (const [options, words] of lossy) {
       assert.match(refuseLossy(config(2, options)) ?? "", words);
       assert.equal(refuseLossy(config(2, { ...options, acceptLoss: true })), undefined);
     }
-    assert.equal(refuseLossy(config(2, { twoNode: true, waitForAll: true })), undefined);
+    assert.equal(refuseLossy(config(2, { mode: "fence" as const })), undefined);
   });
 
   it("accepted losses without a fence device let the survivor go on", () => {
-    const two = config(2, { twoNode: true, waitForAll: true, fencing: false, acceptLoss: true });
+    const two = config(2, { mode: "fence" as const, fencing: false, acceptLoss: true });
     assert.equal(evaluateQuorum(two, view([1]), states([1], [1, 2])).primary, true);
     const withFence = { ...two, fencing: true };
     assert.equal(
@@ -269,14 +271,15 @@ describe("options that can lose changes", () => {
   });
 
   it("impossible numbers are refused", () => {
-    assert.equal(refuseImpossible(config(3, { twoNode: true })), undefined, "a pair that has grown");
+    assert.equal(refuseImpossible(config(3, { mode: "fence" as const })), undefined, "a pair that has grown");
     const heavy = config(2).nodes.map((node) => ({ ...node, votes: node.id }));
-    assert.match(refuseImpossible(config(2, { twoNode: true, nodes: heavy })) ?? "", /two_node/);
-    assert.equal(refuseImpossible(config(1, { twoNode: true })), undefined, "before the second node has joined");
-    assert.match(
-      refuseImpossible(config(1, { twoNode: true, expectedVotes: 2, autoTieBreaker: true })) ?? "",
-      /two_node/,
+    assert.match(refuseImpossible(config(2, { mode: "fence" as const, nodes: heavy })) ?? "", /two_node/);
+    assert.equal(
+      refuseImpossible(config(1, { mode: "fence" as const })),
+      undefined,
+      "before the second node has joined",
     );
+    assert.match(refuseImpossible(config(2, { mode: "fence", expectedVotes: 3 })) ?? "", /two_node/);
     assert.match(refuseImpossible(config(2, { expectedVotes: 0 })) ?? "", /expected_votes is 0/);
     assert.match(refuseImpossible(config(1, { nodes: [{ id: 1, name: "a", votes: 0 }] })) ?? "", /No node has a vote/);
     const twice = [
@@ -355,7 +358,7 @@ describe("quorum with an arbiter", () => {
 
   it("of two nodes none goes on by a fence alone, nor by the tie-breaker: the other's changes would be lost", () => {
     const fenced = states([1], [1, 2], { fenced: [{ id: 2, incarnation: 1 }] });
-    for (const options of [{ twoNode: true, waitForAll: true }, { autoTieBreaker: true }]) {
+    for (const options of [{ mode: "fence" as const }, { mode: "lowest-id" as const }]) {
       assert.equal(evaluateQuorum(config(2, options), view([1]), fenced).primary, true, "without an arbiter it may");
       assert.equal(evaluateQuorum(config(2, { ...options, arbiter: "r1" }), view([1]), fenced).primary, false);
     }

@@ -19,9 +19,7 @@ import { after } from "../edits/applied.ts";
 
 const VOTES = {
   nodes: [{ id: 1, name: "n1", votes: 1 }],
-  twoNode: false,
-  waitForAll: false,
-  autoTieBreaker: false,
+  mode: "majority" as const,
   acceptLoss: false,
 };
 const END_OF_2020 = Date.UTC(2021, 0, 1) / 1000;

@@ -7,6 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { effectiveQuorum } from "../../../../runtime/kernel/quorum/effective.ts";
 import { caseTwinError, loadConfig, parseConfig } from "../../../../runtime/node/config/config.ts";
 import { type ErrorCode, EXIT, SystoleError } from "../../../../runtime/os/errors.ts";
 
@@ -64,7 +65,7 @@ test("defaults are filled in, paths are relative to the file, and nodes are sort
   assert.deepEqual(config.transport, { name: "udp", parameters: {} });
   assert.equal(config.detectionTimeoutMs, 1_000);
   assert.equal(config.heartbeatIntervalMs, 200);
-  assert.equal(config.quorum.waitForAll, false);
+  assert.equal(config.quorum.waitForAll, undefined);
   assert.deepEqual(config.alertFolders, ["/usr/share/pacemaker/alerts", "/var/lib/pacemaker"]);
   assert.deepEqual(config.fenceFolders, ["/usr/sbin"]);
   assert.deepEqual(parse({ ...good(), alertFolders: ["alerts", "/opt/alerts"] }).alertFolders, [
@@ -75,9 +76,10 @@ test("defaults are filled in, paths are relative to the file, and nodes are sort
 
 test("two_node implies wait_for_all", () => {
   const two = { ...good(), nodes: good().nodes.slice(1), quorum: { twoNode: true } };
-  assert.equal(parse(two).quorum.waitForAll, true);
-  assert.equal(parse(two).quorum.alwaysWaitsForAll, undefined);
-  assert.equal(parse({ ...two, quorum: { twoNode: true, waitForAll: true } }).quorum.alwaysWaitsForAll, true);
+  const rules = (file: object) => effectiveQuorum({ ...parse(file).quorum, fencing: true }, undefined);
+  assert.equal(rules(two).waitForAll, true);
+  assert.equal(rules(two).alwaysWaitsForAll, false);
+  assert.equal(rules({ ...two, quorum: { twoNode: true, waitForAll: true } }).alwaysWaitsForAll, true);
 });
 
 test("an unreadable file is reported", () => {

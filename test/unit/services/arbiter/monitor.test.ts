@@ -65,7 +65,7 @@ class Harness {
     const votes = this.wanted;
     for (const id of wanted.split(" ")) votes.set(Number(id), 1);
     const arbiter = named ? { arbiter: { cluster: "shop" } } : {};
-    const voters = { votes, expectedVotes: () => undefined, ...arbiter };
+    const voters = { votes, expectedVotes: () => undefined, mode: named ? "arbiter" : "majority", ...arbiter } as const;
     const runId = "01234567-0000-4000-8000-000000000000";
     this.watch = new ArbiterMonitor({ self, nodes: NODES, runId, wanted: voters }, cib);
   }
@@ -147,7 +147,6 @@ test("when the node list changes, the register is checked soon, because its vote
   harness.take(harness.watch.step({ type: "wall-clock", epochMs: 0 }, harness.nowMs));
   assert.ok((harness.watch.deadlineMs() ?? Number.POSITIVE_INFINITY) <= harness.nowMs + 1_000);
   harness.wait();
-  harness.answer(read(OURS));
   assert.equal(harness.register, undefined);
 });
 
@@ -207,7 +206,6 @@ test("the vote is removed when the register was replaced or is ahead of the clus
   assert.equal(lost.register, undefined);
   const changing = new Harness(cibWith("1:1 2:1", "r1"), { wanted: "1 2 3" });
   changing.stand(quorumState([1, 2, 3]));
-  changing.answer(read(OURS));
   assert.equal(changing.register, undefined);
   const ahead = new Harness(cibWith("1:1 2:1", "r1"), { wanted: "1 2" });
   ahead.stand(quorumState([1, 2]));

@@ -97,7 +97,7 @@ test("an operation lost in a view change is planned again and does not count as 
 test("the coordinator commits the list of votes and follows the configuration, a committed step at a time", () => {
   const list = () => /name="systole-voters" value="([^"]*)"/.exec(harness.xml)?.[1];
   const votes = new Map([1, 2, 3].map((id) => [id, 1]));
-  const harness = new Harness({ votes, expectedVotes: () => undefined });
+  const harness = new Harness({ votes, expectedVotes: () => undefined, mode: "majority" });
   harness.view([1, 2, 3], { primary: false });
   assert.equal(list(), undefined, "not without a primary view");
   harness.view([1, 2, 3]);

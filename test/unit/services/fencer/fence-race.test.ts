@@ -13,9 +13,7 @@ const DETECTION_MS = 1_000;
 const TURN_MS = 5_000;
 const QUORUM = {
   nodes: [1, 2].map((id) => ({ id, name: `n${id}`, votes: 1 })),
-  twoNode: true,
-  waitForAll: true,
-  autoTieBreaker: false,
+  mode: "fence" as const,
   fencing: true,
   acceptLoss: false,
 };

@@ -57,6 +57,12 @@ const REMOVED = accepted(removeNode(FOUR, "n4", factsOf(FOUR_IS_DOWN, { 2: ALL, 
 const add = (roster: Roster, name: string, id: number, cib = cibOf([1, 2, 3])) =>
   addNode(roster, { command: "add", node: { name, links: node(id).links } }, factsOf(cib, { 1: [1, 2, 3] }));
 
+const VOTING = {
+  cib: element("cib"),
+  quorum: { nodes: [], mode: "majority", fencing: true, acceptLoss: false },
+  view: { id: { number: 1, proposer: 1 }, members: [], departures: [] },
+} as const;
+
 test("the first roster leaves out a node that only an old file lists", () => {
   const files = { 1: ALL, 2: [1, 2, 3] };
   assert.deepEqual(idsOf(firstRoster(factsOf(cibOf([1, 2, 3]), files)).nodes), [1, 2, 3]);
@@ -185,7 +191,7 @@ test("the key does not change while a member's file lists a node that is yet to 
       keys: {},
       facts: factsOf(cibOf(ALL), { 1: first, 2: ALL, 3: ALL, 4: ALL }),
       files: new Map(),
-      twoNode: false,
+      voting: VOTING,
       takesPeers: true,
       isKeyOverdue: false,
       isFencing: () => false,
@@ -196,7 +202,7 @@ test("the key does not change while a member's file lists a node that is yet to 
 
 test("every member announces the list to a node outside of the view, which may not know the coordinator", () => {
   const nodes = list(...ALL).map((one) => ({ ...one, votes: 1 }));
-  const modes = { twoNode: false, waitForAll: false, autoTieBreaker: false, fencing: true, acceptLoss: false };
+  const modes = { mode: "majority" as const, fencing: true, acceptLoss: false };
   const config = {
     self: 2,
     nodes,
@@ -224,7 +230,7 @@ test("neither a command nor the files leave the roster without votes", () => {
       keys: {},
       facts: { ...factsOf(cibOf([1, 2], { 1: DOWN }), {}), members },
       files: new Map(),
-      twoNode: false,
+      voting: VOTING,
       takesPeers: true,
       isKeyOverdue: false,
       isFencing: () => false,

@@ -43,6 +43,12 @@ const moveTwo = (roster: Roster, host: number, known = reports({})) =>
   requestAddresses(roster, { command: "address", nodes: [{ name: "n2", links: [at(host)] }] }, known);
 const PENDING = accepted(moveTwo(PAIR, 22));
 
+const VOTING = {
+  cib: element("cib"),
+  quorum: { nodes: [], mode: "fence", fencing: true, acceptLoss: false },
+  view: { id: { number: 1, proposer: 1 }, members: [], departures: [] },
+} as const;
+
 test("an address takes effect only when datagrams have arrived in both directions", () => {
   assert.equal(followRoutes(PENDING, reports({ 1: [[2, 22, 1]], 2: [[1, 1, 2]] })), PENDING);
   assert.equal(followRoutes(PENDING, reports({ 1: [[2, 2, 1]], 2: [[1, 1, 22]] })), PENDING);
@@ -108,7 +114,7 @@ test("two nodes accept a new address, a replacement and a third node", () => {
     { command: "add" as const, node: node(3) },
   ];
   for (const command of commands) {
-    const modes = { twoNode: true, takesPeers: true, isKeyOverdue: false, isFencing: () => false };
+    const modes = { voting: VOTING, takesPeers: true, isKeyOverdue: false, isFencing: () => false };
     const situation = { roster: PAIR, keys: {}, facts: factsWith(DOWN), files: new Map(), ...modes };
     assert.equal("refused" in commandedChange(command, situation), false, command.command);
   }
@@ -134,7 +140,7 @@ function statesBetween(from: Votes, to: Votes): Voting[] {
 /** `running`: a part of a view of all three. Otherwise these nodes have just started. */
 function verdictOf({ votes, pair }: Voting, ids: readonly number[], running = true) {
   const nodes = [1, 2, 3].map((id) => ({ id, name: `n${id}`, votes: votes.get(id) ?? 0 }));
-  const modes = { twoNode: true, waitForAll: true, autoTieBreaker: false, fencing: true, acceptLoss: false };
+  const modes = { mode: "fence" as const, fencing: true, acceptLoss: false };
   const chain = { primaryNumber: Number(running), seniority: Number(running) };
   const members = ids.map((id) => ({ id, incarnation: 1, featureLevel: 6, ...chain }));
   const promisedMembers = nodes.map(({ id }) => ({ id, incarnation: 1 }));

@@ -44,9 +44,7 @@ function quorumState(number: number, ids: readonly number[], more: Partial<Quoru
 }
 
 const QUORUM: QuorumConfig = {
-  twoNode: false,
-  waitForAll: false,
-  autoTieBreaker: false,
+  mode: "majority" as const,
   fencing: true,
   acceptLoss: false,
   nodes: NODES.map((node) => ({ ...node, votes: 1 })),
@@ -149,7 +147,7 @@ test("A promise that cannot be kept is taken back, and nothing starts before", (
 test("Conditions that forbid the use of watchdogs", () => {
   const cases: readonly (readonly [string, Partial<QuorumConfig>, RegExp])[] = [
     [cib({ options: property("no-quorum-policy", "freeze") }), {}, /no-quorum-policy is freeze/],
-    [cib(), { twoNode: true, nodes: QUORUM.nodes.slice(0, 2) }, /arbiter/],
+    [cib(), { mode: "fence" as const, nodes: QUORUM.nodes.slice(0, 2) }, /arbiter/],
     [cib(), { acceptLoss: true }, /acceptLoss/],
     [cib({ options: property("stonith-watchdog-timeout", "5s") }), {}, /must be \d+ s or more/],
   ];
@@ -228,7 +226,7 @@ test("A node that is to be reset never feeds its watchdog again; a request for a
 });
 
 test("With a shared disk, a node promises only when it reads its slot, and so do two nodes alone", () => {
-  const harness = new Harness(cib({ device: WITH_DISK }), { twoNode: true });
+  const harness = new Harness(cib({ device: WITH_DISK }), { mode: "fence" as const });
   harness.give({ type: "standing", standing: quorumState(1, [1, 2]) });
   harness.answer(true);
   assert.deepEqual(harness.changes, []);

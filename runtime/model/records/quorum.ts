@@ -1,0 +1,78 @@
+// The quorum rules in the replicated log: those in effect, and the request that they follow, as the voters follow the
+// roster. Of an arbiter the log knows only that there is one: its address and token stay in the nodes' files.
+
+import type { Static } from "typebox";
+import * as Type from "typebox";
+import { Compile } from "typebox/schema";
+import type { Element } from "../../kernel/cib/element.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { given } from "../../kernel/objects.ts";
+import { type QuorumRules, TIE_MODES } from "../../kernel/quorum/types.ts";
+import { recordEdit, recordReader } from "./roster.ts";
+
+export const RULES_PROPERTY = "systole-quorum";
+export const REQUEST_PROPERTY = "systole-quorum-request";
+
+/** What an operator chooses from. The unfenced mode has its own property. */
+export const quorumModeSchema = Type.Enum([...TIE_MODES, "unfenced"]);
+
+// Both records are open objects: a later release may add members.
+export const quorumRulesSchema = Type.Object({
+  mode: Type.Enum([...TIE_MODES, "changing"]),
+  waitForAll: Type.Optional(Type.Boolean()),
+  expectedVotes: Type.Optional(Type.Integer({ minimum: 1 })),
+  acceptLoss: Type.Boolean(),
+});
+
+const nodeIds = Type.Array(Type.Integer());
+
+const requestSchema = Type.Object({
+  /** Absent while no rules are recorded, because the files disagree. */
+  wanted: Type.Optional(quorumRulesSchema),
+  /** The unfenced mode ends when the wanted mode is in effect. */
+  endsUnfenced: Type.Optional(Type.Literal(true)),
+  /** Nodes that have yet to write the result of a command to their files. */
+  outdated: nodeIds,
+  /** Other nodes whose files had other rules when they were last online. */
+  differing: nodeIds,
+  /** Nodes that may run an earlier release, which counts by its file. */
+  unreported: nodeIds,
+});
+
+export type QuorumMode = Static<typeof quorumModeSchema>;
+export type RecordedRules = Static<typeof quorumRulesSchema>;
+export type QuorumRequest = Static<typeof requestSchema>;
+
+/** The rules in effect. Until there are any, each node counts by its file. */
+export const recordedRules = recordReader(RULES_PROPERTY, Compile(quorumRulesSchema));
+export const quorumRequestOf = recordReader(REQUEST_PROPERTY, Compile(requestSchema));
+
+export function rulesEdit(rules: QuorumRules): CibEdit {
+  return recordEdit(RULES_PROPERTY, rulesOf(rules));
+}
+
+export function quorumRequestEdit(request: QuorumRequest): CibEdit {
+  return recordEdit(REQUEST_PROPERTY, request);
+}
+
+/** The rules alone, in one form for each meaning. */
+export function rulesOf({ mode, waitForAll, expectedVotes, acceptLoss }: QuorumRules): RecordedRules {
+  const isDefault = waitForAll === false && mode !== "fence";
+  return { mode, ...given({ waitForAll: isDefault ? undefined : waitForAll, expectedVotes }), acceptLoss };
+}
+
+export function isSameRules(left: QuorumRules, right: QuorumRules | undefined): boolean {
+  return right !== undefined && JSON.stringify(rulesOf(left)) === JSON.stringify(rulesOf(right));
+}
+
+/** True from the request for a mode until that is in effect. */
+export function isModeChanging(cib: Element): boolean {
+  const { wanted, endsUnfenced = false } = quorumRequestOf(cib) ?? {};
+  return endsUnfenced || (wanted !== undefined && wanted.mode !== recordedRules(cib)?.mode);
+}
+
+/** For a reduction of the voters to the survivors. The value returns when enough votes have. */
+export function withoutExpectedVotes(cib: Element): CibEdit[] {
+  const rules = recordedRules(cib);
+  return rules?.expectedVotes === undefined ? [] : [rulesEdit({ ...rules, expectedVotes: undefined })];
+}

@@ -1,0 +1,234 @@
+// Decides which quorum rules are wanted, from a command or from the members' files. controller/voters.ts then takes the
+// steps. As with the node list, a command marks the files as outdated, so an old file is never mistaken for an edit.
+
+import { applyEdits } from "../../kernel/cib/edits.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import type { NodeId, View } from "../../kernel/membership/view.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { given } from "../../kernel/objects.ts";
+import { configuredVotes } from "../../kernel/quorum/effective.ts";
+import { refuseImpossible } from "../../kernel/quorum/settings-check.ts";
+import type { QuorumConfig, QuorumRules } from "../../kernel/quorum/types.ts";
+import { FEATURES } from "../../kernel/release.ts";
+import { lastWritten } from "../../model/cib/moment.ts";
+import { propertiesOf } from "../../model/cib/properties.ts";
+import { votesOf } from "../../model/node-list.ts";
+import {
+  isSameRules,
+  type QuorumMode,
+  type QuorumRequest,
+  quorumRequestEdit,
+  quorumRequestOf,
+  recordedRules,
+  rulesEdit,
+  rulesOf,
+} from "../../model/records/quorum.ts";
+import { type Roster, rosterOf } from "../../model/records/roster.ts";
+import { isUnfenced, unfencedEdits, unfencedObstacle } from "../../model/unfenced.ts";
+import { WATCHDOG, watchdogUse } from "../../model/watchdog.ts";
+import { committedVoters, hasMajority, votesIn } from "../controller/voters.ts";
+import { readDevices, serves } from "../fencer/devices.ts";
+import type { Decision, Refusal, RosterOrder } from "./contract.ts";
+
+export interface ModeFacts {
+  readonly cib: Element;
+  readonly quorum: QuorumConfig;
+  readonly view: View;
+}
+
+export interface ModeChoice {
+  readonly mode: QuorumMode;
+  /** The unfenced mode takes any resource. */
+  readonly force?: boolean | undefined;
+}
+
+/** The rules in each member's file. An earlier release reports none. */
+export type FileRules = ReadonlyMap<NodeId, { readonly quorum?: QuorumRules }>;
+
+/** The next change that needs no command, if any. */
+export function followRules(facts: ModeFacts, roster: Roster, files: FileRules): Decision | undefined {
+  const { cib } = facts;
+  const before = quorumRequestOf(cib);
+  const haveAllReported = [...files.values()].every(({ quorum }) => quorum !== undefined);
+  if (before === undefined && !haveAllReported) return undefined;
+
+  const request = before ?? { outdated: [], differing: [], unreported: roster.nodes.map(({ id }) => id) };
+  const proposed = haveAllReported ? proposedRules(request, roster, files) : undefined;
+  const next = withReports({ ...request, ...given({ wanted: proposed && rulesOf(proposed) }) }, roster, files);
+  if (JSON.stringify(next) === JSON.stringify(before)) return endOfUnfencedMode(facts, request);
+
+  const edits = [quorumRequestEdit(next)];
+  if (next.wanted !== undefined && recordedRules(cib) === undefined) {
+    // After a recovery, the members may be too few for the expected votes.
+    const fits = hasMajority(committedVoters(cib) ?? votesIn(roster), [...files.keys()], next.wanted.expectedVotes);
+    edits.push(rulesEdit(fits || next.wanted.acceptLoss ? next.wanted : { ...next.wanted, expectedVotes: undefined }));
+  }
+
+  if (proposed === undefined || request.wanted === undefined)
+    return { edits, why: "the cluster keeps its own records", isRoutine: true };
+  return { edits, why: `the quorum settings change (mode ${proposed.mode}), as the files of all members say` };
+}
+
+/** The first rules are those by which most members count already. Later ones need the files of all members. */
+function proposedRules(request: QuorumRequest, roster: Roster, files: FileRules): QuorumRules | undefined {
+  const members = [...files.keys()];
+  const votes = votesIn(roster);
+  const candidates = [...files.values()].flatMap(({ quorum }) => quorum ?? []);
+  const holdersOf = (rules: QuorumRules) => members.filter((id) => isSameRules(rules, files.get(id)?.quorum));
+  if (request.wanted === undefined) {
+    // A disagreement does not end because one side is offline.
+    const known = new Map([...votes].filter(([id]) => files.has(id) || request.differing.includes(id)));
+    return candidates.find((rules) => hasMajority(known, holdersOf(rules)));
+  }
+
+  const [rules] = candidates;
+  if (rules === undefined || isSameRules(rules, request.wanted) || holdersOf(rules).length < files.size)
+    return undefined;
+  if (members.some((id) => request.outdated.includes(id))) return undefined;
+
+  const isOverride = rules.acceptLoss && !members.some((id) => request.differing.includes(id));
+  return isOverride || hasMajority(votes, members) ? rules : undefined;
+}
+
+/** What is known of an absent node stays. */
+function withReports(request: QuorumRequest, roster: Roster, files: FileRules): QuorumRequest {
+  const ids = roster.nodes.map(({ id }) => id);
+  const differs = (id: NodeId) => {
+    const rules = files.get(id)?.quorum;
+    return rules && !isSameRules(rules, request.wanted);
+  };
+
+  const outdated = ids.filter((id) => request.outdated.includes(id) && differs(id) !== false);
+  const differing = ids.filter((id) => !outdated.includes(id) && (differs(id) ?? request.differing.includes(id)));
+  const unreported = ids.filter((id) => (files.has(id) ? differs(id) === undefined : request.unreported.includes(id)));
+  return { ...request, outdated, differing, unreported };
+}
+
+/** The last step of a command, so that the services can fail over all the way. */
+function endOfUnfencedMode(facts: ModeFacts, { endsUnfenced, ...request }: QuorumRequest): Decision | undefined {
+  const { cib, quorum } = facts;
+  if (!endsUnfenced || quorum.mode !== request.wanted?.mode || lacksArbiterVote(quorum)) return undefined;
+  if (absentVoters(facts).length > 0) return undefined;
+
+  return { edits: [quorumRequestEdit(request), ...switchEdits(cib, request.wanted)], why: "the unfenced mode ends" };
+}
+
+/** An arbiter has a vote only while a tie is possible. */
+export function lacksArbiterVote(quorum: QuorumConfig): boolean {
+  return quorum.mode === "arbiter" && quorum.arbiter === undefined && configuredVotes(quorum) % 2 === 0;
+}
+
+export function requestMode(choice: ModeChoice, facts: ModeFacts, files: FileRules): Decision | Refusal {
+  const { cib, quorum } = facts;
+  const { mode } = choice;
+  const refused = modeObstacle(choice, facts);
+  if (refused !== undefined) return { refused };
+  if (mode === "arbiter" && [...files.values()].some((file) => file.quorum?.mode !== mode))
+    return { refused: 'Not every node\'s file names an arbiter. Run "systole cluster quorum arbiter --arbiter URL".' };
+
+  const edits = [
+    requestEdit(cib, wantedRules(choice, facts), mode !== "unfenced" && isUnfenced(cib)),
+    // The files disagree, so no mode is a safe successor to all of them.
+    ...(recordedRules(cib) === undefined ? [rulesEdit({ ...quorum, mode: "changing" })] : []),
+    ...(mode === "unfenced" ? switchEdits(cib, choice) : []),
+  ];
+  return { edits, why: `the quorum mode is to be ${mode}` };
+}
+
+/** Marks all files as outdated. */
+export function requestEdit(cib: Element, wanted: QuorumRules, endsUnfenced = false): CibEdit {
+  return quorumRequestEdit({
+    wanted: rulesOf(wanted),
+    ...(endsUnfenced && { endsUnfenced }),
+    outdated: rosterOf(cib)?.nodes.map(({ id }) => id) ?? [],
+    differing: [],
+    unreported: quorumRequestOf(cib)?.unreported ?? [],
+  });
+}
+
+/** Only the mode changes. */
+export function wantedRules({ mode }: ModeChoice, { cib, quorum }: ModeFacts): QuorumRules {
+  const rules = quorumRequestOf(cib)?.wanted ?? quorum;
+  if (mode !== "unfenced") return rulesOf({ ...rules, mode });
+
+  const isKept = isUnfenced(cib) && quorumRequestOf(cib)?.endsUnfenced !== true;
+  return rulesOf(isKept ? rules : { ...rules, mode: "majority" });
+}
+
+/** Begins or ends the unfenced mode, if the choice requires it. */
+function switchEdits(cib: Element, { mode, force = false }: { mode: string; force?: boolean | undefined }) {
+  if (mode === "unfenced" && isUnfenced(cib) && !force) return [];
+  const planned = unfencedEdits(cib, mode === "unfenced", { force });
+  return "edits" in planned ? planned.edits : [];
+}
+
+/** The CIB once the mode is in effect, but for the arbiter's vote. */
+export function cibInMode(choice: ModeChoice, facts: ModeFacts): Element {
+  const edited = applyEdits(facts.cib, [rulesEdit(wantedRules(choice, facts)), ...switchEdits(facts.cib, choice)]);
+  return edited.ok ? edited.cib : facts.cib;
+}
+
+/** Why the cluster cannot change to this mode now, or would not work in it. */
+export function modeObstacle(choice: ModeChoice, facts: ModeFacts): string | undefined {
+  const { cib, quorum, view } = facts;
+  const { mode } = choice;
+  const request = quorumRequestOf(cib);
+  if (request === undefined || view.members.some(({ featureLevel }) => featureLevel < FEATURES.recordedQuorum))
+    return "A node of an earlier release counts votes by its own file. Upgrade all nodes first.";
+
+  // This only rewrites files, or withdraws a change.
+  const isInEffect = mode === (isUnfenced(cib) ? "unfenced" : recordedRules(cib)?.mode);
+  if (isInEffect && mode !== "arbiter") return undefined;
+
+  const absent = absentVoters(facts);
+  const isMajority = configuredVotes({ nodes: absent }) * 2 < configuredVotes({ nodes: quorum.nodes });
+  const needsAll = !isMajority || mode === "arbiter" || isUnfenced(cib);
+  const needed = absent.find(({ id }) => needsAll || request.unreported.includes(id))?.name;
+  if (needed !== undefined)
+    return `The quorum mode cannot change without ${needed}. Start it, or if it is lost for good, run "systole member remove ${needed}".`;
+
+  const next = cibInMode(choice, facts);
+  if (mode === "unfenced") return unfencedObstacle(next, cib);
+
+  const nodes = rosterOf(cib)?.nodes.map((node) => ({ ...node, votes: votesOf(node) })) ?? quorum.nodes;
+  return (
+    engineObstacle(mode, view) ??
+    refuseImpossible({ ...wantedRules(choice, facts), ...given({ expectedVotes: quorum.expectedVotes }), nodes }) ??
+    (mode === "fence" ? fenceObstacle(next, nodes) : undefined)
+  );
+}
+
+/** Corosync must see a quorum too, and its two_node holds here. */
+function engineObstacle(mode: QuorumMode, { backendVotes }: View): string | undefined {
+  const needsTwoNode = mode === "fence" || mode === "arbiter";
+  if (backendVotes?.expected !== 2 || backendVotes.twoNode === needsTwoNode) return undefined;
+  return `Corosync decides whether one of two nodes has quorum. Set "two_node: ${Number(needsTwoNode)}" in corosync.conf first.`;
+}
+
+/** Why one of two nodes could not fence the other. */
+export function fenceObstacle(cib: Element, nodes: readonly { readonly name: string }[]): string | undefined {
+  if (nodes.length < 2) return undefined;
+
+  const hasDisk = watchdogUse(cib)?.disk !== undefined;
+  const devices = readDevices(cib).filter(({ type }) => type !== WATCHDOG || hasDisk);
+  const uncovered = nodes.find(({ name }) => !devices.some((device) => serves(device, name)));
+  if (uncovered !== undefined)
+    return `No fence device can fence ${uncovered.name}; a watchdog counts only with a shared disk. Add one with "systole fence-device create".`;
+
+  if (propertiesOf(cib, lastWritten(cib)).fencingEnabled) return undefined;
+  return 'Fencing is disabled. Enable it with "systole property set stonith-enabled true".';
+}
+
+export function absentVoters({ quorum, view }: ModeFacts): QuorumConfig["nodes"] {
+  return quorum.nodes.filter(({ id, votes }) => votes > 0 && !view.members.some((member) => member.id === id));
+}
+
+/** A file follows once the mode is in effect, so it names its arbiter as long as that has a vote. */
+export function rulesOrder(cib: Element, self: NodeId, file: QuorumRules | undefined): RosterOrder | undefined {
+  const { wanted, outdated = [] } = quorumRequestOf(cib) ?? {};
+  if (wanted === undefined || file === undefined || !outdated.includes(self)) return undefined;
+
+  const lacksArbiter = wanted.mode === "arbiter" && file.mode !== "arbiter";
+  const isDue = wanted.mode === recordedRules(cib)?.mode && !lacksArbiter && !isSameRules(file, wanted);
+  return isDue ? { order: "write-quorum", rules: wanted } : undefined;
+}
