@@ -51,6 +51,8 @@ export function followRules(facts: ModeFacts, roster: Roster, files: FileRules):
   const before = quorumRequestOf(cib);
   const haveAllReported = [...files.values()].every(({ quorum }) => quorum !== undefined);
   if (before === undefined && !haveAllReported) return undefined;
+  // While the steps last, a report may be overtaken by a write for the previous command.
+  if (before !== undefined && before.wanted?.mode !== recordedRules(cib)?.mode) return undefined;
 
   const request = before ?? { outdated: [], differing: [], unreported: roster.nodes.map(({ id }) => id) };
   const proposed = haveAllReported ? proposedRules(request, roster, files) : undefined;

@@ -76,7 +76,15 @@ function factsWith(state: Record<string, string>) {
 test("a node that has left is neither removed nor replaced while its fence goes on", () => {
   for (const command of ["remove", "replace"] as const) {
     const isRefused = (fenced: string) => {
-      const cluster = { roster: PAIR, keys: {}, facts: factsWith(DOWN), view: { members: [] }, takesPeers: true };
+      const cluster = {
+        roster: PAIR,
+        keys: {},
+        facts: factsWith(DOWN),
+        voting: VOTING,
+        files: new Map(),
+        isKeyOverdue: false,
+        takesPeers: true,
+      };
       return (
         "refused" in commandedChange({ command, node: "n2" }, { ...cluster, isFencing: (name) => name === fenced })
       );

@@ -152,13 +152,11 @@ test("a half takes no step, and keeps the mode that has let it win", () => {
   assert.equal(statesFrom(edited(cib, [requestEdit(cib, MAJORITY)]), [1]).length, 1);
 });
 
-test("the survivor of a pair takes the vote of its removed peer in one step", () => {
+test("the survivor of a pair takes the vote of its removed peer, and has quorum throughout", () => {
   for (const mode of ["fence", "lowest-id"] as const) {
     const states = statesFrom(edited(cibOf([1, 2], rules(mode)), [rosterEdit(rosterWith([1]))]), [1]);
-    assert.deepEqual(
-      states.map((cib) => committedVoters(cib)?.size),
-      [2, 1],
-    );
+    assert.ok(states.every((cib) => verdictOf(cib, [1]).quorate));
+    assert.equal(committedVoters(states.at(-1) ?? assert.fail())?.size, 1);
   }
 });
 
