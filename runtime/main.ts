@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { type Access, OWNER } from "./api/access.ts";
 import { AclGate } from "./api/acl/gate.ts";
 import { watchForBooth } from "./api/booth-access.ts";
-import { Invitations } from "./api/invitations.ts";
+import type { Invitations } from "./api/invitations.ts";
 import { RemoteInvitations } from "./api/joining/remote-invitations.ts";
 import { JoinServer } from "./api/joining/server.ts";
 import { observeMetrics } from "./api/metrics-server.ts";
@@ -271,7 +271,12 @@ interface ServerDeps extends Omit<NodeApiDeps, "invitations" | "remoteInvitation
 async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): Promise<() => Promise<void>> {
   const { host, config, redactor, log, audit, subscribers } = deps;
   const joinServer = new JoinServer(deps);
-  const invitations = new Invitations({ ...deps, joinServer });
+  let loaded: Invitations | undefined;
+  const invitations = async (): Promise<Invitations> => {
+    const { Invitations } = await import("./api/invitations.ts");
+    loaded ??= new Invitations({ ...deps, joinServer });
+    return loaded;
+  };
   const remoteInvitations = new RemoteInvitations({ ...deps, joinServer });
   const formation = new ViewFormation(host, realTimers);
   const handlers = nodeApi({ ...deps, invitations, remoteInvitations, formation });
@@ -297,7 +302,7 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
 
   return async () => {
     stopWatching();
-    invitations.close();
+    loaded?.close();
     remoteInvitations.close();
     stopListening();
     await api.close();

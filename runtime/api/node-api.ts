@@ -51,7 +51,6 @@ import { runClusterTool } from "./cluster-tool.ts";
 import { fencingBoard } from "./fencing-board.ts";
 import type { Invitations } from "./invitations.ts";
 import type { RemoteInvitations } from "./joining/remote-invitations.ts";
-import { addMember, changeAddresses, changeKey, listMembers, removeMember } from "./members.ts";
 import type { Reporting } from "./observers/attach.ts";
 import { operatorHandlers, refuseWhenStopping } from "./operator-actions.ts";
 import { redactedFile } from "./redacted.ts";
@@ -60,11 +59,13 @@ import type { ApiHandlers } from "./server.ts";
 import { type StatusDeps, statusOf } from "./status-report.ts";
 import type { ViewFormation } from "./view-formation.ts";
 
+const loadMembers = () => import("./members.ts");
+
 export interface NodeApiDeps extends StatusDeps {
   readonly reporting: Reporting;
   readonly redactor: Redactor;
   readonly replica: Pick<SecretReplica, "value">;
-  readonly invitations: Invitations;
+  readonly invitations: () => Promise<Invitations>;
   readonly remoteInvitations: Pick<RemoteInvitations, "invite" | "revoke">;
   readonly formation: ViewFormation;
 }
@@ -104,14 +105,14 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       (await collectRemoteOutput(host, query)) ?? (await collectOutput(host.rpc, config.nodes, query)),
     "web-tokens": () => ({ ...webTokens(host.cib), hasQuorum: host.standing?.quorate === true }),
     "alert-test": async ({ id }) => ({ sent: await testAlert(deps, id) }),
-    "member-list": () => ({ nodes: listMembers(deps) }),
-    "member-add": (request) => addMember(deps, request),
-    "member-remove": (request) => removeMember(deps, request),
-    "member-address": (request) => changeAddresses(deps, request),
+    "member-list": async () => ({ nodes: (await loadMembers()).listMembers(deps) }),
+    "member-add": async (request) => (await loadMembers()).addMember(deps, request),
+    "member-remove": async (request) => (await loadMembers()).removeMember(deps, request),
+    "member-address": async (request) => (await loadMembers()).changeAddresses(deps, request),
     "quorum-mode": async (request) => (await import("./quorum-mode.ts")).changeMode(deps, request),
-    "member-replace": (request) => invitations.replace(request),
-    "key-change": (request) => changeKey(deps, request),
-    invite: (request) => invitations.invite(request),
+    "member-replace": async (request) => (await invitations()).replace(request),
+    "key-change": async (request) => (await loadMembers()).changeKey(deps, request),
+    invite: async (request) => (await invitations()).invite(request),
     "remote-invite": (request) => remoteInvitations.invite(request),
     "remote-revoke": (request) => remoteInvitations.revoke(request),
   });
