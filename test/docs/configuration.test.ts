@@ -12,7 +12,13 @@ import { readPage } from "./pages.ts";
 const page = readPage("docs/configuration.md");
 
 /** Defaults that are filled in where the value is used. */
-const FILLED_IN_LATER: Readonly<Record<string, string>> = { "sandbox.uid": `${NOBODY}`, "sandbox.bubblewrap": "true" };
+const FILLED_IN_LATER: Readonly<Record<string, string>> = {
+  "quorum.twoNode": false,
+  "quorum.autoTieBreaker": false,
+  "quorum.waitForAll": false,
+  "sandbox.uid": `${NOBODY}`,
+  "sandbox.bubblewrap": "true",
+};
 
 /** The columns of each row of the page's tables: key, type, default. */
 const rows = new Map(

@@ -102,4 +102,12 @@ test("files that were edited while all nodes were stopped change the mode", asyn
   for (const node of cluster.nodes) cluster.configure(node, { quorum: { twoNode: true } });
   await cluster.startAll();
   await isIn("fence");
+
+  // A lone survivor has no quorum with which to request anything.
+  const survivor = cluster.node("n2");
+  await Promise.all(cluster.nodes.map((node) => cluster.powerOff(node)));
+  cluster.configure(survivor, { quorum: { expectedVotes: 1, acceptLoss: true } });
+  cluster.start(survivor);
+  await cluster.together(survivor);
+  await isIn("majority");
 });

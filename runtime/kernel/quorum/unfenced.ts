@@ -36,9 +36,10 @@ function withoutMajority(verdict: QuorumVerdict, { nodes }: QuorumConfig, view: 
 
   const absent = nodes.filter((node) => node.votes > 0 && !present.includes(node)).map(({ name }) => name);
   const change = view.members.length === 1 ? "changes only with --accept-loss" : "cannot be changed";
+  const confirmations = absent.map((name) => `"systole fence confirm ${name}"`).join(", ");
   const risk = areOff
     ? `A node that is confirmed off may still have newer changes: start it, or discard them with "${START_OVERRIDE_COMMAND}".`
-    : "A node that is only cut off runs them too.";
+    : `A node that is only cut off runs them too. If lost for good, make sure that it is off, and run ${confirmations}.`;
   const reason =
     absent.length === 0
       ? `Unfenced mode: services run, but the configuration cannot be changed. ${verdict.reason}`
