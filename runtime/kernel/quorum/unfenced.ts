@@ -21,12 +21,8 @@ export function evaluateView(
   states: readonly VoterState[],
   vote?: ArbiterVote,
 ): QuorumVerdict {
-  if (config.unfenced !== true) return evaluateQuorum(config, view, states, vote);
-
-  // As with two_node, one of two nodes is primary after the other has left cleanly, and not after a start alone.
-  const asPair = { ...config, twoNode: true, waitForAll: true };
-  const verdict = evaluateQuorum(effectiveQuorum(asPair, view).twoNode ? asPair : config, view, states, vote);
-  if (verdict.primary) return verdict;
+  const verdict = evaluateQuorum(config, view, states, vote);
+  if (verdict.primary || config.unfenced !== true) return verdict;
 
   const areOff = recoveryOf(effectiveQuorum(config, view), view, states)?.unconfirmed.length === 0;
   return withoutMajority(verdict, config, view, areOff);
@@ -40,9 +36,10 @@ function withoutMajority(verdict: QuorumVerdict, { nodes }: QuorumConfig, view: 
 
   const absent = nodes.filter((node) => node.votes > 0 && !present.includes(node)).map(({ name }) => name);
   const change = view.members.length === 1 ? "changes only with --accept-loss" : "cannot be changed";
+  const confirmations = absent.map((name) => `"systole fence confirm ${name}"`).join(", ");
   const risk = areOff
     ? `A node that is confirmed off may still have newer changes: start it, or discard them with "${START_OVERRIDE_COMMAND}".`
-    : "A node that is only cut off runs them too.";
+    : `A node that is only cut off runs them too. If lost for good, make sure that it is off, and run ${confirmations}.`;
   const reason =
     absent.length === 0
       ? `Unfenced mode: services run, but the configuration cannot be changed. ${verdict.reason}`
