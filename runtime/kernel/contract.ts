@@ -1,6 +1,7 @@
 // Configuration, initial state and interface of the replication kernel (kernel.ts).
 
 import type { Element } from "./cib/element.ts";
+import type { EraRecords } from "./cib/founding.ts";
 import type { ReplicationDeps } from "./cib/replication.ts";
 import type { Machine } from "./machine.ts";
 import type { ChainPosition, NodeId, View } from "./membership/view.ts";
@@ -25,6 +26,8 @@ export interface KernelConfig {
   /** Returns all problems of a new CIB. `previous` shares its unchanged subtrees. */
   readonly validateConfiguration: ReplicationDeps["validate"];
   readonly guard?: ReplicationDeps["guard"];
+  /** Without it, an era has only its numbers, as in a view with a node of feature level 6. */
+  readonly eras?: EraRecords;
   /**
    * Merges a member's own node state into the recorded one, for members from the coordinator's previous view. Default:
    * keep the recorded one.

@@ -19,14 +19,16 @@
 // - A damaged store: the node has no vote, and receives a snapshot when a primary view adopts.
 
 import { assert, unreachable } from "./assert.ts";
-import { type CarriedState, recordFenced } from "./cib/carried.ts";
+import { type CarriedState, OVERRIDE_LIFETIME_MS, recordFenced, recordOverride } from "./cib/carried.ts";
 import { createDigest } from "./cib/digest.ts";
 import { EarlyMessages } from "./cib/early-messages.ts";
 import type { Element } from "./cib/element.ts";
 import { Formation, type FormationResult, initialQuorumState } from "./cib/formation.ts";
+import { rivalryOf } from "./cib/founding.ts";
 import { DurableLog, snapshotOf } from "./cib/log.ts";
 import { PendingChanges, sanitizeRequest } from "./cib/pending-changes.ts";
 import { type Outlet, Replication } from "./cib/replication.ts";
+import type { MemberStates, Rivalry } from "./cib/selection.ts";
 import { composeCib, durableDocument, statusOf, versionOf } from "./cib/version.ts";
 import type { Kernel, KernelConfig, KernelInitial } from "./contract.ts";
 import type { EventCode } from "./event-codes.ts";
@@ -42,7 +44,10 @@ import type {
   LogSnapshot,
   QuorumState,
 } from "./messages.ts";
+import { given } from "./objects.ts";
+import type { EraConflict } from "./quorum/era-choice.ts";
 import { nameOf } from "./quorum/votes.ts";
+import { FEATURES } from "./release.ts";
 
 export type { Kernel, KernelConfig, KernelInitial } from "./contract.ts";
 
@@ -62,6 +67,10 @@ export function createKernel(config: KernelConfig, initial: KernelInitial): Kern
 
 type Failure = { readonly code: EventCode; readonly text: string } | Extract<KernelInput, { type: "persist-failed" }>;
 
+function membersKey({ members }: View): string {
+  return members.map(({ id, incarnation }) => `${id}.${incarnation}`).join();
+}
+
 class NodeKernel implements Kernel {
   standing: QuorumState | undefined;
   chain: ChainPosition;
@@ -74,6 +83,9 @@ class NodeKernel implements Kernel {
   readonly #recentStatus = new Map<string, CibVersion>();
   readonly #early = new EarlyMessages();
   readonly #outlet: Outlet;
+  /** The view that membership has agreed on. */
+  #agreedView: View | undefined;
+  /** The same, but without the members of a rival era. */
   #view: View | undefined;
   #coordinator: NodeId = 0;
   #formation: Formation | undefined;
@@ -91,8 +103,8 @@ class NodeKernel implements Kernel {
     this.#digestOf = createDigest(config.hash);
     this.#log = new DurableLog(initial);
     const shown = composeCib(this.#log.document, statusOf(initial.cib), 0, { quorate: false, coordinator: 0 });
-    this.#carried = { shown, lastView: undefined, sequence: 0, fenced: [], startOverride: false, nodeState: undefined };
-    this.chain = { primaryNumber: initial.position.adoptedPrimary, seniority: 0 };
+    this.#carried = { shown, lastView: undefined, sequence: 0, fenced: [], nodeState: undefined };
+    this.chain = { primaryNumber: initial.position.intact ? initial.position.adoptedPrimary : 0, seniority: 0 };
     this.#outlet = {
       send: (to, message) => this.#send(to, message),
       emit: (effect) => this.#emit(effect),
@@ -130,7 +142,8 @@ class NodeKernel implements Kernel {
     if (this.#stopped) return undefined;
     const { busySinceMs } = this.#log;
     const disk = busySinceMs === undefined ? undefined : busySinceMs + this.#persistTimeoutMs;
-    return earliest(disk, this.#pendingChanges.deadlineMs, this.#replication?.deadlineMs, this.#formation?.deadlineMs);
+    const ofView = earliest(this.#replication?.deadlineMs, this.#formation?.deadlineMs);
+    return earliest(disk, this.#pendingChanges.deadlineMs, ofView, this.#carried.override?.untilMs);
   }
 
   #handle(input: KernelInput): void {
@@ -231,6 +244,31 @@ class NodeKernel implements Kernel {
     const isNewer = this.#view === undefined || compareViewIds(view.id, this.#view.id) > 0;
     if (!isNewer || !view.members.some((member) => member.id === this.#config.self)) return;
 
+    // The operator has accepted a loss in view of the nodes that were present. Only the node that was asked remembers it.
+    const hasSameMembers = membersKey(view) === membersKey(this.#agreedView ?? view);
+    if (!hasSameMembers || this.#carried.override?.isLocal !== true) this.#carried.override = undefined;
+    this.#agreedView = view;
+    this.#form(view, undefined);
+    for (const { from, message } of this.#early.take(view.id)) this.#receive(from, message);
+  }
+
+  /** Goes on with the members of this node's era, as if the others were cut off. */
+  #divide(view: View, conflict: EraConflict, early: MemberStates): void {
+    const { self, quorum } = this.#config;
+    const part = conflict.parts.find((ids) => ids.includes(self));
+    const rivalry = rivalryOf(conflict, self, quorum(this.#log.document));
+    this.#emit({ type: "note", code: "eras-conflict", text: rivalry.text });
+
+    this.#form({ ...view, members: view.members.filter(({ id }) => part?.includes(id)) }, rivalry);
+    for (const [from, state] of early) this.#receive(from, state);
+  }
+
+  get #eras(): KernelConfig["eras"] {
+    const isSupported = this.#view?.members.every(({ featureLevel }) => featureLevel >= FEATURES.eras);
+    return isSupported ? this.#config.eras : undefined;
+  }
+
+  #form(view: View, rivalry: Rivalry | undefined): void {
     if (this.#replication !== undefined) this.#carried.sequence = this.#replication.committedSequence;
     this.#view = view;
     this.#coordinator = coordinatorOf(view);
@@ -250,14 +288,17 @@ class NodeKernel implements Kernel {
       digestOf: this.#digestOf,
       outlet: this.#outlet,
       nowMs: () => this.#nowMs,
+      epochMs: () => this.#epochMs(),
+      eras: this.#eras,
+      rivalry,
       adopted: (primaryNumber) => this.#adopted(view, primaryNumber),
-      established: (result) => this.#established(view, result),
+      established: (result) => this.#established(view, result, rivalry),
+      divided: (conflict, early) => this.#divide(view, conflict, early),
     });
 
     this.#emit({ type: "standing", standing: initialQuorumState(view, this.#coordinator) });
     for (const effect of this.#pendingChanges.viewChanged()) this.#emit(effect);
     this.#formation.start();
-    for (const { from, message } of this.#early.take(view.id)) this.#receive(from, message);
   }
 
   #receive(from: NodeId, message: KernelMessage): void {
@@ -288,7 +329,7 @@ class NodeKernel implements Kernel {
       recordFenced(this.#carried, { id: message.node, incarnation: message.incarnation });
       this.#reconsider();
     } else if (message.type === "start-override") {
-      this.#carried.startOverride = true;
+      if (this.standing?.primary !== true) recordOverride(this.#carried, this.#nowMs);
       this.#reconsider();
     } else {
       this.#formation?.message(from, message);
@@ -315,11 +356,14 @@ class NodeKernel implements Kernel {
     this.#emit({ type: "chain", chain: { primaryNumber, seniority } });
   }
 
-  #established(view: View, { primaryNumber, verdict, tree, index }: FormationResult): void {
+  #established(view: View, { primaryNumber, verdict, tree, index }: FormationResult, rivalry?: Rivalry): void {
     const coordinator = this.#coordinator;
-    const proposer = view.members.find((member) => member.id === view.id.proposer);
+    const proposer = this.#agreedView?.members.find((member) => member.id === view.id.proposer);
     assert(proposer !== undefined, "a view whose proposer is not a member");
-    this.#carried.lastView = { ...view.id, proposerIncarnation: proposer.incarnation };
+    // The parts of a divided view share its id, but not their status.
+    this.#carried.lastView = rivalry?.waits ? undefined : { ...view.id, proposerIncarnation: proposer.incarnation };
+    this.#carried.primarySinceMs = primaryNumber > 0 ? (this.#carried.primarySinceMs ?? this.#nowMs) : undefined;
+
     if (tree !== undefined) this.#replication = this.#replicationIn(view, tree, index);
     const replication = this.#replication;
     assert(replication !== undefined, "established twice, but never once");
@@ -330,9 +374,11 @@ class NodeKernel implements Kernel {
     replication.establish(primaryNumber, verdict, next);
     if (primaryNumber > 0) {
       this.#carried.fenced = [];
-      this.#carried.startOverride = false;
+      this.#carried.override = undefined;
     }
-    const { quorumVotes: _needed, arbiter: _voted, ...quorum } = verdict;
+
+    const { quorumVotes: _needed, arbiter: _voted, survivors: _survivors, ...count } = verdict;
+    const quorum = { ...count, ...given({ rivalry: rivalry?.text }) };
     this.#emit({ type: "standing", standing: { view, coordinator, ...quorum, established: true, primaryNumber } });
     for (const request of this.#pendingChanges.sendAll(primaryNumber > 0)) this.#sendChange(view, request);
     this.#reconsider();
@@ -381,6 +427,7 @@ class NodeKernel implements Kernel {
     }
     for (const effect of this.#pendingChanges.expire(this.#nowMs)) this.#emit(effect);
     this.#replication?.tick(this.#nowMs);
+    this.#expireOverride();
     if (this.#formation?.deadlineMs !== undefined && this.#formation.deadlineMs <= this.#nowMs) {
       this.#formation.tick();
       this.#reconsider();
@@ -422,9 +469,29 @@ class NodeKernel implements Kernel {
   }
 
   #override(): void {
-    const view = this.#view?.id;
-    this.#carried.startOverride = true;
-    if (view !== undefined) this.#broadcast({ type: "start-override", view });
+    const { standing } = this;
+    if (standing?.primary && standing.rivalry === undefined) return;
+
+    const override = { untilMs: this.#nowMs + OVERRIDE_LIFETIME_MS, isLocal: true };
+    // Until the view is established, it may turn out to have quorum, and no store may be preferred to that.
+    if (standing?.established && this.#eras !== undefined) {
+      this.#carried.override = { ...override, chosenMs: this.#nowMs };
+      // The choice may change the best log, which takes a new view.
+      this.#emit({ type: "exclude", node: this.#config.self });
+      return;
+    }
+
+    this.#carried.override = { ...this.#carried.override, ...override };
+    if (standing !== undefined) this.#broadcast({ type: "start-override", view: standing.view.id });
+    this.#reconsider();
+  }
+
+  #expireOverride(): void {
+    const { override } = this.#carried;
+    if (override === undefined || override.untilMs > this.#nowMs) return;
+
+    this.#carried.override = undefined;
+    if (override.isLocal) this.#emit({ type: "exclude", node: this.#config.self });
     this.#reconsider();
   }
 

@@ -104,7 +104,7 @@ export interface LogPosition {
   readonly promisedPrimary: number;
   /** The members of that view, for finding missing nodes. */
   readonly promisedMembers: readonly NodeIncarnation[];
-  /** False if the store is lost, damaged or new. The node has no vote until it has caught up from a primary view. */
+  /** False if the store is lost, damaged, new or restored. The node has no vote until a primary view has adopted it. */
   readonly intact: boolean;
   /** No store exists. If this holds for all configured nodes, they bootstrap a new cluster. */
   readonly empty: boolean;
@@ -166,6 +166,21 @@ export interface PastView extends ViewId {
   readonly proposerIncarnation: Incarnation;
 }
 
+/** What a member tells the others, so that they can choose between eras and backups (quorum/era-choice.ts). */
+export interface EraReport {
+  /** The eras that its log succeeds, and last its own. Empty in the cluster's first era. */
+  readonly eras: readonly string[];
+  /** By its own log: the votes of each member of the view, and of all nodes. */
+  readonly votes: readonly number[];
+  readonly allVotes: number;
+  /** Identifies the backup in a restored store, by its last request. */
+  readonly backup?: string;
+  /** How long all its established views have been primary. */
+  readonly primaryForMs?: number;
+  /** The time since the operator has accepted a loss on this very node. */
+  readonly chosenAgoMs?: number;
+}
+
 /** Each message names its view. Those of older views are dropped, and those of newer views are buffered. */
 export type KernelMessage =
   | {
@@ -186,6 +201,8 @@ export type KernelMessage =
       readonly nodeState?: Element;
       /** `nodeState` omits its children, which add nothing to the status with that digest. */
       readonly brief?: true;
+      /** From feature level 7. */
+      readonly era?: EraReport;
     }
   /** Requests the full state, because the coordinator selected another status. */
   | { readonly type: "state-wanted"; readonly view: ViewId }
@@ -205,6 +222,8 @@ export type KernelMessage =
       /** Absent if the receiver is up to date. */
       readonly log?: LogDifference;
       readonly status?: Element;
+      /** The first entry of the era that this view founds. It follows `log`, and `digest` does not include it. */
+      readonly founding?: LogEntry;
       /** The resulting version, and the digest of the resulting configuration. */
       readonly version: CibVersion;
       readonly digest: string;
@@ -267,6 +286,8 @@ export interface QuorumState {
    * 5.
    */
   readonly advisesRecovery?: boolean;
+  /** For operators, if reachable nodes are left out of `view` because their era cannot be ordered with this one. */
+  readonly rivalry?: string;
   /** Absent members of the previous primary view, sorted by id. */
   readonly missing: readonly MissingMember[];
 }
@@ -298,7 +319,7 @@ export type KernelInput =
   | { readonly type: "change"; readonly request: ChangeRequest; readonly thisViewOnly?: true }
   /** A fence device has confirmed "off" to this node's fencer. */
   | { readonly type: "fenced"; readonly node: NodeId; readonly incarnation: Incarnation }
-  /** The operator accepts data loss (START_OVERRIDE_COMMAND), for this incarnation. */
+  /** The operator accepts data loss (START_OVERRIDE_COMMAND), and prefers the store of this node. */
   | { readonly type: "start-override" }
   | { readonly type: "arbiter-outcome"; readonly id: string; readonly outcome: ArbiterOutcome }
   /** This node's own state, for the next state exchange. */

@@ -1,23 +1,34 @@
 // Builds the store for `systole restore`: the backup's configuration and history, with the newest known safety state.
+// The store has no vote until it takes part in founding an era (docs/internals/eras.md).
 
-import { type Element, withChildren } from "../kernel/cib/element.ts";
+import { assert } from "../kernel/assert.ts";
+import { applyEdits } from "../kernel/cib/edits.ts";
+import { type Element, sameElement, withChildren } from "../kernel/cib/element.ts";
 import { History } from "../kernel/cib/history.ts";
 import { compareLogs } from "../kernel/cib/log.ts";
 import { makePatchset } from "../kernel/cib/patchset.ts";
 import { versionOf, withVersion } from "../kernel/cib/version.ts";
-import type { LogEntry, LogSnapshot } from "../kernel/messages.ts";
-import { isSameList, type NodeList } from "./node-list.ts";
+import type { CibEdit, LogEntry, LogSnapshot } from "../kernel/messages.ts";
+import { mapChildrenNamed } from "./cib/sections.ts";
+import { entryOf, isSameList, mergeLists, type NodeList, votesOf } from "./node-list.ts";
+import { keepAgentValues } from "./records/agent-values.ts";
+import { withoutAgentValues } from "./records/agent-written.ts";
 import { keepDrbdFences } from "./records/drbd-fences.ts";
+import { erasEdit, erasOf } from "./records/eras.ts";
 import { withoutNeverRun } from "./records/never-run.ts";
-import { ROSTER_PROPERTY, rosterOf } from "./records/roster.ts";
+import { type Roster, rosterEdit, rosterOf } from "./records/roster.ts";
 import {
   ACTIVATION,
+  clusterRecordEdit,
   isEmptyCluster,
   keepSafetyState,
+  recordNamed,
   type SafetyRecord,
   safetyRecords,
   WEB_REVOCATION,
 } from "./records/safety-state.ts";
+
+const VOTERS = "systole-voters";
 
 /**
  * `present` is the store that is replaced, if the node has a readable one. Where that is at least as new as the backup,
@@ -29,29 +40,66 @@ export function restoredSnapshot(
   present: LogSnapshot | undefined,
   nodes: NodeList = [],
 ): LogSnapshot {
-  const position = { ...backup.position, promisedMembers: [], intact: true, empty: false };
-  if (present === undefined || isEmptyCluster(present.cib) || compareLogs(present.position, backup.position) < 0)
-    return withChange({ ...backup, position }, forNewCluster(backup.cib, present?.cib, nodes));
+  const settings = mapChildrenNamed(backup.cib, "configuration", withoutAgentValues);
+  const isNewer =
+    present !== undefined && !isEmptyCluster(present.cib) && compareLogs(present.position, backup.position) >= 0;
+  const cib = isNewer ? withStateOf(settings, present.cib) : forNewCluster(settings, present?.cib);
+
+  const eras = [backup, present ?? backup].flatMap((snapshot) => erasOf(snapshot.cib));
+  const edited = applyEdits(cib, [...memberEdits(cib, nodes), ...(eras.length > 0 ? [erasEdit(cib, eras)] : [])]);
+  assert(edited.ok, "the records of a restore do not fit the configuration");
+
   // Among restored nodes, the one with the newest store must win: a fenced node does not know its own cut-off record.
-  const { adoptedPrimary, promisedPrimary } = present.position;
-  const ranked = { ...backup, position: { ...position, adoptedPrimary, promisedPrimary } };
+  const { adoptedPrimary } = (isNewer ? present : backup).position;
+  const unpromised = { promisedPrimary: 0, promisedMembers: [], intact: false, empty: false };
+  return withChange({ ...backup, position: { ...backup.position, adoptedPrimary, ...unpromised } }, edited.cib);
+}
+
+function withStateOf(backup: Element, newer: Element): Element {
   // The settings are the backup's, so they are as active as they were then.
-  const kept = keepSafetyState(backup.cib, present.cib, ({ kind }) => kind === ACTIVATION).cib;
-  return withChange(ranked, keepDrbdFences(withoutNeverRun(kept), present.cib).cib);
+  const kept = keepSafetyState(backup, newer, ({ kind }) => kind === ACTIVATION).cib;
+  return keepAgentValues(keepDrbdFences(withoutNeverRun(kept), newer).cib, newer, undefined).cib;
+}
+
+/**
+ * Adds the nodes of the file to the roster and to the voters. The cluster may have grown since the backup, and a
+ * minority of it must not pass for a restored majority.
+ */
+function memberEdits(cib: Element, file: NodeList): CibEdit[] {
+  const roster = rosterOf(cib);
+  const nodes = mergeLists(file, roster?.nodes ?? []);
+  const edits = roster === undefined ? [] : [rosterEdit(settledRoster(roster, nodes))];
+
+  const entries = recordNamed(cib, VOTERS)?.pair.attributes["value"]?.match(/\d+:\d+/g);
+  if (!entries) return edits;
+
+  const idOf = (entry: string) => Number.parseInt(entry, 10);
+  const isRenumbered = (id: number) => entryOf(roster?.nodes ?? [], id) && !entryOf(nodes, id);
+  const kept = entries.filter((entry) => !isRenumbered(idOf(entry)));
+  const added = nodes.filter((node) => votesOf(node) > 0 && !kept.some((entry) => idOf(entry) === node.id));
+  const voters = [...kept, ...added.map((node) => `${node.id}:${votesOf(node)}`)].sort((a, b) => idOf(a) - idOf(b));
+  return [...edits, clusterRecordEdit(cib, VOTERS, voters.join(" "))];
+}
+
+/** Without the changes that were under way: an unstarted node may have started since, and an address changed. */
+function settledRoster({ pendingLinks: _pending, formerLinks: _former, ...roster }: Roster, nodes: NodeList): Roster {
+  return {
+    ...roster,
+    version: roster.version + (isSameList(roster.nodes, nodes) ? 0 : 1),
+    nodes,
+    lastId: Math.max(roster.lastId, ...nodes.map(({ id }) => id)),
+    removed: roster.removed.filter(({ id }) => entryOf(nodes, id) === undefined),
+    unstarted: [],
+    outdated: [],
+  };
 }
 
 /**
  * Keeps only the records that a new cluster may take from a backup, and an older store's restrictions on its nodes and
  * on tokens.
  */
-function forNewCluster(backup: Element, older: Element | undefined, nodes: NodeList): Element {
-  // The configuration file defines the nodes. A matching roster is kept, and with it the ids that must not be reused.
-  const roster = rosterOf(backup);
-  const isSettled = roster !== undefined && roster.unstarted.length + roster.outdated.length === 0;
-  const hasSameNodes = isSettled && isSameList(roster.nodes, nodes);
-  const isTaken = ({ kind, name }: SafetyRecord) =>
-    kind.fromBackup === true || (name === ROSTER_PROPERTY && hasSameNodes);
-  const { cib } = keepSafetyState(backup, withChildren(backup, []), isTaken);
+function forNewCluster(backup: Element, older: Element | undefined): Element {
+  const { cib } = keepSafetyState(backup, withChildren(backup, []), ({ kind }) => kind.fromBackup === true);
   if (older === undefined) return cib;
   const isInBackup = ({ key }: SafetyRecord) => safetyRecords(cib).some((record) => record.key === key);
   const isRestriction = ({ node, kind }: SafetyRecord) =>
@@ -64,7 +112,7 @@ function forNewCluster(backup: Element, older: Element | undefined, nodes: NodeL
  * node's entry.
  */
 function withChange(snapshot: LogSnapshot, changed: Element): LogSnapshot {
-  if (changed === snapshot.cib) return snapshot;
+  if (sameElement(changed, snapshot.cib) && snapshot.position.index > 0) return snapshot;
   const version = versionOf(snapshot.cib);
   const cib = withVersion(changed, { ...version, epoch: version.epoch + 1 });
   const entry: LogEntry = {

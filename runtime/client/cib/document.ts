@@ -137,7 +137,7 @@ export async function acceptLoss(session: Session): Promise<StatusReport["standi
   let quorumState: StatusReport["standing"];
   for await (const _ of watch(session, { timeoutMs: RECOVERY_TIMEOUT_MS })) {
     quorumState = (await queryReport(session)).standing;
-    if (quorumState?.primary) break;
+    if (quorumState?.primary && quorumState.rivalry === undefined) break;
   }
   return quorumState;
 }

@@ -3,14 +3,33 @@
 import type { NodeIncarnation, PastView } from "../messages.ts";
 import type { Element } from "./element.ts";
 
+/** Time for the operator to confirm the absent nodes. A forgotten acceptance must not decide a later failure. */
+export const OVERRIDE_LIFETIME_MS = 600_000;
+
+/** The operator's acceptance of a loss. */
+interface Override {
+  readonly untilMs: number;
+  /** It was given on this node. */
+  readonly isLocal: boolean;
+  /** Its time, if it also prefers the store of this node. */
+  readonly chosenMs?: number;
+}
+
 export interface CarriedState {
   /** The published CIB. */
   shown: Element;
   lastView: PastView | undefined;
   sequence: number;
   fenced: NodeIncarnation[];
-  startOverride: boolean;
+  override?: Override | undefined;
+  /** Since when all established views have been primary. */
+  primarySinceMs?: number | undefined;
   nodeState: Element | undefined;
+}
+
+/** Records an acceptance that was given on another member. */
+export function recordOverride(carried: CarriedState, nowMs: number): void {
+  carried.override ??= { untilMs: nowMs + OVERRIDE_LIFETIME_MS, isLocal: false };
 }
 
 /** Records the latest incarnation of each node whose power-off was confirmed. */

@@ -1,8 +1,8 @@
 // Changes that were acknowledged and are lost all the same, because an operator has accepted that: tentative ones, and
-// those that a recovery has left out.
+// those that a recovery or a restore has left out.
 
 import type { LogSnapshot, PastChange } from "../messages.ts";
-import { eraOf } from "../quorum/era.ts";
+import { eraOf, isRestored } from "../quorum/era.ts";
 import { type LogState, RECENT_REQUESTS } from "./log.ts";
 import { endsTentatively } from "./tentative.ts";
 
@@ -23,7 +23,7 @@ export const DISCARDED_PREFIX = "discarded-";
 export function discardedBy(replacement: LogSnapshot, log: LogState, isUnfenced: boolean): Discarded | undefined {
   const isTentative = isUnfenced && endsTentatively(log.position);
   const missedRecovery = eraOf(replacement.position.promisedPrimary) > eraOf(log.position.adoptedPrimary);
-  if (!isTentative && !missedRecovery) return undefined;
+  if (isRestored(log.position) || (!isTentative && !missedRecovery)) return undefined;
 
   const { recentRequests } = replacement;
   const kept = new Set(recentRequests.map(({ id }) => id));
@@ -44,7 +44,7 @@ const MAX_NAMED = 5;
 
 const CAUSES: Readonly<Record<Discarded["cause"], string>> = {
   tentative: "The configuration of another node replaces the one that this node changed alone.",
-  recovery: "The cluster was recovered without this node, and its configuration replaces the one here.",
+  recovery: "The cluster was recovered or restored without this node, and its configuration replaces the one here.",
 };
 
 export function formatDiscarded({ cause, changes, file }: Discarded): string {

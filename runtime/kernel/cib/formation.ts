@@ -11,6 +11,8 @@ import { assert } from "../assert.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome, KernelMessage, LogSnapshot, QuorumState } from "../messages.ts";
 import { given } from "../objects.ts";
+import { isRestored } from "../quorum/era.ts";
+import { chooseEra, type EraChoice, type EraConflict } from "../quorum/era-choice.ts";
 import {
   findConflicts,
   formatNodeList,
@@ -22,13 +24,23 @@ import type { QuorumReason } from "../quorum/recovery.ts";
 import type { QuorumNode } from "../quorum/types.ts";
 import type { QuorumVerdict } from "../quorum/verdict.ts";
 import { nameOf } from "../quorum/votes.ts";
-import { recordFenced } from "./carried.ts";
+import { recordFenced, recordOverride } from "./carried.ts";
 import { sanitizeElement } from "./content.ts";
 import { discardedBy, formatDiscarded } from "./discarded.ts";
 import { childNamed, type Element, withAttributes, withChildren } from "./element.ts";
-import { catchUpFor, extendLog, incarnationsOf, type LogState, type LogWrite } from "./log.ts";
+import { eraReport } from "./founding.ts";
+import { catchUpFor, extendLog, incarnationsOf, type LogState, type LogWrite, snapshotOf } from "./log.ts";
 import { formatMismatch, type Offer, Offering, type OfferingDeps } from "./offering.ts";
-import { EMPTY_POSITION, evaluateStates, type MemberState, shareConfiguration } from "./selection.ts";
+import {
+  type CountedState,
+  countedState,
+  EMPTY_POSITION,
+  evaluateStates,
+  type MemberState,
+  type MemberStates,
+  shareConfiguration,
+  startsFromBackup,
+} from "./selection.ts";
 import { composeCib, statusOf, versionOf } from "./version.ts";
 
 type MessageOf<Type extends KernelMessage["type"]> = Extract<KernelMessage, { type: Type }>;
@@ -39,6 +51,8 @@ export interface FormationDeps extends OfferingDeps {
   readonly adopted: (primaryNumber: number) => void;
   /** Called once all members agree. The result has no tree the second time in a view. */
   readonly established: (result: FormationResult) => void;
+  /** Ends this formation: each part forms its own view. `early` has the states that were already sent for that. */
+  readonly divided: (conflict: EraConflict, early: MemberStates) => void;
 }
 
 export interface FormationResult {
@@ -59,7 +73,11 @@ interface AcceptedOffer {
 
 export class Formation {
   readonly #deps: FormationDeps;
-  readonly #states = new Map<NodeId, MemberState>();
+  readonly #states = new Map<NodeId, CountedState>();
+  /** The second states of members that have found a conflict of eras before this node. */
+  readonly #earlyStates = new Map<NodeId, MemberState>();
+  /** Made once all states have arrived. */
+  #choice: EraChoice | undefined;
   /** The node list of each member's configuration file. */
   readonly #lists = new Map<NodeId, readonly Pick<QuorumNode, "id" | "name">[]>();
   #listsCompared = false;
@@ -83,7 +101,7 @@ export class Formation {
 
   /** Broadcasts this node's state as soon as no write is pending, so that its log position is certain. */
   start(): void {
-    const { log, carried, view, digestOf, quorum, coordinator } = this.#deps;
+    const { log, carried, view, digestOf, quorum, coordinator, eras } = this.#deps;
     if (this.#own !== undefined || log.busy) return;
     const own = carried.nodeState;
     const state: MemberState = {
@@ -91,11 +109,11 @@ export class Formation {
       view: view.id,
       position: log.position,
       version: versionOf(carried.shown),
-      ...given({ lastView: carried.lastView }),
+      ...given({ lastView: carried.lastView, era: eras && eraReport(eras, this.#deps) }),
       sequence: carried.sequence,
       statusDigest: digestOf(statusOf(carried.shown)),
       fenced: carried.fenced,
-      startOverride: carried.startOverride,
+      startOverride: carried.override !== undefined,
       ...(own === undefined ? {} : { nodeState: withNodeList(own, quorum(log.document).nodes) }),
     };
     this.#own = state;
@@ -133,15 +151,38 @@ export class Formation {
   }
 
   #onState(from: NodeId, message: MemberState): void {
-    const { view, carried } = this.#deps;
+    const { view, carried, nowMs } = this.#deps;
+    if (this.#choice === undefined && this.#states.has(from)) {
+      this.#earlyStates.set(from, message);
+      return;
+    }
+
     const { nodeState, nodes } = withoutNodeList(message.nodeState);
-    this.#states.set(from, nodeState === undefined ? message : { ...message, nodeState });
+    const state = nodeState === undefined ? message : { ...message, nodeState };
+    this.#states.set(from, this.#choice === undefined ? state : countedState(from, state, this.#choice));
     this.#lists.set(from, nodes);
     for (const fencedIncarnation of message.fenced) recordFenced(carried, fencedIncarnation);
-    carried.startOverride ||= message.startOverride;
-    if (this.#states.size < view.members.length || this.#hasNodeListConflict()) return;
+    if (message.startOverride) recordOverride(carried, nowMs());
+
+    if (this.#states.size < view.members.length || this.#hasNodeListConflict() || !this.#chooseEra()) return;
     if (this.#heldOffer !== undefined && !this.#refetching) this.#catchUp(this.#heldOffer);
     this.#offering?.begin();
+  }
+
+  /** Returns false if the view is divided instead. */
+  #chooseEra(): boolean {
+    if (this.#choice !== undefined) return true;
+
+    const stores = [...this.#states].flatMap(([id, { era, position }]) => (era ? [{ ...era, id, position }] : []));
+    const choice = chooseEra(stores.sort((a, b) => a.id - b.id));
+    if ("parts" in choice) {
+      this.#deps.divided(choice, this.#earlyStates);
+      return false;
+    }
+
+    this.#choice = choice;
+    for (const [id, state] of this.#states) this.#states.set(id, countedState(id, state, choice));
+    return true;
   }
 
   /** If this node's node list contradicts the others', it leaves before taking part. */
@@ -213,11 +254,11 @@ export class Formation {
   get obstacle(): QuorumReason | undefined {
     const accepted = this.#accepted;
     if (accepted === undefined || this.#establishedNumber !== 0) return undefined;
-    const { fenced, startOverride } = this.#deps.carried;
+    const { fenced, override } = this.#deps.carried;
     const { primary, reason, advisesRecovery } = this.#evaluateQuorum(accepted.log.document, {
       ...accepted.offer,
       fenced,
-      startOverride,
+      startOverride: override !== undefined,
     });
     return primary ? undefined : { reason, advisesRecovery };
   }
@@ -266,25 +307,32 @@ export class Formation {
   }
 
   #evaluateQuorum(document: Element, offer: Offer): QuorumVerdict {
-    const { view, quorum } = this.#deps;
-    return evaluateStates(quorum(document), view, this.#states, offer);
+    const { view, quorum, rivalry } = this.#deps;
+    return evaluateStates(quorum(document), view, this.#states, offer, rivalry);
+  }
+
+  /** Where settings differ, the coordinator's count: a view that hangs could neither fail over nor stop. */
+  #verdictFor({ log, offer }: AcceptedOffer): QuorumVerdict {
+    const { outlet, quorum, coordinator } = this.#deps;
+    const verdict = this.#evaluateQuorum(log.document, offer);
+    const primary = offer.primaryNumber > 0;
+    if (verdict.primary === primary) return verdict;
+
+    const reason =
+      `${nameOf(quorum(log.document), coordinator)} says that this view is ${primary ? "primary" : "not primary"}. This node counts differently, but follows it. ` +
+      `Check that all nodes have the same quorum settings and release.`;
+    outlet.emit({ type: "note", code: "verdict-differs", text: `${reason} The count here: ${verdict.reason}` });
+    const { unfenced: _unfenced, ...count } = verdict;
+    return { ...count, primary, quorate: primary, reason, advisesRecovery: false };
   }
 
   #accept(accepted: AcceptedOffer): void {
-    const { log, outlet, view } = this.#deps;
+    const { log, view } = this.#deps;
     const { offer } = accepted;
-    const verdict = this.#evaluateQuorum(accepted.log.document, offer);
-    const promised = log.position.promisedPrimary;
-    const isVoted = verdict.arbiter !== "granted" || offer.arbiter?.number === offer.primaryNumber;
-    const isNew = offer.primaryNumber === 0 || offer.primaryNumber > promised;
-    if (verdict.primary !== offer.primaryNumber > 0 || !isVoted || !isNew) {
-      const text =
-        `${nameOf(this.#deps.quorum(log.document), this.#deps.coordinator)} says that this view is ${offer.primaryNumber > 0 ? `primary ${offer.primaryNumber}` : "not primary"}, but this node disagrees: ` +
-        `${verdict.reason} The view stays as it is; check that all nodes have the same quorum settings and release.`;
-      outlet.emit({ type: "note", code: "verdict-differs", text });
-      return;
-    }
-    this.#accepted = { ...accepted, verdict };
+    // A node promises each number once.
+    if (offer.primaryNumber > 0 && offer.primaryNumber <= log.position.promisedPrimary) return;
+
+    this.#accepted = withFounding({ ...accepted, verdict: this.#verdictFor(accepted) });
     if (offer.primaryNumber > 0) {
       const members = incarnationsOf(view.members);
       log.enqueue({ record: { record: "promise", primaryNumber: offer.primaryNumber, members } });
@@ -298,6 +346,7 @@ export class Formation {
     const accepted = this.#accepted;
     if (accepted?.offer.primaryNumber !== primaryNumber || this.#adoptRequested >= primaryNumber) return;
     this.#adoptRequested = primaryNumber;
+    this.#reportEra(accepted.offer);
     for (const work of accepted.work) {
       if (work.record.record !== "whole") log.enqueue(work);
       else {
@@ -311,6 +360,22 @@ export class Formation {
       }
     }
     log.enqueue({ record: { record: "adopt", primaryNumber } });
+  }
+
+  #reportEra({ founding }: Offer): void {
+    const { log, self, outlet } = this.#deps;
+    if (founding !== undefined) {
+      const text = `A new era begins, by "${founding.who}". Its configuration replaces that of the nodes that return.`;
+      outlet.emit({ type: "note", code: "era-founded", text });
+    }
+
+    const { displaced, isFounder } = this.#states.get(self) ?? {};
+    const isUsed = isFounder || (startsFromBackup(this.#states) && displaced === undefined);
+    if (!isRestored(log.position) || isUsed) return;
+    const text =
+      "The restore on this node is dropped: the cluster has quorum without it, so this node takes the cluster's configuration. " +
+      "If the cluster was not started from that backup and should be, stop all nodes, and restore it on a majority.";
+    outlet.emit({ type: "note", code: "restore-dropped", text });
   }
 
   #reportDiscarded(replacement: LogSnapshot): void {
@@ -357,6 +422,17 @@ export class Formation {
     assert(view.members.length === this.#states.size, "established without all states");
     this.#deps.established({ primaryNumber, verdict, tree, index: log.position.index });
   }
+}
+
+/** One snapshot holds the log and the first entry of its era, so that no crash leaves one without the other. */
+function withFounding(accepted: AcceptedOffer): AcceptedOffer {
+  const { founding, primaryNumber } = accepted.offer;
+  if (founding === undefined) return accepted;
+
+  const founded = extendLog(accepted.log, { difference: "entries", entries: [founding] });
+  assert(typeof founded !== "string", "the first entry of an era does not fit the verified log");
+  const log = { ...founded.log, position: { ...founded.log.position, adoptedPrimary: primaryNumber } };
+  return { ...accepted, log, work: [{ record: { record: "whole", snapshot: snapshotOf(log) } }] };
 }
 
 /** The quorum state of a newly installed view. */

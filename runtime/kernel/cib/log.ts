@@ -16,6 +16,7 @@ import type {
   PastChange,
   StoreRecord,
 } from "../messages.ts";
+import { isRestored } from "../quorum/era.ts";
 import type { Element } from "./element.ts";
 import { History } from "./history.ts";
 import { applyPatchset } from "./patchset.ts";
@@ -191,7 +192,7 @@ export class DurableLog implements LogState {
     } else if (record.record === "whole") {
       const { cib, position, recentRequests, history } = record.snapshot;
       this.document = after ?? durableDocument(cib);
-      this.position = { ...position, intact: true, empty: false };
+      this.position = { ...position, intact: !isRestored(position), empty: false };
       this.entries = [];
       this.#weight = 0;
       this.recent = new Map(recentRequests.map((request) => [request.id, request.version]));

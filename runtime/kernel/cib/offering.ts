@@ -2,16 +2,19 @@
 // offers the result to every member and collects their acknowledgements. Members verify the offer in formation.ts.
 
 import { assert } from "../assert.ts";
+import { earliest } from "../machine.ts";
 import type { NodeId, View } from "../membership/view.ts";
-import type { ArbiterOutcome, KernelMessage } from "../messages.ts";
+import type { ArbiterOutcome, KernelMessage, LogEntry } from "../messages.ts";
 import { given } from "../objects.ts";
-import { numberAfterRecovery } from "../quorum/era.ts";
+import { eraId, FIRST_RECORDED_NUMBER, numberAfterRecovery } from "../quorum/era.ts";
 import type { QuorumConfig } from "../quorum/types.ts";
 import type { QuorumVerdict } from "../quorum/verdict.ts";
 import { nameOf } from "../quorum/votes.ts";
+import { FEATURES } from "../release.ts";
 import { Arbitration } from "./arbitration.ts";
 import type { CarriedState } from "./carried.ts";
 import type { Element } from "./element.ts";
+import { type EraRecords, foundingEntry, foundsEra, precedingEras } from "./founding.ts";
 import { catchUpFor, type DurableLog, extendLog, type LogState } from "./log.ts";
 import type { Outlet } from "./replication.ts";
 import {
@@ -24,12 +27,20 @@ import {
   membersNeedingFullState,
   mergedStatus,
   nextNumUpdates,
+  type Rivalry,
   shareConfiguration,
+  startsFromBackup,
 } from "./selection.ts";
 import { statusOf, versionOf } from "./version.ts";
 
 type MessageOf<Type extends KernelMessage["type"]> = Extract<KernelMessage, { type: Type }>;
 export type Offer = MessageOf<"catch-up">;
+
+/**
+ * Up to feature level 6, a member that disagrees with an offer never answers it. The largest catch-up takes less than
+ * this.
+ */
+const ANSWER_TIMEOUT_MS = 30_000;
 
 export interface OfferingDeps {
   readonly self: NodeId;
@@ -45,6 +56,10 @@ export interface OfferingDeps {
   readonly digestOf: (element: Element) => string;
   readonly outlet: Outlet;
   readonly nowMs: () => number;
+  readonly epochMs: () => number;
+  /** Undefined if a member cannot read the messages about eras. */
+  readonly eras: EraRecords | undefined;
+  readonly rivalry: Rivalry | undefined;
 }
 
 interface Candidate {
@@ -62,6 +77,7 @@ export class Offering {
   /** The offer is complete, but briefly held for the arbiter's response. */
   #waiting = false;
   #statesRequested = false;
+  #answerDeadlineMs: number | undefined;
 
   /** `states` fills as the members' states arrive. */
   constructor(deps: OfferingDeps, states: MemberStates) {
@@ -89,7 +105,8 @@ export class Offering {
     this.#candidate = { log, status: statusOf(carried.shown) };
     this.#fetching = { log: best !== self, status: newest !== self };
     if (best !== self) {
-      outlet.send(best, { type: "fetch", view: view.id, after: log.position, status: newest === best });
+      const after = this.#states.get(self)?.position ?? EMPTY_POSITION;
+      outlet.send(best, { type: "fetch", view: view.id, after, status: newest === best });
     }
     if (newest !== self && newest !== best) outlet.send(newest, { type: "fetch", view: view.id, status: true });
     this.#offerWhenComplete();
@@ -142,7 +159,9 @@ export class Offering {
 
   #offerToAll(candidate: Candidate): void {
     const document = candidate.log.document;
-    const offered = this.#assignNumber(this.#evaluateQuorum(candidate), candidate);
+    const verdict = this.#evaluateQuorum(candidate);
+    const offered = this.#assignNumber(verdict, candidate);
+    const founding = this.#foundingEntry(candidate, verdict, offered);
     const version = { ...versionOf(document), numUpdates: nextNumUpdates(document, this.#states) };
     for (const member of this.#deps.view.members) {
       const state = this.#states.get(member.id);
@@ -151,38 +170,48 @@ export class Offering {
       const hasStatus = state.statusDigest === this.#deps.digestOf(candidate.status);
       this.#deps.outlet.send(member.id, {
         ...this.#offer(offered, version),
-        ...given({ log: difference }),
+        ...given({ log: difference, founding }),
         ...(hasStatus ? {} : { status: candidate.status }),
       });
     }
   }
 
-  #nextNumber(): number {
-    let highest = 0;
-    for (const { position } of this.#states.values()) {
-      highest = Math.max(highest, position.promisedPrimary, position.adoptedPrimary);
-    }
-    return highest + 1;
+  #foundsEra({ log }: Candidate): boolean {
+    return foundsEra(this.#deps.quorum(log.document), this.#deps, this.#states);
   }
 
-  /** A view that is primary only by the operator's override begins an era. */
-  #numberWithoutVote({ log }: Candidate): number {
-    const { carried, quorum, view, self } = this.#deps;
-    const next = this.#nextNumber();
-    if (!carried.startOverride) return next;
+  #nextNumber(candidate: Candidate): number {
+    const { quorum, self, eras } = this.#deps;
+    let next = 1;
+    for (const { position } of this.#states.values()) {
+      next = Math.max(next, position.promisedPrimary + 1, position.adoptedPrimary + 1);
+    }
+    if (!this.#foundsEra(candidate)) return next;
 
-    const config = quorum(log.document);
-    const unaided = { fenced: carried.fenced, startOverride: false, arbiter: this.#arbitration.vote };
-    if (evaluateStates(config, view, this.#states, unaided).primary) return next;
+    const others = quorum(candidate.log.document).nodes.filter(({ id }) => id !== self);
+    const place = { rank: others.filter(({ id }) => id < self).length, nodes: others.length + 1 };
+    return numberAfterRecovery(eras === undefined ? next : Math.max(next, FIRST_RECORDED_NUMBER), place);
+  }
 
-    const others = config.nodes.filter(({ id }) => id !== self);
-    return numberAfterRecovery(next, { rank: others.filter(({ id }) => id < self).length, nodes: others.length + 1 });
+  #foundingEntry(candidate: Candidate, verdict: QuorumVerdict, primaryNumber: number): LogEntry | undefined {
+    const { eras, view, epochMs } = this.#deps;
+    if (eras === undefined || !verdict.primary || !this.#foundsEra(candidate)) return undefined;
+
+    const id = eraId({ promisedPrimary: primaryNumber, promisedMembers: view.members });
+    const founded = eras.found(candidate.log.document, {
+      eras: [...precedingEras(this.#states), id],
+      ...given({ survivors: verdict.survivors }),
+      isRegistered: verdict.arbiter === "granted",
+    });
+    const who = startsFromBackup(this.#states) ? "systole restore" : "systole cib recover";
+    return foundingEntry(candidate.log, founded, { primaryNumber, requestId: `era-${id}`, who, epochMs: epochMs() });
   }
 
   #assignNumber(verdict: QuorumVerdict, candidate: Candidate): number {
     const voted = verdict.arbiter === "granted" ? this.#arbitration.vote?.number : undefined;
-    const primaryNumber = verdict.primary ? (voted ?? this.#numberWithoutVote(candidate)) : 0;
+    const primaryNumber = verdict.primary ? (voted ?? this.#nextNumber(candidate)) : 0;
     this.#offered = { primaryNumber, synced: new Set(), adopted: new Set() };
+    if (this.#unansweredOlder().length > 0) this.#answerDeadlineMs = this.#deps.nowMs() + ANSWER_TIMEOUT_MS;
     return primaryNumber;
   }
 
@@ -195,7 +224,7 @@ export class Offering {
       view: view.id,
       primaryNumber,
       fenced: carried.fenced,
-      startOverride: carried.startOverride,
+      startOverride: carried.override !== undefined,
       ...given({ arbiter: this.#arbitration.vote }),
       version,
       digest: digestOf(document),
@@ -203,28 +232,44 @@ export class Offering {
   }
 
   #evaluateQuorum({ log }: Candidate): QuorumVerdict {
-    const { carried, quorum, view } = this.#deps;
-    const { fenced, startOverride } = carried;
-    const learned = { fenced, startOverride, arbiter: this.#arbitration.vote };
-    return evaluateStates(quorum(log.document), view, this.#states, learned);
+    const { carried, quorum, view, rivalry } = this.#deps;
+    const { fenced, override } = carried;
+    const learned = { fenced, startOverride: override !== undefined, arbiter: this.#arbitration.vote };
+    return evaluateStates(quorum(log.document), view, this.#states, learned, rivalry);
   }
 
-  #requestVote({ log }: Candidate): void {
+  #requestVote(candidate: Candidate): void {
     const { quorum, carried, view, voteDelayMs } = this.#deps;
-    const { arbiter: register } = quorum(log.document);
+    const { arbiter: register } = quorum(candidate.log.document);
     if (register === undefined) return;
-    const { startOverride } = carried;
-    const half = { register, number: this.#nextNumber(), ...intactMembers(this.#states), startOverride };
+    const startOverride = carried.override !== undefined;
+    const half = { register, number: this.#nextNumber(candidate), ...intactMembers(this.#states), startOverride };
     this.#arbitration.request({ ...half, delayMs: voteDelayMs?.(carried.shown, view) ?? 0 });
   }
 
   get deadlineMs(): number | undefined {
-    return this.#arbitration.deadlineMs;
+    return earliest(this.#arbitration.deadlineMs, this.#answerDeadlineMs);
   }
 
   tick(): void {
     this.#arbitration.tick();
     this.#offerIfReady();
+    if (this.#answerDeadlineMs !== undefined && this.#answerDeadlineMs <= this.#deps.nowMs()) this.#evictUnanswered();
+  }
+
+  #unansweredOlder(): NodeId[] {
+    const older = this.#deps.view.members.filter(({ featureLevel }) => featureLevel < FEATURES.eras);
+    return older.map(({ id }) => id).filter((id) => !this.#offered?.synced.has(id));
+  }
+
+  #evictUnanswered(): void {
+    const { outlet, quorum, log } = this.#deps;
+    this.#answerDeadlineMs = undefined;
+    for (const node of this.#unansweredOlder()) {
+      const text = `${nameOf(quorum(log.document), node)} has not accepted this view, so it is removed from the membership. Check its quorum settings, or upgrade it.`;
+      outlet.emit({ type: "note", code: "verdict-differs", node, text });
+      outlet.emit({ type: "exclude", node });
+    }
   }
 
   arbiterOutcome(id: string, outcome: ArbiterOutcome): void {
@@ -245,7 +290,11 @@ export class Offering {
     const verdict = this.#evaluateQuorum(candidate);
     if (verdict.arbiter === "wanted") this.#requestVote(candidate);
     if (!verdict.primary) return;
-    broadcast(this.#deps, this.#offer(this.#assignNumber(verdict, candidate), versionOf(head)));
+
+    // Only the first offer of a view can change the log, so a founding needs a new view of the same members.
+    const { eras, outlet, self } = this.#deps;
+    if (eras !== undefined && this.#foundsEra(candidate)) outlet.emit({ type: "exclude", node: self });
+    else broadcast(this.#deps, this.#offer(this.#assignNumber(verdict, candidate), versionOf(head)));
   }
 
   /** A member has durably promised this number (0: nothing to promise). */

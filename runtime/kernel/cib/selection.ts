@@ -3,9 +3,12 @@
 
 import { compareViewIds, type NodeId, type View } from "../membership/view.ts";
 import type { KernelMessage, LogPosition, NodeIncarnation } from "../messages.ts";
+import { isRestored } from "../quorum/era.ts";
+import type { EraChoice } from "../quorum/era-choice.ts";
 import type { QuorumConfig } from "../quorum/types.ts";
 import { evaluateView } from "../quorum/unfenced.ts";
 import type { ArbiterVote, QuorumVerdict } from "../quorum/verdict.ts";
+import { nameOf } from "../quorum/votes.ts";
 import { childNamed, type Element, withChildren } from "./element.ts";
 import { compareLogs, type LogState } from "./log.ts";
 import { endsTentatively } from "./tentative.ts";
@@ -13,7 +16,23 @@ import { compareVersions, versionOf } from "./version.ts";
 
 /** A member's contribution to the state exchange. */
 export type MemberState = Extract<KernelMessage, { type: "state" }>;
-export type MemberStates = ReadonlyMap<NodeId, MemberState>;
+
+/** A state as the view counts it, after the choice between eras and backups. */
+export interface CountedState extends MemberState {
+  /** The true position of a store whose content is ignored. */
+  readonly displaced?: LogPosition;
+  /** A restored store that has a vote. */
+  readonly isFounder?: boolean;
+}
+
+export type MemberStates = ReadonlyMap<NodeId, CountedState>;
+
+/** The situation of a view that leaves out the nodes of another era. */
+export interface Rivalry {
+  readonly text: string;
+  /** This view must not act. */
+  readonly waits: boolean;
+}
 
 /** The position of an empty log, which fetches everything. */
 export const EMPTY_POSITION: LogPosition = {
@@ -25,6 +44,22 @@ export const EMPTY_POSITION: LogPosition = {
   intact: false,
   empty: true,
 };
+
+/** A displaced store counts like a damaged one that remembers its promise. */
+export function countedState(id: NodeId, state: MemberState, choice: EraChoice): CountedState {
+  const isFounder = choice.founders.includes(id);
+  if (!choice.displaced.includes(id)) return { ...state, isFounder };
+
+  const { promisedPrimary, promisedMembers } = state.position;
+  const position = { ...EMPTY_POSITION, empty: false, promisedPrimary, promisedMembers };
+  return { ...state, isFounder, position, displaced: state.position };
+}
+
+/** True if the best log is a restored one. */
+export function startsFromBackup(states: MemberStates): boolean {
+  const positions = [...states.values()].map(({ position }) => position);
+  return positions.some(isRestored) && !positions.some(({ intact }) => intact);
+}
 
 function byNode(states: MemberStates): [NodeId, MemberState][] {
   return [...states].sort(([a], [b]) => a - b);
@@ -102,12 +137,14 @@ export function mergedStatus(
 
 /**
  * A coordinator that missed a primary view cannot know who ran in it. A node recorded as down may have returned since,
- * so it counts as unseen.
+ * so it counts as unseen, unless a recovery rests on its fence.
  */
 function withoutStaleDowns(status: Element, coordinator: NodeId, states: MemberStates): Element[] {
   const known = states.get(coordinator)?.position.adoptedPrimary ?? 0;
   const isStale = [...states.values()].some(({ position }) => position.adoptedPrimary > known);
-  const isDown = ({ attributes: { id, expected } }: Element) => expected === "down" && !states.has(Number(id));
+  const confirmed = [...states.values()].flatMap(({ startOverride, fenced }) => (startOverride ? fenced : []));
+  const isKnown = (id: NodeId) => states.has(id) || confirmed.some((node) => node.id === id);
+  const isDown = ({ attributes: { id, expected } }: Element) => expected === "down" && !isKnown(Number(id));
   return status.children.filter((child) => !(isStale && isDown(child)));
 }
 
@@ -132,15 +169,37 @@ export function evaluateStates(
     readonly startOverride: boolean;
     readonly arbiter?: ArbiterVote | undefined;
   },
+  rivalry?: Rivalry,
 ): QuorumVerdict {
   const bootstrap = isBootstrap(config, view, states);
   const { fenced, startOverride } = learned;
   const members = view.members.map(({ id, incarnation }) => {
-    const { promisedPrimary, promisedMembers, intact, empty } = states.get(id)?.position ?? EMPTY_POSITION;
-    const trusted = intact || bootstrap || startOverride;
-    return { id, incarnation, promisedPrimary, promisedMembers, intact: trusted, empty, fenced, startOverride };
+    const { position = EMPTY_POSITION, displaced, isFounder = false } = states.get(id) ?? {};
+    const { promisedPrimary, promisedMembers, empty } = position;
+    const intact = position.intact || isFounder || bootstrap || startOverride;
+    const restored = isRestored(displaced ?? position);
+    return { id, incarnation, promisedPrimary, promisedMembers, intact, empty, restored, fenced, startOverride };
   });
-  return evaluateView(config, view, members, learned.arbiter);
+
+  // The cluster may have left the unfenced mode since the backup.
+  const mayRunUnfenced = !startsFromBackup(states) && rivalry?.waits !== true;
+  const verdict = evaluateView(
+    mayRunUnfenced ? config : { ...config, unfenced: false },
+    view,
+    members,
+    learned.arbiter,
+  );
+  if (rivalry?.waits) {
+    const reason = `No quorum. ${rivalry.text}`;
+    return { ...verdict, quorate: false, primary: false, arbiter: "none", reason, advisesRecovery: false };
+  }
+
+  const waiting = members.filter(({ restored, intact }) => restored && !intact).map(({ id }) => nameOf(config, id));
+  if (verdict.quorate || waiting.length === 0) return verdict;
+  const restore =
+    `The restore on ${waiting.join(", ")} takes effect when a majority has the same backup and no member runs an earlier release, ` +
+    `or by a recovery on a restored node.`;
+  return { ...verdict, reason: `${restore} ${verdict.reason}` };
 }
 
 /** The members with an intact store, and the highest primary number that one of them has fully adopted. */

@@ -1,9 +1,16 @@
-// Eras: ranges of primary numbers. A view that owes its quorum to `cib recover --accept-loss` begins a new one.
+// Eras. A view that owes its quorum to a restore or to `cib recover --accept-loss` founds one. The argument is in
+// docs/internals/eras.md.
 //
-// The lost nodes may have gone on under numbers that this view cannot know. Skipping those lets its log win against
-// theirs, so that nothing acknowledged after the recovery is lost. To an earlier release it is just a high number.
+// The absent nodes may have gone on under primary numbers that this view cannot know. Skipping those lets its log win
+// against theirs. To an earlier release it is just a high number.
+
+import type { LogPosition } from "../messages.ts";
 
 const NUMBERS_PER_ERA = 100_000;
+/** Up to feature level 6, an era had only numbers, and they stayed below this one. */
+export const FIRST_RECORDED_NUMBER = 100 * NUMBERS_PER_ERA;
+/** A log remembers so many eras. A store of a forgotten one waits for the operator. */
+export const MAX_ERAS = 32;
 
 export function eraOf(primaryNumber: number): number {
   return Math.floor(primaryNumber / NUMBERS_PER_ERA);
@@ -13,4 +20,18 @@ export function eraOf(primaryNumber: number): number {
 export function numberAfterRecovery(highest: number, { rank, nodes } = { rank: 0, nodes: 1 }): number {
   const round = Math.ceil((eraOf(highest) + 2) / nodes);
   return (round * nodes + rank) * NUMBERS_PER_ERA;
+}
+
+/**
+ * An era is named after the promise that founds it. The number alone can recur, for example if one backup is restored
+ * twice. The incarnations cannot.
+ */
+export function eraId(promise: Pick<LogPosition, "promisedPrimary" | "promisedMembers">): string {
+  const [first] = promise.promisedMembers;
+  return `${promise.promisedPrimary}-${first?.id}-${first?.incarnation}`;
+}
+
+/** The store holds a backup, and no primary view has adopted it yet. To an earlier release it is a damaged store. */
+export function isRestored({ intact, index }: Pick<LogPosition, "intact" | "index">): boolean {
+  return !intact && index > 0;
 }

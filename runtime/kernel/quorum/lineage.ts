@@ -68,7 +68,7 @@ export function evaluateLineage(held: Lineage, half: Half): LineageVerdict {
 export function formatSuccessor(held: Lineage, nameOf: (id: NodeId) => string): string {
   return (
     `The arbiter has given its vote to another partition since: ${held.members.map(nameOf).join(", ")} continued in primary view ${held.number}, which ` +
-    `this partition has not seen, so its committed changes would be lost. Bring one of these nodes back. If they are gone for good: start this node again, and run "${START_OVERRIDE_COMMAND}" here.`
+    `this partition has not seen, so its committed changes would be lost. Bring one of these nodes back. If they are gone for good: make sure that they are off, and run "${START_OVERRIDE_COMMAND}" here.`
   );
 }
 

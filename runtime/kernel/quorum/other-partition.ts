@@ -18,7 +18,7 @@ export function otherPartitionOf(
   const isHalf = isPrimary && quorumState.votes * 2 === all;
 
   if (isPrimary && (quorumState.votes * 2 < all || (isHalf && !isEitherHalf && !hasTieBreaker))) {
-    // A recovered minority (recovery.ts) stops as soon as any member is missing.
+    // A view that is primary without enough votes of its own, as by a quorum device, depends on each of its members.
     const others = quorumState.view.members.filter(({ id }) => id !== self);
     return { votes: others.map(({ id }) => ({ id, votes: 1 })), all: 1, half: "any" };
   }

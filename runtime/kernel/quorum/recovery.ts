@@ -2,7 +2,7 @@
 // loss.
 //
 // Both steps are needed, in any order. Without the first there could be a split brain; without the second, acknowledged
-// changes could vanish unnoticed.
+// changes could vanish unnoticed. The view then founds an era in which only its members vote (cib/founding.ts).
 
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
 import { type EffectiveQuorum, hasRunningMember } from "./effective.ts";
@@ -25,8 +25,11 @@ export function recoveryOf(config: EffectiveQuorum, view: View, states: readonly
   const isHere = (id: NodeId) => view.members.some((member) => member.id === id);
   const absent = config.nodes.filter(({ id, votes }) => votes > 0 && !isHere(id));
   const votesOf = (nodes: readonly QuorumNode[]) => nodes.reduce((sum, { votes }) => sum + votes, 0);
-  if (votesOf(absent) * 2 < votesOf(config.nodes)) return undefined;
-  const isOff = ({ id }: QuorumNode) => {
+  if (absent.length === 0 || (votesOf(config.nodes) - votesOf(absent)) * 2 > config.nodeVotes) return undefined;
+
+  const isOff = ({ id, isRemoved }: QuorumNode) => {
+    // It was down when it was removed, and no command knows its name any more.
+    if (isRemoved === true) return true;
     const seen = lastSeen(id, view, states);
     return states.some(({ fenced }) => fenced.some((node) => node.id === id && node.incarnation >= seen));
   };
@@ -45,32 +48,6 @@ function lastSeen(id: NodeId, view: View, states: readonly VoterState[]): Incarn
 
 export function isRecovered(recovery: Recovery | undefined): boolean {
   return recovery?.lossAccepted === true && recovery.unconfirmed.length === 0;
-}
-
-/**
- * True if this view contains every member of a recovered view, in the same incarnation and with an intact store. New
- * members do not end the recovery.
- */
-export function continuesRecoveredView(config: EffectiveQuorum, view: View, states: readonly VoterState[]): boolean {
-  // With an arbiter, its vote decides for a half.
-  if (config.arbiter !== undefined) return false;
-  const newest = Math.max(0, ...states.map(({ promisedPrimary }) => promisedPrimary));
-  const before = states.filter(({ promisedPrimary }) => promisedPrimary === newest);
-  const isHere = (node: { readonly id: NodeId; readonly incarnation: Incarnation }) =>
-    before.some(({ id, incarnation, intact }) => intact && id === node.id && incarnation === node.incarnation) &&
-    view.members.some(
-      ({ id, incarnation, seniority }) => id === node.id && incarnation === node.incarnation && seniority > 0,
-    );
-  return (
-    newest > 0 && before.every(({ promisedMembers }) => promisedMembers.length > 0 && promisedMembers.every(isHere))
-  );
-}
-
-export function formatContinuedReason(votes: number, expectedVotes: number): string {
-  return (
-    `${votes} of ${expectedVotes} expected votes are here, and continue by operator override ("${START_OVERRIDE_COMMAND}"), ` +
-    `because no member of the previous view is missing.`
-  );
 }
 
 /** The remaining recovery steps, to append to a view's reason. */
@@ -103,7 +80,7 @@ export function withoutRecoveryAtStart({ reason, advisesRecovery }: QuorumReason
 export function formatRecoveredReason({ confirmed }: Recovery, votes: number, expectedVotes: number): string {
   return (
     `${votes} of ${expectedVotes} expected votes are here, and continue by operator override ("${START_OVERRIDE_COMMAND}"): ${names(confirmed)} ` +
-    `${confirmed.length === 1 ? "is" : "are"} confirmed off. Start them only if they can reach this node, or remove them from "nodes" in the configuration file.`
+    `${confirmed.length === 1 ? "is" : "are"} confirmed off. Start them only if they can reach this node, or remove them.`
   );
 }
 

@@ -23,6 +23,8 @@ export interface VoterState {
   readonly intact: boolean;
   /** The node is new and has no store. */
   readonly empty?: boolean;
+  /** Its store holds a backup. */
+  readonly restored?: boolean;
   /** Fences confirmed since the last primary view. */
   readonly fenced: readonly { readonly id: NodeId; readonly incarnation: Incarnation }[];
   /** The operator has run START_OVERRIDE_COMMAND on this node. */
@@ -54,6 +56,8 @@ export interface QuorumVerdict {
   readonly reason: string;
   /** The reason advises the operator to accept data loss. */
   readonly advisesRecovery: boolean;
+  /** If the view is a recovered minority: the members, to which the voters are reduced. */
+  readonly survivors?: readonly NodeId[];
   /** Sorted by id. */
   readonly missing: readonly MissingMember[];
 }

@@ -13,8 +13,6 @@ import type { Incarnation, NodeId, View } from "../membership/view.ts";
 import { type EffectiveQuorum, effectiveQuorum, hasRunningMember } from "./effective.ts";
 import { hasLastSurvivor, type Resumption, resumptionOf } from "./last-survivor.ts";
 import {
-  continuesRecoveredView,
-  formatContinuedReason,
   formatRecoveredReason,
   formatRecoverySteps,
   isRecovered,
@@ -24,6 +22,8 @@ import {
 } from "./recovery.ts";
 import type { QuorumConfig } from "./types.ts";
 import type { AbsenceCause, ArbiterVote, MissingMember, QuorumVerdict, VoterState } from "./verdict.ts";
+
+const LOST_STORES_STEP = ` If no other intact store is left, run "${START_OVERRIDE_COMMAND}" here: this discards changes that only the lost stores had.`;
 
 /**
  * Call once all states have arrived: a member without a state has no vote. `vote` is the arbiter's response, if it was
@@ -40,7 +40,8 @@ export function evaluateQuorum(
   const recovery = recoveryOf(config, view, states);
   const resumption = isOverridden(view, states) ? undefined : resumptionOf(config, view, states);
   const unstarted = startObstacle(config, view, states, count, { recovery, resumption });
-  const recovered = unstarted === undefined && count.votes > 0 && isRecovered(recovery);
+  const survivors = view.members.map(({ id }) => id).filter((id) => !isRemovedNode(config, id));
+  const recovered = unstarted === undefined && survivors.length > 0 && isRecovered(recovery);
   const refused = view.backendQuorate === false;
   const arbiterResult = unstarted === undefined && !refused ? arbiterDecides(config, count, vote) : "none";
   // A reachable arbiter honours the same override; one that is lost as well must not block recovery.
@@ -51,9 +52,7 @@ export function evaluateQuorum(
     : findMissing(config, view, states, outvoted);
   const lacking = arbiter === "none" ? voteObstacle(config, view, count) : arbiterObstacle(arbiter, count, vote);
   const byOverride = recovered && arbiter === "none" && lacking !== undefined;
-  const isWhole =
-    lacking !== undefined && !byOverride && count.votes > 0 && continuesRecoveredView(config, view, states);
-  const obstacle = unstarted ?? (byOverride || isWhole ? undefined : lacking);
+  const obstacle = unstarted ?? (byOverride ? undefined : lacking);
   const blocking = missing.filter((member) => member.account === "unaccounted");
   const quorate = obstacle === undefined && !refused;
   const primary = quorate && blocking.length === 0;
@@ -62,10 +61,12 @@ export function evaluateQuorum(
   // Such an obstacle names the override itself, so the steps of a recovery are not appended.
   const namesOverride =
     unstarted === undefined ? arbiter === "wanted" && vote?.advisesOverride === true : recovery === undefined;
-  const steps = namesOverride ? "" : formatRecoverySteps(recovery);
-  const found = { obstacle: obstacle && `${obstacle}${steps}`, recovery, byOverride, isWhole, resumption };
+  const lacksOnlyStores = recovery === undefined && count.damaged.some((id) => votesOf(config, id) > 0);
+  const remedy = lacksOnlyStores ? LOST_STORES_STEP : formatRecoverySteps(recovery);
+  const steps = namesOverride ? "" : remedy;
+  const found = { obstacle: obstacle && `${obstacle}${steps}`, recovery, byOverride, resumption };
   const reason = firstStart ?? reasonFor(found, primary, config, count, missing, arbiter);
-  const isAdvised = namesOverride || recovery?.lossAccepted === false;
+  const isAdvised = namesOverride || lacksOnlyStores || recovery?.lossAccepted === false;
   return {
     quorate,
     primary,
@@ -75,6 +76,7 @@ export function evaluateQuorum(
     arbiter,
     reason: obstacle === undefined && refused ? refusedReason(count) : reason,
     advisesRecovery: obstacle !== undefined && firstStart === undefined && isAdvised,
+    ...(recovered && { survivors }),
     missing,
   };
 }
@@ -95,7 +97,6 @@ function reasonFor(
     readonly obstacle: string | undefined;
     readonly recovery: Recovery | undefined;
     readonly byOverride: boolean;
-    readonly isWhole: boolean;
     readonly resumption: Resumption | undefined;
   },
   primary: boolean,
@@ -104,7 +105,7 @@ function reasonFor(
   missing: readonly MissingMember[],
   arbiter: QuorumVerdict["arbiter"],
 ): string {
-  const { obstacle, recovery, byOverride, isWhole, resumption } = found;
+  const { obstacle, recovery, byOverride, resumption } = found;
   if (obstacle !== undefined) return obstacle;
   if (!primary && resumption?.resumes) return resumingReason(nameOf(config, resumption.peer));
   if (!primary) {
@@ -115,7 +116,6 @@ function reasonFor(
   }
 
   if (byOverride && recovery !== undefined) return formatRecoveredReason(recovery, count.votes, count.expectedVotes);
-  if (isWhole) return formatContinuedReason(count.votes, count.expectedVotes);
   return primaryReason(config, count, missing, arbiter);
 }
 
@@ -152,6 +152,10 @@ function countVotes(config: EffectiveQuorum, view: View, states: readonly VoterS
 
 function votesOf(config: EffectiveQuorum, id: NodeId): number {
   return config.nodes.find((node) => node.id === id)?.votes ?? 0;
+}
+
+function isRemovedNode(config: EffectiveQuorum, id: NodeId): boolean {
+  return config.nodes.some((node) => node.id === id && node.isRemoved);
 }
 
 /** The operator's override applies only at cluster start. */
@@ -192,7 +196,7 @@ function startObstacle(
     const hint =
       recovery === undefined ? `, or run "${START_OVERRIDE_COMMAND}" to continue with the available data` : "";
     return (
-      `The stores of ${names(config, idsOf(count.damaged))} are new, lost or damaged, so only ${count.votes} of ${all} votes have a store that ` +
+      `The stores of ${names(config, idsOf(count.damaged))} are ${states.some(({ restored }) => restored) ? "restored" : "new"}, lost or damaged, so only ${count.votes} of ${all} votes have a store that ` +
       `can be trusted: acknowledged changes could be missing, and nothing is started. Bring back the other nodes${hint}.`
     );
   }

@@ -74,6 +74,14 @@ export const ACTIVATION: SafetyKind = { of: "cluster", name: ACTIVATION_PREFIX, 
 /** Resources that have never run (never-run.ts). They may have run since an old copy was made. */
 export const NEVER_RUN: SafetyKind = { of: "cluster", name: "systole-never-run-" };
 
+/** The eras of the log (eras.ts). */
+export const ERAS: SafetyKind = {
+  of: "cluster",
+  name: "systole-eras",
+  fromBackup: true,
+  instead: "It changes with a restore or a recovery.",
+};
+
 export const SAFETY_STATE: readonly SafetyKind[] = [
   {
     of: "node",
@@ -100,10 +108,16 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   },
   // A file that does not know of the mode must not end failover.
   { of: "cluster", name: UNFENCED, fromBackup: true, mayBeSet: true },
-  { of: "cluster", name: ROSTER_PROPERTY, instead: 'Use "systole member add" or "systole member remove".' },
+  {
+    of: "cluster",
+    name: ROSTER_PROPERTY,
+    fromBackup: true,
+    instead: 'Use "systole member add" or "systole member remove".',
+  },
   { of: "cluster", name: KEY_PROPERTY, instead: 'Use "systole key change" or "systole cluster invite".' },
   // An old copy would name replicas as in sync that have fallen behind since.
   { of: "cluster", name: RECORD_PREFIX },
+  ERAS,
   WEB_TOKEN,
   WEB_REVOCATION,
   CLUSTER_SECRET,

@@ -62,7 +62,7 @@ async function checkDiscarded(directory: string): Promise<readonly Finding[]> {
   const names = (await readdir(directory)).filter((name) => name.startsWith(DISCARDED_PREFIX)).sort();
   return names.map((name) => ({
     topic: "cluster",
-    text: `Changes that this node had have been discarded, after a command with --accept-loss. ${join(directory, name)} has that configuration. Repeat what you need, then delete the file.`,
+    text: `Changes that this node had have been discarded, after a restore or a command with --accept-loss. ${join(directory, name)} has that configuration. Repeat what you need, then delete the file.`,
     command: `systole cib apply ${join(directory, name)} --plan`,
   }));
 }

@@ -16,6 +16,7 @@ import type { KernelInitial } from "../../kernel/contract.ts";
 import type { Timers } from "../../kernel/driver.ts";
 import type { EventCode } from "../../kernel/event-codes.ts";
 import type { LogSnapshot, StoreRecord } from "../../kernel/messages.ts";
+import { isRestored } from "../../kernel/quorum/era.ts";
 import { isUnfenced } from "../../model/cib/unfenced-mode.ts";
 import { realTimers } from "../../os/timers.ts";
 import { diskError, realFiles, type StoreFile, type StoreFiles } from "./files.ts";
@@ -97,7 +98,7 @@ class DirectoryStore implements Store {
     const { position, document, entries } = recovered.log;
     const { recentRequests, history } = snapshotOf(recovered.log);
     this.initial = {
-      cib: position.intact ? document : undefined,
+      cib: position.intact || isRestored(position) ? document : undefined,
       position,
       recentRequests,
       entries: [...entries],

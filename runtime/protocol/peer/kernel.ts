@@ -17,6 +17,7 @@ import type {
   PastChange,
   QuorumState,
 } from "../../kernel/messages.ts";
+import { MAX_ERAS } from "../../kernel/quorum/era.ts";
 import { closed } from "../../model/values/schema.ts";
 import {
   attributeValue,
@@ -158,6 +159,7 @@ export const quorumStateSchema = closed({
   expectedVotes: count,
   reason: text,
   advisesRecovery: Type.Optional(Type.Boolean()),
+  rivalry: Type.Optional(text),
   missing: Type.Array(missingSchema, { maxItems: MESSAGE_LIMITS.departures }),
 });
 
@@ -196,6 +198,15 @@ const differenceSchema = Type.Union([
 
 const pastView = closed({ number: count, proposer: nodeId, proposerIncarnation: incarnation });
 
+const eraReport = closed({
+  eras: Type.Array(id, { maxItems: MAX_ERAS }),
+  votes: Type.Array(count, { maxItems: MESSAGE_LIMITS.nodes }),
+  allVotes: count,
+  backup: Type.Optional(id),
+  primaryForMs: Type.Optional(count),
+  chosenAgoMs: Type.Optional(count),
+});
+
 const ofPrimary = { view: viewId, primaryNumber: count } as const;
 
 export const kernelMessageSchemas = [
@@ -210,6 +221,7 @@ export const kernelMessageSchemas = [
     startOverride: Type.Boolean(),
     nodeState: Type.Optional(elementSchema),
     brief: onlyTrue,
+    era: Type.Optional(eraReport),
   }),
   message("state-wanted", { view: viewId }),
   message("fetch", {
@@ -230,6 +242,7 @@ export const kernelMessageSchemas = [
     arbiter: Type.Optional(closed({ register: id, number: count, text, advisesOverride: onlyTrue })),
     log: Type.Optional(differenceSchema),
     status: Type.Optional(elementSchema),
+    founding: Type.Optional(logEntrySchema),
     version: versionSchema,
     digest,
   }),

@@ -6,6 +6,7 @@ import type { QuorumState } from "../../kernel/messages.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
 import { admissionEdits, admittedNodes } from "../roster/admission.ts";
+import { survivingHalfEdits } from "../roster/eras.ts";
 import type { ControllerContext } from "./effects.ts";
 import { lastBootEdits } from "./fencing/cut-off.ts";
 import type { Fences } from "./fencing/fences.ts";
@@ -34,6 +35,7 @@ export function reconcileMembers(membership: Membership, context: ControllerCont
 
   const missing = context.primary ? admissionEdits(context.writer.working, context.config.nodes) : [];
   if (missing.length > 0) context.writer.write(missing);
+  if (context.primary) context.writer.write(survivingHalfEdits(context.writer.working, quorumState));
   if (context.primary) reconcileVoters(context.config, committed, quorumState, context);
   if (context.primary) restartServicesIfDue(context);
   fences.markCutOff(context);

@@ -1,6 +1,7 @@
 // Refuses changes of the voters after which two partitions could both have quorum.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { erasOf } from "../../model/records/eras.ts";
 import {
   ARBITER,
   committedArbiter,
@@ -15,6 +16,8 @@ import {
 
 /** `wanted` counts while a document has no voters. */
 export function refusedVoterChange(next: Element, previous: Element, wanted: Votes): string | undefined {
+  // Only the coordinator can begin an era (eras.ts).
+  if (erasOf(next).at(-1) !== erasOf(previous).at(-1)) return undefined;
   return refusedVoters(next, previous, wanted) ?? refusedArbiter(next, previous);
 }
 

@@ -6,6 +6,7 @@ import { childNamed, sameElement } from "../../../runtime/kernel/cib/element.ts"
 import { documentAfter } from "../../../runtime/kernel/cib/history.ts";
 import { compareLogs } from "../../../runtime/kernel/cib/log.ts";
 import type { LogSnapshot } from "../../../runtime/kernel/messages.ts";
+import { KEPT_STATE } from "../../../runtime/model/records/node-records.ts";
 import { rosterEdit, rosterOf } from "../../../runtime/model/records/roster.ts";
 import { safetyRecords } from "../../../runtime/model/records/safety-state.ts";
 import { restoredSnapshot } from "../../../runtime/model/restore.ts";
@@ -72,22 +73,43 @@ test("the history leads back to the backup, and a backup without safety state is
   const { cib, history } = restoredSnapshot(BACKUP, NEWER);
   const before = documentAfter(cib, history, BACKUP.position.index);
   assert.ok("document" in before && sameElement(before.document, BACKUP.cib));
-  const plain = store(2, "old", {}, {});
+  const plain = store(2, "old", {}, { site: "a" });
   assert.deepEqual(restoredSnapshot(plain, undefined), {
     ...plain,
-    position: { ...plain.position, promisedMembers: [] },
+    position: { ...plain.position, promisedPrimary: 0, promisedMembers: [], intact: false },
   });
 });
 
-test("the backup's roster stays only if it is settled and the configuration file has the same nodes", () => {
-  const at = (address: string) => [{ id: 3, name: "n3", links: [{ address, port: 5405 }] }];
-  const isKept = (unstarted: number[], address: string) => {
-    const roster = { version: 1, nodes: at("192.0.2.3"), lastId: 7, removed: [], unstarted, outdated: [] };
-    const edited = applyEdits(BACKUP.cib, [rosterEdit(roster)]);
-    assert.ok(edited.ok);
-    return rosterOf(restoredSnapshot({ ...BACKUP, cib: edited.cib }, undefined, at(address)).cib) !== undefined;
-  };
-  assert.deepEqual([isKept([], "192.0.2.3"), isKept([], "192.0.2.9"), isKept([3], "192.0.2.3")], [true, false, false]);
+test("the roster stays, with the addresses and further nodes of the file, which get votes", () => {
+  const node = (id: number, address: string) => ({ id, name: `n${id}`, links: [{ address, port: 5405 }] });
+  const old = node(3, "192.0.2.3");
+  const lasting = { lastId: 7, removed: [], replaced: [{ node: 3, generation: 2, links: old.links }] };
+  const roster = { ...lasting, version: 1, nodes: [old], unstarted: [3], outdated: [{ node: 3, entries: [3] }] };
+  const edited = applyEdits(BACKUP.cib, [rosterEdit(roster)]);
+  assert.ok(edited.ok);
+
+  const nodes = [node(3, "192.0.2.9"), node(4, "192.0.2.4")];
+  const restored = restoredSnapshot({ ...BACKUP, cib: edited.cib }, undefined, nodes);
+  assert.deepEqual(rosterOf(restored.cib), { ...lasting, version: 2, nodes, unstarted: [], outdated: [] });
+  assert.equal(records(restored)["systole-voters"], "3:1 4:1");
+});
+
+test("a file with fewer nodes takes no vote away", () => {
+  const nodes = [{ id: 3, name: "n3", links: [{ address: "192.0.2.3", port: 5405 }] }];
+  assert.equal(records(restoredSnapshot(NEWER, undefined, nodes))["systole-voters"], "1:1 3:1");
+});
+
+test("a backup names no primary, and keeps neither tickets nor a key change", () => {
+  const properties = { "systole-record-db": "stale", db_REPL_INFO: "stale", "systole-key": "stale" };
+  const attributes = { "master-db": "stale", "db-data-status": "stale", [KEPT_STATE]: "stale" };
+  for (const present of [undefined, NEWER])
+    assert.doesNotMatch(JSON.stringify(restoredSnapshot(store(2, "db", properties, attributes), present).cib), /stale/);
+});
+
+test("a restore succeeds the eras of the backup and of the store that it replaces", () => {
+  const backup = store(2, "old", { "systole-eras": "2-1-1" }, {});
+  const present = store(5, "new", { "systole-eras": "5-3-1" }, {});
+  assert.equal(records(restoredSnapshot(backup, present))["systole-eras"], "2-1-1 5-3-1");
 });
 
 test("no token of the console comes back from a backup, and no revocation is lost", () => {

@@ -107,39 +107,16 @@ test("a node seen again after it was confirmed off must be confirmed again", () 
   assert.match(reason, /One step is left: make sure that n3 is off/);
 });
 
-/** The next view after {1} of three continued by the operator's override, which no node remembers. */
-function evaluateAfter(here: readonly number[], change: { isNew?: boolean; before?: readonly number[] } = {}) {
-  const { isNew = true, before = [1] } = change;
-  const joined = (id: number) => !before.includes(id);
-  const view: View = {
-    id: { number: 12, proposer: 1 },
-    members: here.map((id) => ({
-      id,
-      incarnation: 1,
-      featureLevel: 6,
-      ...(joined(id) ? { primaryNumber: 0, seniority: 0 } : { primaryNumber: 5, seniority: 2 }),
-    })),
-    departures: [],
-  };
-  const states = here.map((id): VoterState => {
-    const store =
-      joined(id) && isNew ? { promisedPrimary: 0, intact: false, empty: true } : { promisedPrimary: 5, intact: true };
-    const promisedMembers = store.intact ? before.map((member) => ({ id: member, incarnation: 1 })) : [];
-    return { id, incarnation: 1, ...store, promisedMembers, fenced: [] };
-  });
-  const nodes = [1, 2, 3].map((id) => ({ id, name: `n${id}`, votes: 1 }));
-  const plain = { twoNode: false, waitForAll: false, autoTieBreaker: false, fencing: true, acceptLoss: false };
-  return evaluateQuorum({ nodes, ...plain }, view, states);
-}
+test("a recovered minority names its survivors, also if only removed nodes had votes", () => {
+  const scene: Scene = { nodes: 3, here: [3], before: [3] };
+  assert.equal(evaluate(scene, { confirmed: [], accepted: false }).primary, false);
+  assert.deepEqual(evaluate(scene, { confirmed: [1, 2], accepted: true }).survivors, [3]);
 
-test("the operator's override carries over to the next view, also when new nodes join", () => {
-  assert.equal(evaluateAfter([1]).primary, true);
-  assert.equal(evaluateAfter([1, 2]).primary, true);
-  assert.equal(evaluateAfter([1, 2, 3]).primary, true);
-  assert.match(evaluateAfter([1, 2]).reason, /^1 of 3 expected votes are here, and continue by operator override/);
+  const nodes = [1, 2, 3].map((id) => ({ id, name: `n${id}`, votes: Number(id < 3), isRemoved: id < 3 }));
+  assert.deepEqual(follow({ ...scene, config: { nodes } }, false), ["cib recover --accept-loss"]);
 });
 
-test("the override does not carry over if a member of that view is missing", () => {
-  assert.equal(evaluateAfter([1], { before: [1, 2] }).primary, false);
-  assert.equal(evaluateAfter([1, 3], { before: [1, 2] }).primary, false);
+test("a majority that lacks the expected votes can be recovered", () => {
+  const scene: Scene = { nodes: 3, here: [1, 2], before: [1, 2, 3], config: { expectedVotes: 5 } };
+  assert.deepEqual(follow(scene, false), ["fence confirm n3", "cib recover --accept-loss"]);
 });

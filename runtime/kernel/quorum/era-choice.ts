@@ -1,0 +1,116 @@
+// Decides which stores count in a view whose members come from different eras or backups. A pure function of their
+// states, so all members agree. docs/internals/eras.md explains the order of the rules.
+
+import { compareLogs } from "../cib/log.ts";
+import type { NodeId } from "../membership/view.ts";
+import type { EraReport, LogPosition } from "../messages.ts";
+import { eraId, isRestored } from "./era.ts";
+
+/** A node that has just booted is primary by itself for a moment, before it meets the others. */
+const SETTLED_MS = 5_000;
+
+export interface MemberStore extends EraReport {
+  readonly id: NodeId;
+  readonly position: LogPosition;
+}
+
+/** The stores that the log of `head` may replace without an operator, including itself. */
+interface Side {
+  readonly head: MemberStore;
+  readonly stores: readonly MemberStore[];
+}
+
+export interface EraChoice {
+  /** Their content is ignored, and they have no vote. */
+  readonly displaced: readonly NodeId[];
+  /** Restored stores that have a vote. */
+  readonly founders: readonly NodeId[];
+}
+
+/** Eras that cannot be ordered. */
+export interface EraConflict {
+  /** Each member is in one part. */
+  readonly parts: readonly (readonly NodeId[])[];
+  /** The first part may be primary meanwhile. The others never are. */
+  readonly firstContinues: boolean;
+}
+
+/** `members` are in the order of the view. */
+export function chooseEra(members: readonly MemberStore[]): EraChoice | EraConflict {
+  const intact = members.filter(({ position }) => position.intact);
+  const restored = members.filter(({ position }) => isRestored(position));
+  const eras = sidesOf(intact, succeeds);
+  const backups = sidesOf(restored, (head, store) => head.backup === store.backup);
+  const preferring = (side: Side | undefined, founders: readonly MemberStore[]): EraChoice => ({
+    displaced: idsOf([...intact, ...restored].filter((store) => !side?.stores.includes(store))),
+    founders: idsOf(founders),
+  });
+
+  // Half of the votes may be a quorum, by a fence, an arbiter or the lowest id.
+  const quorate = eras.filter((side) => primaryForMs(side) >= 0 || shareOfVotes(side, members) >= 0.5);
+  const continuing = continuingSide(quorate);
+  const ranked = eras.toSorted((a, b) => Number(b === continuing) - Number(a === continuing));
+
+  const chosen = chosenStore(members);
+  if (chosen !== undefined) return preferring(sideOf(chosen, [...ranked, ...backups]), []);
+
+  const majority = backups.find((side) => shareOfVotes(side, members) > 0.5);
+  if (majority !== undefined && quorate.length === 0) return preferring(majority, majority.stores);
+
+  if (eras.length > 1) {
+    const parts = ranked.map((side) => idsOf(members.filter((member) => sideOf(member, ranked) === side)));
+    return { parts, firstContinues: continuing !== undefined };
+  }
+
+  // A founder that has failed between promise and adoption has forgotten nothing of the era.
+  const [era] = eras;
+  const interrupted = restored.filter(({ position }) => eraId(position) === era?.head.eras.at(-1));
+  return preferring(era ?? backups[0], interrupted);
+}
+
+/** A store without an era is of the first one, from which all others descend. */
+function succeeds(head: MemberStore, store: MemberStore): boolean {
+  const era = store.eras.at(-1);
+  return compareLogs(head.position, store.position) >= 0 && (era === undefined || head.eras.includes(era));
+}
+
+/** The best log first. A store of a common ancestor is on several sides. */
+function sidesOf(stores: readonly MemberStore[], covers: (head: MemberStore, store: MemberStore) => boolean): Side[] {
+  const sides: Side[] = [];
+  for (const head of stores.toSorted((a, b) => compareLogs(b.position, a.position))) {
+    if (sides.some((side) => side.stores.includes(head))) continue;
+    sides.push({ head, stores: stores.filter((store) => covers(head, store)) });
+  }
+  return sides;
+}
+
+/** A store that is on no side, such as an empty one, goes with the first. */
+function sideOf(store: MemberStore, sides: readonly Side[]): Side | undefined {
+  return sides.find(({ stores }) => stores.includes(store)) ?? sides[0];
+}
+
+/** That of the node on which the operator has last accepted a loss. */
+function chosenStore(members: readonly MemberStore[]): MemberStore | undefined {
+  const latestMs = Math.min(...members.flatMap(({ chosenAgoMs }) => chosenAgoMs ?? []));
+  return members.find(({ chosenAgoMs }) => chosenAgoMs === latestMs);
+}
+
+/** By the voters of the side's own log. */
+function shareOfVotes({ head, stores }: Side, members: readonly MemberStore[]): number {
+  return stores.reduce((sum, store) => sum + (head.votes[members.indexOf(store)] ?? 0), 0) / head.allVotes;
+}
+
+/** Negative if the side was not primary before this view. */
+function primaryForMs({ head, stores }: Side): number {
+  const current = stores.filter(({ eras }) => eras.at(-1) === head.eras.at(-1));
+  return Math.max(...current.map((store) => store.primaryForMs ?? -1));
+}
+
+function continuingSide(quorate: readonly Side[]): Side | undefined {
+  const [senior] = quorate.toSorted((a, b) => primaryForMs(b) - primaryForMs(a));
+  return senior !== undefined && (quorate.length === 1 || primaryForMs(senior) >= SETTLED_MS) ? senior : undefined;
+}
+
+function idsOf(stores: readonly MemberStore[]): NodeId[] {
+  return stores.map(({ id }) => id);
+}

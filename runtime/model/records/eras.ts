@@ -1,0 +1,17 @@
+// The record of a log's eras: the ids of those that it succeeds, and last its own (docs/internals/eras.md).
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { MAX_ERAS } from "../../kernel/quorum/era.ts";
+import { clusterRecordEdit, ERAS, recordNamed } from "./safety-state.ts";
+
+const ERA_ID = /\d[\d.-]{0,79}/g;
+
+/** Empty if the cluster was never restored or recovered. */
+export function erasOf(cib: Element): string[] {
+  return recordNamed(cib, ERAS.name)?.pair.attributes["value"]?.match(ERA_ID)?.slice(-MAX_ERAS) ?? [];
+}
+
+export function erasEdit(cib: Element, eras: readonly string[]): CibEdit {
+  return clusterRecordEdit(cib, ERAS.name, [...new Set(eras)].slice(-MAX_ERAS).join(" "));
+}

@@ -1,0 +1,69 @@
+// Writes the beginning of an era into the configuration. It is the only change that takes several votes at once.
+
+import { assert } from "../../kernel/assert.ts";
+import { applyEdits } from "../../kernel/cib/edits.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import type { EraRecords, Founding } from "../../kernel/cib/founding.ts";
+import { stepOf } from "../../kernel/cib/version.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import type { CibEdit, QuorumState } from "../../kernel/messages.ts";
+import { eraId } from "../../kernel/quorum/era.ts";
+import { CRM_CONFIG, configSection, RECORD_SET } from "../../model/cib/sections.ts";
+import { nodeState } from "../../model/cib/status-section.ts";
+import { entryOf } from "../../model/node-list.ts";
+import { erasEdit, erasOf } from "../../model/records/eras.ts";
+import { rosterOf } from "../../model/records/roster.ts";
+import { clusterRecordEdit } from "../../model/records/safety-state.ts";
+import { isDown } from "../controller/status/node-states.ts";
+import { ARBITER, committedVoters, formatVoters, hasMajority, VOTERS } from "../controller/voters.ts";
+
+/** The properties that were set for the former voters. */
+const VOTING_RULES = [ARBITER, "systole-pair", "systole-expected-votes"];
+
+export const ERA_RECORDS: EraRecords = {
+  read: erasOf,
+  found(document, founding) {
+    const edited = applyEdits(document, foundingEdits(document, founding));
+    assert(edited.ok, "the records of an era do not fit the configuration");
+    return edited.cib;
+  },
+};
+
+/**
+ * A half that has won the tie cannot change the voters step by step. So once the operator has removed a node of the
+ * other half, and all of that half are down, it keeps only its own votes.
+ */
+export function survivingHalfEdits(cib: Element, { view, primaryNumber }: QuorumState): CibEdit[] {
+  const voters = committedVoters(cib);
+  const survivors = view.members.map(({ id }) => id);
+  if (voters === undefined || hasMajority(voters, survivors)) return [];
+
+  const absent = [...voters.keys()].filter((id) => !survivors.includes(id));
+  const isRemoved = (id: NodeId) => entryOf(rosterOf(cib)?.removed ?? [], id) !== undefined;
+  const isOff = (id: NodeId) => {
+    const state = nodeState(cib, `${id}`);
+    return state === undefined ? isRemoved(id) : isDown(state);
+  };
+  if (!absent.some(isRemoved) || !absent.every(isOff)) return [];
+
+  // This view may have founded the present era, too.
+  const id = `${eraId({ promisedPrimary: primaryNumber, promisedMembers: view.members })}.1`;
+  return foundingEdits(cib, { eras: [...erasOf(cib), id], survivors, isRegistered: false });
+}
+
+function foundingEdits(cib: Element, { eras, survivors, isRegistered }: Founding): CibEdit[] {
+  if (survivors === undefined) return [erasEdit(cib, eras), ...deletions(cib, isRegistered ? [] : [ARBITER])];
+
+  const kept = [...(committedVoters(cib) ?? [])].filter(([id, votes]) => votes > 0 && survivors.includes(id));
+  const voters = formatVoters(new Map(kept.length > 0 ? kept : survivors.map((id) => [id, 1])));
+  const votersEdit = clusterRecordEdit(cib, VOTERS, voters, `${RECORD_SET}-voters`);
+  return [erasEdit(cib, eras), votersEdit, ...deletions(cib, VOTING_RULES)];
+}
+
+function deletions(cib: Element, properties: readonly string[]): CibEdit[] {
+  return (configSection(cib, "crm_config")?.children ?? []).flatMap((set) =>
+    set.children
+      .filter(({ attributes }) => properties.includes(attributes["name"] ?? ""))
+      .map((pair): CibEdit => ({ edit: "delete", path: [...CRM_CONFIG, stepOf(set), stepOf(pair)] })),
+  );
+}

@@ -1,0 +1,107 @@
+// Tests the choice between eras, and the formation of views whose members differ in release or settings.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { snapshotOf } from "../../../runtime/kernel/cib/log.ts";
+import { chooseEra, type MemberStore } from "../../../runtime/kernel/quorum/era-choice.ts";
+import { restoredSnapshot } from "../../../runtime/model/restore.ts";
+import { ERA_RECORDS } from "../../../runtime/services/roster/eras.ts";
+import { Cluster, type ClusterOptions, EMPTY, property } from "./cluster.ts";
+
+function store(id: number, adoptedPrimary: number, report: Partial<MemberStore> = {}): MemberStore {
+  const position = { ...EMPTY, adoptedPrimary, index: 1, empty: false, intact: report.backup === undefined };
+  return { id, position, eras: [], votes: [1, 1, 1], allVotes: 3, ...report };
+}
+
+const aloneIn = (era: string, id: number) => ({
+  eras: [era],
+  votes: [1, 2, 3].map((at) => Number(at === id)),
+  allVotes: 1,
+});
+
+test("a restored majority loses against a node that has quorum by its own voters", () => {
+  const restored = [store(2, 5, { backup: "b" }), store(3, 5, { backup: "b" })];
+  assert.deepEqual(chooseEra([store(1, 9), ...restored]), { displaced: [1], founders: [2, 3] });
+  assert.deepEqual(chooseEra([store(1, 9, aloneIn("x", 1)), ...restored]), { displaced: [2, 3], founders: [] });
+});
+
+test("a higher number does not win against an era that it does not know", () => {
+  const current = [store(1, 5, { eras: ["x"] }), store(2, 5, { eras: ["x"] })];
+  for (const eras of [[], ["y"]])
+    assert.deepEqual(chooseEra([...current, store(3, 9, { eras })]), { parts: [[1, 2], [3]], firstContinues: true });
+  assert.deepEqual(chooseEra([...current, store(3, 9, { eras: ["x", "y"] })]), { displaced: [], founders: [] });
+});
+
+test("of two eras that have both just started, neither continues", () => {
+  const stores = [1, 2].map((id) => store(id, id, { ...aloneIn(`era-${id}`, id), primaryForMs: 100 }));
+  assert.deepEqual(chooseEra(stores), { parts: [[2], [1]], firstContinues: false });
+});
+
+function running(options: Partial<ClusterOptions> = {}): Cluster {
+  const cluster = new Cluster({ nodes: 3, config: { eras: ERA_RECORDS }, ...options });
+  cluster.view([1, 2, 3]);
+  cluster.run(20);
+  cluster.ask(1, { id: "a", edits: [property("x")] });
+  cluster.run(20);
+  return cluster;
+}
+
+function restore(cluster: Cluster, id: number): void {
+  const { disk } = cluster.node(id);
+  disk.write([{ record: "whole", snapshot: restoredSnapshot(snapshotOf(disk.log), undefined) }]);
+  cluster.start(id);
+}
+
+/** Node 3 has the previous feature level. */
+function installMixedView(cluster: Cluster): void {
+  const view = cluster.view([1, 2, 3], { install: [] });
+  const members = view.members.map((member) => (member.id === 3 ? { ...member, featureLevel: 6 } : member));
+  for (const { id } of members) cluster.install(id, { ...view, members });
+  cluster.run(20);
+}
+
+test("beside the previous release a restore is dropped, and no message has a new member", () => {
+  const cluster = running();
+  restore(cluster, 1);
+  cluster.onEffect = (_, effect) => assert.ok(effect.type !== "send" || !("era" in effect.message));
+  installMixedView(cluster);
+
+  assert.equal(cluster.node(1).kernel.standing?.primaryNumber, 2);
+  assert.match(cluster.node(1).notes.join(), /^restore-dropped/);
+});
+
+test("a restored node runs nothing alone in the unfenced mode", () => {
+  const cluster = running({ quorum: { unfenced: true } });
+  restore(cluster, 1);
+  for (const id of [1, 2]) cluster.view([id]);
+  cluster.run(20);
+
+  assert.deepEqual(
+    [1, 2].map((id) => cluster.node(id).kernel.standing?.unfenced),
+    [undefined, true],
+  );
+});
+
+test("a member that counts differently follows its coordinator", () => {
+  const cluster = running();
+  const view = cluster.view([1, 2], { install: [1] });
+  cluster.install(2, { ...view, backendQuorate: false });
+  cluster.run(20);
+
+  assert.equal(cluster.node(2).kernel.standing?.primary, true);
+  assert.match(cluster.node(2).notes.join(), /^verdict-differs/);
+});
+
+test("a member of the previous release that never accepts the offer is evicted", () => {
+  let isRefusing = false;
+  const cluster = running({ wire: (message) => (isRefusing && message.type === "synced" ? undefined : message) });
+  const evicted: number[] = [];
+  cluster.onEffect = (_, effect) => effect.type === "exclude" && evicted.push(effect.node);
+  isRefusing = true;
+  installMixedView(cluster);
+  assert.equal(evicted.length, 0);
+
+  cluster.nowMs += 30_000;
+  cluster.run(20);
+  assert.deepEqual(evicted, [3]);
+});
