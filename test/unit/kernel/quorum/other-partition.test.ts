@@ -105,9 +105,13 @@ test("a watchdog that ignores the backend's quorum settings breaks that rule", a
   assert.notDeepEqual(await withBug("watchdog-ignores-backend-quorum", () => violations(patched.Watchdogs)), []);
 });
 
-test("a node stays fed while all others answer", () => {
+test("a node stays fed while all others answer, unless even all together lack the expected votes", () => {
   for (const config of settings()) {
     const all = config.nodes.map(({ id }) => id);
-    for (const [engine] of engines(all.length)) assert.ok(isHeld(config, viewOf(all, engine), []));
+    for (const [engine] of engines(all.length)) {
+      const view = viewOf(all, engine);
+      const { votes, quorumVotes, primary } = verdictOf(config, view);
+      assert.equal(isHeld(config, view, []), primary || votes >= quorumVotes);
+    }
   }
 });
