@@ -35,6 +35,7 @@ export type WorkerInput =
   | { readonly type: "submit"; readonly to: NodeId; readonly bytes: Uint8Array }
   /** The other configured nodes. */
   | { readonly type: "peers"; readonly peers: readonly NodeId[] }
+  | { readonly type: "votes"; readonly votes: ReadonlyMap<NodeId, number> }
   /** This node's position in the chain of primary views. */
   | { readonly type: "chain"; readonly chain: ChainPosition }
   /** Evicts a member. For this node itself: forms a new view of the same members. */
@@ -67,8 +68,13 @@ export type WorkerEffect =
   /** The leave was acknowledged or has timed out. */
   | { readonly type: "gone" };
 
+export interface WorkerMachine extends Machine<WorkerInput, WorkerEffect> {
+  /** Explains a broken link of this peer that keeps a running node out of the view. */
+  brokenLinkOf(peer: NodeId): string | undefined;
+}
+
 /** The first step installs a singleton view. */
-export function createMembershipWorker(config: WorkerConfig): Machine<WorkerInput, WorkerEffect> {
+export function createMembershipWorker(config: WorkerConfig): WorkerMachine {
   assert(config.links >= 1, "membership needs at least one link");
   assert(config.fragmentBytes >= 1, "a fragment must hold at least one byte");
   assert(
@@ -78,7 +84,7 @@ export function createMembershipWorker(config: WorkerConfig): Machine<WorkerInpu
   return new MembershipWorker(config);
 }
 
-class MembershipWorker implements Machine<WorkerInput, WorkerEffect> {
+class MembershipWorker implements WorkerMachine {
   readonly #config: MembershipConfig;
   readonly #membership: Membership;
   readonly #channel: Channel;
@@ -102,6 +108,10 @@ class MembershipWorker implements Machine<WorkerInput, WorkerEffect> {
     this.#membership = new Membership(config);
     this.#channel = new Channel(config);
     this.#lease = new WatchdogLease({ id: config.self, incarnation: config.incarnation });
+  }
+
+  brokenLinkOf(peer: NodeId): string | undefined {
+    return this.#membership.brokenLinks.texts.get(peer);
   }
 
   step(input: WorkerInput, nowMs: number): WorkerEffect[] {

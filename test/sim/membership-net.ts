@@ -33,6 +33,8 @@ export interface MembershipNetOptions {
   readonly duplicates?: number;
   /** The peers that a node knows at its start. Default: all others. */
   readonly peers?: (id: number) => readonly number[];
+  /** The votes as a node knows them at its start. Default: one each. */
+  readonly votes?: (id: number) => WorkerConfig["votes"];
   /** The transport has its own views, which a test supplies through `input`. */
   readonly backendViews?: boolean;
 }
@@ -106,6 +108,7 @@ export class MembershipNet {
       incarnation,
       featureLevel: FEATURE_LEVEL,
       peers: this.#options.peers?.(id) ?? this.ids.filter((peer) => peer !== id),
+      votes: this.#options.votes?.(id),
       links: this.#options.links ?? 1,
       heartbeatIntervalMs: this.#options.heartbeatIntervalMs ?? 100,
       detectionTimeoutMs: this.#options.detectionTimeoutMs ?? 1000,

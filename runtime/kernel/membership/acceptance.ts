@@ -1,44 +1,44 @@
 // The rule for accepting a proposed view: all its members are reachable, and it is no worse than the view that this
 // node wants.
 
-import type { HeldProposal, OwnProposal } from "./agreement.ts";
-import { compareCliques } from "./clique.ts";
+import type { Agreement, HeldProposal } from "./agreement.ts";
+import { compareCliques, votesIn } from "./clique.ts";
 import type { MemberRef } from "./datagram.ts";
 import type { PeerTable } from "./peer-table.ts";
-import { planGrowth, type ShrinkPlan, seniorityRank } from "./targets.ts";
-import type { NodeId } from "./view.ts";
+import { droppedMembers, outweighs, planGrowth, type ShrinkPlan, seniorityRank } from "./targets.ts";
 
 export function isAcceptable(
   held: HeldProposal,
-  own: OwnProposal | undefined,
+  { own, awaited }: Agreement,
   shrink: ShrinkPlan,
   table: PeerTable,
 ): boolean {
-  const { self, incarnation } = table;
-  for (const member of held.members) {
-    const fits =
-      member.id === self ? member.incarnation === incarnation : table.isReachable(member.id, member.incarnation);
-    if (!fits) return false;
+  const isReachable = ({ id, incarnation }: MemberRef) =>
+    id === table.self ? incarnation === table.incarnation : table.isReachable(id, incarnation);
+  if (!held.members.every(isReachable)) return false;
+  if (own !== undefined && compareCliques(held.members, own.members, table) < 0) return false;
+
+  // An accepted view may be installed at any moment, and this one would then evict its members.
+  if (shrink.kind === "none" && awaited?.members.every(isReachable) && awaited.id.proposer !== held.id.proposer) {
+    const evicts = droppedMembers(awaited, held.members).length > 0;
+    if (evicts && !outweighs(table, held.members, awaited.members)) return false;
   }
-  const ids = idsOf(held.members);
-  if (own !== undefined && compareCliques(ids, idsOf(own.members)) < 0) return false;
-  const proposed = new Set(ids);
-  if (table.view.members.every(({ id }) => proposed.has(id))) return true;
-  // The proposal drops members, either to join a larger view or because they failed.
-  if (!ids.every((id) => table.memberOf.has(id))) {
-    return shrink.kind === "none" && ids.length > sizeWithAllMembers(table);
+
+  const dropped = droppedMembers(table.view, held.members);
+  if (dropped.length === 0) return true;
+
+  // The proposal drops members, either to join a better view or because they failed.
+  if (!held.members.every(({ id }) => table.memberOf.has(id))) {
+    // Two views need not agree on which of their nodes without a vote stay, and that must not keep their voters apart.
+    const kept = votesIn(table, dropped) === 0 ? table.view.members : bestWithAllMembers(table);
+    return shrink.kind === "none" && outweighs(table, held.members, kept);
   }
   if (shrink.kind !== "target") return false;
-  return compareCliques(ids, idsOf(shrink.members), seniorityRank(table.view)) >= 0;
+  return compareCliques(held.members, shrink.members, table, seniorityRank(table.view)) >= 0;
 }
 
-/** How large the view can become without dropping a member, who would be fenced. */
-function sizeWithAllMembers(table: PeerTable): number {
-  const { members } = table.view;
-  const grown = new Set(idsOf(planGrowth(table) ?? []));
-  return members.every(({ id }) => grown.has(id)) ? grown.size : members.length;
-}
-
-function idsOf(members: readonly MemberRef[]): NodeId[] {
-  return members.map(({ id }) => id);
+/** What the view can become without dropping a member. */
+function bestWithAllMembers(table: PeerTable): readonly MemberRef[] {
+  const grown = planGrowth(table) ?? [];
+  return droppedMembers(table.view, grown).length === 0 ? grown : table.view.members;
 }

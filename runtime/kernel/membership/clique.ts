@@ -1,6 +1,7 @@
-// Selects the members of a view as a maximum clique of the connectivity graph. Deterministic, so nodes with the same
-// graph agree.
+// Selects the members of a view as the clique with the most votes in the connectivity graph. The voters are chosen as
+// if there were no other nodes, so those never decide who stays. Deterministic, so nodes with the same graph agree.
 
+import type { MemberRef } from "./datagram.ts";
 import type { NodeId } from "./view.ts";
 
 /**
@@ -9,15 +10,25 @@ import type { NodeId } from "./view.ts";
  */
 const MAX_SEARCH_STEPS = 4096;
 
-/**
- * Splits the graph into cliques, best first, and returns that of `self`. `order` lists all nodes by preference.
- * `linked` must be symmetric.
- */
-export function chooseClique(
-  order: readonly NodeId[],
-  linked: (a: NodeId, b: NodeId) => boolean,
-  self: NodeId,
-): NodeId[] {
+export interface Voting {
+  votesOf(id: NodeId): number;
+}
+
+export interface CliqueGraph {
+  /** All nodes, by preference. */
+  readonly order: readonly NodeId[];
+  /** Must be symmetric. */
+  readonly linked: (a: NodeId, b: NodeId) => boolean;
+  /** A node without a vote that shares a view with a chosen voter outweighs all those that do not. */
+  readonly sharesView: (a: NodeId, b: NodeId) => boolean;
+}
+
+export function votesIn(voting: Voting, nodes: readonly { readonly id: NodeId }[]): number {
+  return nodes.reduce((sum, { id }) => sum + voting.votesOf(id), 0);
+}
+
+/** Splits the graph into cliques, best first, and returns that of `self`. */
+export function chooseClique({ order, linked, sharesView }: CliqueGraph, voting: Voting, self: NodeId): NodeId[] {
   const size = order.length;
   const adjacent = new Uint8Array(size * size);
   for (let i = 0; i < size; i++) {
@@ -28,9 +39,18 @@ export function chooseClique(
       }
     }
   }
+
+  const votes = order.map((id) => voting.votesOf(id));
   let remaining = order.map((_, index) => index);
   while (remaining.length > 0) {
-    const clique = largestClique(remaining, adjacent, size);
+    const candidates = remaining.filter((index) => votes[index] !== 0);
+    const voters = heaviestClique(candidates, adjacent, votes);
+    const others = remaining.filter((index) => voters.every((voter) => adjacent[voter * size + index] === 1));
+    const weights = order.map(() => 1);
+    for (const index of others)
+      if (voters.some((voter) => sharesView(order[voter]!, order[index]!))) weights[index] = size;
+
+    const clique = [...voters, ...heaviestClique(others, adjacent, weights)];
     if (clique.some((index) => order[index] === self)) return clique.map((index) => order[index]!);
     const taken = new Set(clique);
     remaining = remaining.filter((index) => !taken.has(index));
@@ -39,19 +59,23 @@ export function chooseClique(
 }
 
 /** Ties go to the lexicographically first clique. */
-function largestClique(nodes: readonly number[], adjacent: Uint8Array, size: number): readonly number[] {
+function heaviestClique(nodes: readonly number[], adjacent: Uint8Array, weights: readonly number[]): readonly number[] {
+  const weigh = (indices: readonly number[]) => indices.reduce((sum, index) => sum + weights[index]!, 0);
+  let bestWeight = 0;
   let best: readonly number[] = [];
   let steps = 0;
   const extend = (chosen: readonly number[], candidates: readonly number[]): void => {
+    let bound = weigh(chosen) + weigh(candidates);
     if (candidates.length === 0) {
-      if (chosen.length > best.length) best = chosen;
+      if (bound > bestWeight) [best, bestWeight] = [chosen, bound];
       return;
     }
     for (let i = 0; i < candidates.length; i++) {
-      if (chosen.length + candidates.length - i <= best.length) return;
+      if (bound <= bestWeight) return;
+      bound -= weights[candidates[i]!]!;
       steps += 1;
       if (steps > MAX_SEARCH_STEPS && best.length > 0) return;
-      const reachable = candidates[i]! * size;
+      const reachable = candidates[i]! * weights.length;
       const next: number[] = [];
       for (let j = i + 1; j < candidates.length; j++) {
         if (adjacent[reachable + candidates[j]!] === 1) next.push(candidates[j]!);
@@ -65,16 +89,22 @@ function largestClique(nodes: readonly number[], adjacent: Uint8Array, size: num
 
 /** Positive if `chooseClique` would prefer `a`. `rank` gives a node's position in the preference order. */
 export function compareCliques(
-  a: readonly NodeId[],
-  b: readonly NodeId[],
+  a: readonly MemberRef[],
+  b: readonly MemberRef[],
+  voting: Voting,
   rank: (id: NodeId) => number = (id) => id,
 ): number {
-  if (a.length !== b.length) return a.length - b.length;
-  const ranksA = a.map(rank).sort((x, y) => x - y);
-  const ranksB = b.map(rank).sort((x, y) => x - y);
-  for (let i = 0; i < ranksA.length; i++) {
-    const difference = ranksB[i]! - ranksA[i]!;
-    if (difference !== 0) return difference;
-  }
-  return 0;
+  const ranksOf = (nodes: readonly MemberRef[]) => nodes.map(({ id }) => rank(id)).sort((x, y) => x - y);
+  const isVoter = ({ id }: MemberRef) => voting.votesOf(id) > 0;
+  return (
+    votesIn(voting, a) - votesIn(voting, b) ||
+    compareRanks(ranksOf(a.filter(isVoter)), ranksOf(b.filter(isVoter))) ||
+    a.length - b.length ||
+    compareRanks(ranksOf(a), ranksOf(b))
+  );
+}
+
+function compareRanks(a: readonly number[], b: readonly number[]): number {
+  const index = a.findIndex((rank, place) => rank !== b[place]);
+  return (b[index] ?? 0) - (a[index] ?? 0);
 }

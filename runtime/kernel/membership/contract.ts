@@ -15,6 +15,8 @@ export interface MembershipConfig {
   readonly nameOf?: (id: NodeId) => string | undefined;
   /** The other configured nodes; updated by the input `peers`. */
   readonly peers: readonly NodeId[];
+  /** They only steer the choice of a view; updated by the input `votes`. Default: one for each node. */
+  readonly votes?: ReadonlyMap<NodeId, number> | undefined;
   /** The number of transport links; heartbeats go out on each. */
   readonly links: number;
   readonly heartbeatIntervalMs: number;
@@ -36,6 +38,7 @@ export type MembershipInput =
   | { readonly type: "alive" }
   /** The node list has changed. Removed nodes are ignored from now on. */
   | { readonly type: "peers"; readonly peers: readonly NodeId[] }
+  | { readonly type: "votes"; readonly votes: ReadonlyMap<NodeId, number> }
   | { readonly type: "chain"; readonly chain: ChainPosition }
   /**
    * Evicts a live node whose channel is broken, and excludes it for a while. For this node itself: forms a new view of

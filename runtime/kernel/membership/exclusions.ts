@@ -10,7 +10,7 @@ import type { Peer } from "./peers.ts";
 import type { NodeId } from "./view.ts";
 
 /** Length of an exclusion, in detection timeouts. */
-const EXCLUSION_TIMEOUTS = 4;
+export const EXCLUSION_TIMEOUTS = 4;
 
 export interface ExclusionsConfig {
   readonly self: NodeId;
@@ -43,16 +43,21 @@ export class Exclusions {
       this.#expected = { members: wanted, sinceMs: nowMs };
       return undefined;
     }
-    if (nowMs < expected.sinceMs + this.#waitLimitMs()) return undefined;
+    if (nowMs < expected.sinceMs + this.#waitLimitMs(wanted)) return undefined;
     this.#expected = undefined;
     const [proposer] = wanted;
     return proposer === undefined ? undefined : this.#table.peers.get(proposer.id);
   }
 
-  /** Lower ids time out first, so that nodes waiting for them see them move on. */
-  #waitLimitMs(): number {
+  /**
+   * Lower ids time out first, so that nodes waiting for them see them move on. A voter also gets the time to give up on
+   * a node without a vote that holds its proposal.
+   */
+  #waitLimitMs(wanted: readonly MemberRef[]): number {
+    const [proposerVotes, ...otherVotes] = wanted.map(({ id }) => this.#table.votesOf(id));
+    const holds = proposerVotes !== 0 && otherVotes.includes(0) ? 2 : 1;
     const before = this.#table.peerList.filter((peer) => peer.id < this.#config.self).length;
-    return this.holdLimitMs + before * this.#config.heartbeatIntervalMs;
+    return holds * this.holdLimitMs + before * this.#config.heartbeatIntervalMs;
   }
 
   /**

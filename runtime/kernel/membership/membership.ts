@@ -13,6 +13,7 @@ import { earliest, type Machine } from "../machine.ts";
 import { given } from "../objects.ts";
 import { Agreement } from "./agreement.ts";
 import { BackendDetector } from "./backend.ts";
+import { BrokenLinks } from "./broken-links.ts";
 import type { MembershipConfig, MembershipEffect, MembershipInput } from "./contract.ts";
 import { aboutPeer } from "./contract.ts";
 import type { Datagram, Heartbeat, Leave, MemberRef } from "./datagram.ts";
@@ -42,6 +43,7 @@ const MAX_SETTLE_ROUNDS = 8;
 export class Membership implements Machine<MembershipInput, MembershipEffect> {
   /** Count of datagrams dropped: from unknown nodes, earlier incarnations, or nodes that left. */
   dropped = 0;
+  readonly brokenLinks: BrokenLinks;
   readonly #config: MembershipConfig;
   readonly #agreement: Agreement;
   readonly #table: PeerTable;
@@ -74,6 +76,8 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#agreement = new Agreement(config.chain?.primaryNumber ?? 0);
     const { self, incarnation, peers, links } = config;
     this.#table = new PeerTable(self, incarnation, peers, links, this.#agreement);
+    this.#table.votes = config.votes;
+    this.brokenLinks = new BrokenLinks(config);
     this.#watch = new LivenessWatch(config.heartbeatIntervalMs, config.detectionTimeoutMs);
     this.#late = new LateHeartbeats(config);
     this.#negotiation = new Negotiation(config, this.#table, this.#agreement, {
@@ -119,7 +123,8 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     if (input.type === "alive" || input.type === "leave") this.#onMainAlive(nowMs);
     this.#detectPause(nowMs);
     this.#lastStepMs = nowMs;
-    // Delivered only once, so it is handled in every state.
+    // Delivered only once, so they are handled in every state.
+    if (input.type === "votes") this.#table.votes = input.votes;
     if (input.type === "backend-view") this.#onBackendView(input.view, nowMs);
     if (this.#state === "hung") this.#announceHang(nowMs);
     else {
@@ -246,6 +251,9 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
         break;
       case "leave":
         this.#startLeaving(nowMs);
+        break;
+      case "votes":
+        this.#negotiation.reconsider();
         break;
       case "tick":
       case "alive":
@@ -408,6 +416,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       const settled = this.#table.isSettled();
       if (!settled && this.#joinBatch === undefined) this.#batchJoins(nowMs);
       if (!settled || this.#agreement.held.length > 0) this.#negotiation.reconsider();
+      if (this.#backend === undefined) this.#reportBrokenLinks(nowMs);
     }
     if (this.#backend !== undefined && this.#resume === undefined) this.#followBackendQuorum(nowMs);
     for (let round = 0; round < MAX_SETTLE_ROUNDS && this.#resume === undefined; round++) {
@@ -419,6 +428,11 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       if (!this.#negotiation.decide(nowMs) && !this.#reachableStale) break;
     }
     if (nowMs >= this.#nextHeartbeatMs) this.#sendHeartbeats(nowMs, this.#table.reachable);
+  }
+
+  #reportBrokenLinks(nowMs: number): void {
+    for (const [node, text] of this.brokenLinks.update(this.#table, nowMs))
+      this.#out.push({ type: "note", code: "peer-disagrees", text, node });
   }
 
   #refreshReachable(nowMs: number): void {

@@ -12,6 +12,7 @@ import {
   type OwnProposal,
   sameMembers,
 } from "./agreement.ts";
+import { votesIn } from "./clique.ts";
 import type { Accept, Datagram, Install, MemberRef, Propose, Refuse } from "./datagram.ts";
 import { type DepartureMap, learnDeparture, listDepartures } from "./departures.ts";
 import { Exclusions } from "./exclusions.ts";
@@ -24,6 +25,9 @@ import type { ChainPosition, Incarnation, NodeId, View, ViewMember } from "./vie
 /** Bounds of the retransmission interval, which is a quarter of the heartbeat interval. */
 const MIN_RETRY_MS = 10;
 const MAX_RETRY_MS = 100;
+
+/** Beyond the detection timeout. A voter that has missed the addition of a member is told of it within seconds. */
+const ARRIVAL_MS = 5_000;
 
 export interface NegotiationPort {
   readonly send: (to: NodeId, datagram: Datagram) => void;
@@ -52,6 +56,8 @@ export class Negotiation {
   #grow: readonly MemberRef[] | undefined;
   /** A new view of the same members is wanted. */
   #renewing = false;
+  /** The peers whose disagreement was reported in this view. */
+  readonly #reported = new Set<NodeId>();
   #shrinkStale = false;
   #growStale = false;
   #heldStale = false;
@@ -120,6 +126,11 @@ export class Negotiation {
 
   /** Runs one round of decisions. Returns true if a view was installed. */
   decide(nowMs: number): boolean {
+    if (this.#shrinkStale || this.#growStale || this.#heldStale) {
+      const sinceMs = nowMs - ARRIVAL_MS - this.#config.detectionTimeoutMs;
+      this.#table.isVoterArriving = this.chain.seniority > 0 && this.#table.hasVoterSince(sinceMs);
+    }
+
     if (this.#shrinkStale) {
       this.#shrinkStale = false;
       this.#shrink = planShrink(this.#table);
@@ -190,6 +201,9 @@ export class Negotiation {
 
   #giveUpOn(peer: Peer, wanted: readonly MemberRef[], nowMs: number): void {
     this.exclusions.giveUpOn(peer, wanted, this.#shrink.kind === "target", nowMs);
+    if (this.#reported.has(peer.id)) return;
+
+    this.#reported.add(peer.id);
     const text = `and this node cannot form a cluster at the moment, so this node continues without it. Compare "nodes" in both configuration files, and check the network between them.`;
     this.#port.note("peer-disagrees", text, peer.id);
   }
@@ -241,6 +255,7 @@ export class Negotiation {
     this.#grow = undefined;
     this.#renewing = false;
     this.exclusions.reset();
+    this.#reported.clear();
     this.#shrinkStale = true;
     this.#heldStale = true;
     this.#port.install(view, nowMs);
@@ -293,11 +308,14 @@ export class Negotiation {
 
   #respondToHeldProposals(nowMs: number): void {
     const best = [...this.#agreement.held].sort(
-      (a, b) => b.members.length - a.members.length || b.id.number - a.id.number,
+      (a, b) =>
+        votesIn(this.#table, b.members) - votesIn(this.#table, a.members) ||
+        b.members.length - a.members.length ||
+        b.id.number - a.id.number,
     );
     for (const held of best) {
       const superseded = held.id.number <= this.#agreement.promised;
-      if (!superseded && isAcceptable(held, this.#agreement.own, this.#shrink, this.#table)) this.#accept(held, nowMs);
+      if (!superseded && isAcceptable(held, this.#agreement, this.#shrink, this.#table)) this.#accept(held, nowMs);
       else if (superseded || nowMs - held.sinceMs >= this.exclusions.holdLimitMs) this.#refuse(held.id);
       else continue;
       this.#agreement.drop(held);
@@ -409,11 +427,11 @@ export class Negotiation {
     this.#finish(view, nowMs);
   }
 
-  /** Resends a lost install. The proposer does this, or any member once the proposer is gone. */
+  /** Resends a lost install. The proposer does this, or any member if the proposer is gone or cut off. */
   resendInstall(peer: Peer, nowMs: number): void {
     const { view, reachableIds } = this.#table;
     if (peer.shown === undefined || peer.shown.number >= view.id.number || !this.#table.isMember(peer)) return;
-    if (view.id.proposer !== this.#config.self && reachableIds.has(view.id.proposer)) return;
+    if (reachableIds.has(view.id.proposer) && peer.reaches.has(view.id.proposer)) return;
     if (nowMs - peer.installSentMs < this.retryMs) return;
     peer.installSentMs = nowMs;
     this.#sendInstall(peer.id, view);

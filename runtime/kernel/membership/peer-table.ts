@@ -6,6 +6,7 @@
 
 import { combineVotes, sameVotes } from "../quorum/backend-votes.ts";
 import type { Agreement } from "./agreement.ts";
+import type { MembershipConfig } from "./contract.ts";
 import type { MemberRef } from "./datagram.ts";
 import { type DepartureMap, learnDeparture } from "./departures.ts";
 import { newPeer, type Peer, sameReachable } from "./peers.ts";
@@ -31,6 +32,8 @@ export class PeerTable implements Connectivity {
   reachableIds: ReadonlySet<NodeId> = new Set();
   /** The local backend's report, if the transport has its own membership. */
   ringReport: RingReport | undefined;
+  votes: MembershipConfig["votes"];
+  isVoterArriving = false;
   readonly #links: number;
   readonly #agreement: Agreement;
   readonly #pastViews: { readonly id: View["id"]; readonly memberOf: ReadonlyMap<NodeId, ViewMember> }[] = [];
@@ -51,6 +54,17 @@ export class PeerTable implements Connectivity {
       .sort((a, b) => a - b)
       .map((id) => this.peers.get(id) ?? newPeer(id, this.#links));
     this.peers = new Map(this.peerList.map((peer) => [peer.id, peer]));
+  }
+
+  votesOf(id: NodeId): number {
+    return this.votes === undefined ? 1 : (this.votes.get(id) ?? 0);
+  }
+
+  /** True if a voter outside the view has become alive after this time. */
+  hasVoterSince(sinceMs: number): boolean {
+    return this.peerList.some(
+      (peer) => peer.aliveSinceMs > sinceMs && !this.isMember(peer) && this.votesOf(peer.id) > 0,
+    );
   }
 
   /** True if the peer's current incarnation is in the installed view. */

@@ -15,6 +15,7 @@ export interface Peer {
   leftIncarnation: Incarnation;
   /** Its heartbeat is known, and it has not timed out. */
   isAlive: boolean;
+  aliveSinceMs: number;
   /** The last datagram from the current incarnation, and from the previous one. */
   lastSeenMs: number;
   previousIncarnationSeenMs: number;
@@ -46,6 +47,7 @@ export function newPeer(id: NodeId, links: number): Peer {
     incarnation: -1,
     leftIncarnation: -1,
     isAlive: false,
+    aliveSinceMs: Number.NEGATIVE_INFINITY,
     lastSeenMs: Number.NEGATIVE_INFINITY,
     previousIncarnationSeenMs: Number.NEGATIVE_INFINITY,
     silentFromMs: Number.NEGATIVE_INFINITY,
@@ -104,6 +106,7 @@ export function applyHeartbeat(peer: Peer, beat: Heartbeat, nowMs: number): Hear
   peer.ringReport = beat.word;
   peer.promised = Math.max(peer.promised, beat.promised);
   const first = !peer.isAlive;
+  if (first) peer.aliveSinceMs = nowMs;
   peer.isAlive = true;
   const viewChanged =
     peer.shown === undefined || peer.shown.number !== beat.view.number || peer.shown.proposer !== beat.view.proposer;

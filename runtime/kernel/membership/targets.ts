@@ -1,12 +1,12 @@
 // Chooses the next view to aim for. Failed members are removed before new nodes are admitted, so a join never delays a
 // failover.
 
-import { chooseClique } from "./clique.ts";
+import { chooseClique, type Voting, votesIn } from "./clique.ts";
 import type { MemberRef } from "./datagram.ts";
 import type { Peer } from "./peers.ts";
 import type { Incarnation, NodeId, View, ViewMember } from "./view.ts";
 
-export interface Connectivity {
+export interface Connectivity extends Voting {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   readonly view: View;
@@ -16,6 +16,8 @@ export interface Connectivity {
   readonly reachable: readonly MemberRef[];
   readonly reachableIds: ReadonlySet<NodeId>;
   readonly peers: ReadonlyMap<NodeId, Peer>;
+  /** A voter has just appeared beside a running cluster, and may not have found all members yet. */
+  readonly isVoterArriving: boolean;
 }
 
 export type ShrinkPlan =
@@ -46,7 +48,8 @@ export function planShrink(graph: Connectivity): ShrinkPlan {
   const cut = new Set(broken.map(([a, b]) => pairKey(a, b)));
   const rank = seniorityRank(view);
   const order = stay.map((member) => member.id).sort((a, b) => rank(a) - rank(b));
-  const kept = new Set(chooseClique(order, (a, b) => !cut.has(pairKey(a, b)), self));
+  const linked = (a: NodeId, b: NodeId) => !cut.has(pairKey(a, b));
+  const kept = new Set(chooseClique({ order, linked, sharesView: () => true }, graph, self));
   return target(stay.filter((member) => kept.has(member.id)));
 }
 
@@ -86,7 +89,7 @@ export function seniorityRank(view: View): (id: NodeId) => number {
 }
 
 /**
- * A larger view that includes new nodes, if there is one. It may drop current members. Every node only moves to larger
+ * A better view that includes new nodes, if there is one. It may drop current members. Every node only moves to better
  * views, so this terminates.
  */
 export function planGrowth(graph: Connectivity): readonly MemberRef[] | undefined {
@@ -98,11 +101,11 @@ export function planGrowth(graph: Connectivity): readonly MemberRef[] | undefine
   let candidates = graph.reachable.filter(
     ({ id }) => memberOf.has(id) || graph.peers.get(id)?.reaches.get(self) === graph.incarnation,
   );
-  const groups = groupSizes(graph);
+  const groups = groupVotes(graph);
   // Each round removes at least one group of candidates.
   for (let rounds = candidates.length; rounds >= 0; rounds--) {
-    const chosen = bestClique(graph, candidates);
-    if (chosen.length <= view.members.length) return undefined;
+    const chosen = bestGrowth(graph, candidates);
+    if (chosen === undefined) return undefined;
     const unwilling = unwillingGroups(graph, chosen, groups);
     if (unwilling.size === 0) return chosen;
     candidates = candidates.filter(({ id }) => !unwilling.has(groupOf(graph, id)));
@@ -110,14 +113,41 @@ export function planGrowth(graph: Connectivity): readonly MemberRef[] | undefine
   return undefined;
 }
 
+export function droppedMembers(
+  view: { readonly members: readonly MemberRef[] },
+  next: readonly MemberRef[],
+): readonly MemberRef[] {
+  return view.members.filter(({ id }) => !next.some((member) => member.id === id));
+}
+
+/** Whether `next` is worth the loss of members, who will be fenced. Only votes can make up for that. */
+export function outweighs(graph: Connectivity, next: readonly MemberRef[], kept: readonly MemberRef[]): boolean {
+  return votesIn(graph, next) > votesIn(graph, kept) && (next.length > kept.length || !graph.isVoterArriving);
+}
+
+function bestGrowth(graph: Connectivity, candidates: readonly MemberRef[]): readonly MemberRef[] | undefined {
+  const { members } = graph.view;
+  const best = bestClique(graph, candidates);
+  if (outweighs(graph, best, members)) return best;
+
+  const fitting = candidates.filter(({ id }) => members.every((member) => isLinked(graph, member.id, id)));
+  const grown = bestClique(graph, fitting);
+  return grown.length > members.length && droppedMembers(graph.view, grown).length === 0 ? grown : undefined;
+}
+
+/** For candidates of a growth, which are all linked with this node. */
+function isLinked({ self, memberOf, peers }: Connectivity, a: NodeId, b: NodeId): boolean {
+  if (a === self || b === self || (memberOf.has(a) && memberOf.has(b))) return true;
+  const reaches = (from: NodeId, to: NodeId) => peers.get(from)?.reaches.get(to) === peers.get(to)?.incarnation;
+  return reaches(a, b) && reaches(b, a);
+}
+
 function bestClique(graph: Connectivity, candidates: readonly MemberRef[]): readonly MemberRef[] {
-  const { self, memberOf } = graph;
+  const { self } = graph;
   const allNodes: MemberRef[] = [...candidates, { id: self, incarnation: graph.incarnation }];
-  const incarnations = new Map(allNodes.map(({ id, incarnation }) => [id, incarnation]));
-  const reaches = (a: NodeId, b: NodeId) =>
-    a === self || b === self || graph.peers.get(a)?.reaches.get(b) === incarnations.get(b);
-  const linked = (a: NodeId, b: NodeId) => (memberOf.has(a) && memberOf.has(b)) || (reaches(a, b) && reaches(b, a));
-  const chosen = new Set(chooseClique(byGroup(graph, allNodes), linked, self));
+  const linked = (a: NodeId, b: NodeId) => isLinked(graph, a, b);
+  const sharesView = (a: NodeId, b: NodeId) => groupOf(graph, a) === groupOf(graph, b);
+  const chosen = new Set(chooseClique({ order: byGroup(graph, allNodes), linked, sharesView }, graph, self));
   return allNodes.filter(({ id }) => chosen.has(id)).sort((a, b) => a.id - b.id);
 }
 
@@ -127,15 +157,15 @@ function groupOf(graph: Connectivity, id: NodeId): string {
   return shown === undefined ? "" : `${shown.number} ${shown.proposer}`;
 }
 
-/** The number of live nodes that show each view. */
-function groupSizes(graph: Connectivity): Map<string, number> {
-  const sizes = new Map<string, number>([[groupOf(graph, graph.self), graph.view.members.length]]);
+/** The votes of the live nodes that show each view. */
+function groupVotes(graph: Connectivity): Map<string, number> {
+  const votes = new Map([[groupOf(graph, graph.self), votesIn(graph, graph.view.members)]]);
   for (const peer of graph.peers.values()) {
     if (peer.shown === undefined || graph.memberOf.has(peer.id)) continue;
     const group = groupOf(graph, peer.id);
-    sizes.set(group, (sizes.get(group) ?? 0) + 1);
+    votes.set(group, (votes.get(group) ?? 0) + graph.votesOf(peer.id));
   }
-  return sizes;
+  return votes;
 }
 
 /** Partly chosen groups that would gain nothing, and so would refuse. */
@@ -144,17 +174,11 @@ function unwillingGroups(
   chosen: readonly MemberRef[],
   groups: ReadonlyMap<string, number>,
 ): Set<string> {
-  const taken = new Map<string, number>();
-  for (const { id } of chosen) {
-    const group = groupOf(graph, id);
-    taken.set(group, (taken.get(group) ?? 0) + 1);
-  }
-  const unwilling = new Set<string>();
-  for (const [group, count] of taken) {
-    const size = groups.get(group) ?? count;
-    if (count < size && size >= chosen.length) unwilling.add(group);
-  }
-  return unwilling;
+  const omitted = [...graph.peers.keys()].filter((id) => !chosen.some((member) => member.id === id));
+  const partial = new Set(omitted.map((id) => groupOf(graph, id)));
+  const votes = votesIn(graph, chosen);
+  const taken = chosen.map(({ id }) => groupOf(graph, id));
+  return new Set(taken.filter((group) => partial.has(group) && (groups.get(group) ?? 0) >= votes));
 }
 
 function showsView(peer: Peer | undefined, view: View): boolean {
@@ -162,15 +186,15 @@ function showsView(peer: Peer | undefined, view: View): boolean {
 }
 
 /**
- * Preference order: larger existing views first, for stability, then lower ids. Nodes whose proposer is unreachable
- * from here come last.
+ * Preference order: existing views with more votes first, for stability, then lower ids. Nodes whose proposer is
+ * unreachable from here come last.
  */
 function byGroup(graph: Connectivity, nodes: readonly MemberRef[]): NodeId[] {
   const sizes = new Map<string, number>();
   const firsts = new Map<string, NodeId>();
   for (const { id } of nodes) {
     const group = groupOf(graph, id);
-    sizes.set(group, (sizes.get(group) ?? 0) + 1);
+    sizes.set(group, (sizes.get(group) ?? 0) + graph.votesOf(id));
     firsts.set(group, Math.min(id, firsts.get(group) ?? id));
   }
   const boundElsewhere = (id: NodeId) => {

@@ -1,0 +1,54 @@
+// Finds the broken links that keep running nodes out of a common view, and explains them.
+
+import type { MembershipConfig } from "./contract.ts";
+import { EXCLUSION_TIMEOUTS } from "./exclusions.ts";
+import type { PeerTable } from "./peer-table.ts";
+import type { NodeId } from "./view.ts";
+
+/** Heartbeats also omit an excluded peer, so only a longer omission shows a broken link. */
+const BROKEN_TIMEOUTS = EXCLUSION_TIMEOUTS + 1;
+
+type Link = readonly [sender: NodeId, receiver: NodeId];
+
+export class BrokenLinks {
+  /** One explanation for each peer that is concerned. */
+  texts: ReadonlyMap<NodeId, string> = new Map();
+  readonly #config: MembershipConfig;
+  #silentSinceMs = new Map<string, number>();
+
+  constructor(config: MembershipConfig) {
+    this.#config = config;
+  }
+
+  /** Returns the explanations that are new. */
+  update(table: PeerTable, nowMs: number): [NodeId, string][] {
+    const links = silentLinks(table);
+    this.#silentSinceMs = new Map(links.map((link) => [`${link}`, this.#silentSinceMs.get(`${link}`) ?? nowMs]));
+
+    const limitMs = nowMs - BROKEN_TIMEOUTS * this.#config.detectionTimeoutMs;
+    const broken = links.filter((link) => (this.#silentSinceMs.get(`${link}`) ?? nowMs) <= limitMs);
+    const before = this.texts;
+    this.texts = new Map(broken.map((link) => [link[0] === table.self ? link[1] : link[0], this.#explain(link)]));
+    return [...this.texts].filter(([node, text]) => before.get(node) !== text);
+  }
+
+  #explain(link: Link): string {
+    const [sender, receiver] = link.map((id) => this.#config.nameOf?.(id) ?? `node ${id}`);
+    return `${receiver} receives nothing from ${sender}, although both run. They cannot both be members, and the side with more votes stays. Check the firewall and the routes between them.`;
+  }
+}
+
+/** Among this node, the peers that it hears, and those that these hear. */
+function silentLinks({ self, peerList, memberOf }: PeerTable): Link[] {
+  const alive = peerList.filter((peer) => peer.isAlive);
+  if (alive.every(({ id, reaches }) => memberOf.has(id) && reaches.size < memberOf.size)) return [];
+
+  const unheard = peerList.filter(({ id, isAlive }) => !isAlive && alive.some(({ reaches }) => reaches.has(id)));
+  const senders = [self, ...alive.map(({ id }) => id)];
+  return [
+    ...alive.flatMap(({ id, reaches }) =>
+      senders.filter((sender) => sender !== id && !reaches.has(sender)).map((sender): Link => [sender, id]),
+    ),
+    ...unheard.map(({ id }): Link => [id, self]),
+  ];
+}
