@@ -22,6 +22,11 @@ export interface TransportPeer {
 export interface TransportSink {
   /** Delivers a whole datagram from a configured peer on a link (0, 1, ...). The sink takes ownership of the bytes. */
   datagram(from: string, link: number, bytes: Uint8Array): void;
+  /**
+   * May be given a datagram from any other address. The node reads only announcements of the node list in it, and so
+   * finds peers whose new address it has missed.
+   */
+  unknownSender?(bytes: Uint8Array): void;
 }
 
 /** A membership view that the backend has agreed on with the other nodes. */

@@ -1,5 +1,5 @@
 // Unicast UDP transport with one or more links. Each node has one address per link and sends from it, so the source
-// address identifies peer and link. Datagrams from other addresses are dropped.
+// address identifies peer and link. Datagrams from other addresses can only announce a new node list.
 //
 // A link whose address is missing (a dead card, a late DHCP lease) is down until the address appears. One link is
 // enough to start.
@@ -158,9 +158,11 @@ function receiver(sink: TransportSink, peers: readonly TransportPeer[], link: nu
   return (bytes: Uint8Array, address: string, port: number): void => {
     const from = senders.get(`${address} ${port}`);
     if (from !== undefined) sink.datagram(from, link, bytes);
-    else if (shouldLog(++unknownSenders)) {
+    else sink.unknownSender?.(bytes);
+
+    if (from === undefined && shouldLog(++unknownSenders)) {
       warn(
-        `Datagrams come from ${address} port ${port}, which is not a configured node's address on link ${link} (${unknownSenders} such so far); they are dropped. Stop the sender, or correct the addresses in the configuration.`,
+        `Datagrams come from ${address} port ${port}, which is not a configured node's address on link ${link} (${unknownSenders} such so far); they are dropped. If this goes on, stop the sender, or correct the addresses in the configuration.`,
       );
     }
   };

@@ -16,6 +16,7 @@ import type { WatchdogOrder } from "../kernel/watchdog/types.ts";
 import { runToCompletion } from "../model/steps.ts";
 import { findOutages } from "../services/alerts/outages.ts";
 import type { AgentCall, AlertCall, PluginCall, PluginCalls } from "../services/calls.ts";
+import { committedVoters } from "../services/controller/voters.ts";
 import type { Message, NodeEffect, NodeInput, PlanRequest } from "../services/messages.ts";
 import { NodeDriver } from "../services/node-driver.ts";
 import type { LinkEffect } from "../services/remote/contract.ts";
@@ -83,6 +84,7 @@ export class Process implements ProcessFacts {
         mainSilenceMs: dials.mainSilenceMs,
         fragmentBytes: environment.wire?.fragmentBytes ?? dials.fragmentBytes,
         chain: brain.chain,
+        votes: committedVoters(initial.cib),
         backendViews: dials.rings !== undefined,
       }),
       perform: (effect, atMs) => {
@@ -288,7 +290,8 @@ export class Process implements ProcessFacts {
         this.#plan(effect);
         return;
       case "roster":
-        this.#computer.settings?.perform(effect);
+        if (effect.order !== "use-votes") this.#computer.settings?.perform(effect);
+        else this.networkThread.post(() => this.#worker.input({ type: "votes", votes: effect.votes }));
         return;
       case "save-tickets":
         this.#computer.saveTickets?.(effect.snapshot);

@@ -2,9 +2,17 @@
 // runtime/node/network/routes.ts.
 
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
-import { type NodeList, transportAddress } from "../../runtime/model/node-list.ts";
+import { type Links, type NodeList, transportAddress } from "../../runtime/model/node-list.ts";
+import { introduction } from "../../runtime/node/config/announcements.ts";
 import { HeardRoutes } from "../../runtime/node/network/routes.ts";
-import type { Contact, Route } from "../../runtime/services/roster/contract.ts";
+import type { Contact, RosterReport, Route } from "../../runtime/services/roster/contract.ts";
+
+/** The machines of the previous release, which also run here, have at most one further set of addresses. */
+type AnyContact = Partial<Contact> & { readonly second?: Links };
+
+function othersOf(contact: AnyContact | undefined): Links {
+  return contact?.others?.flat() ?? contact?.second ?? [];
+}
 
 export class Addresses {
   readonly #self: NodeId;
@@ -21,8 +29,8 @@ export class Addresses {
   }
 
   use(nodes: NodeList, contacts: readonly Contact[]): void {
-    const secondOf = (id: NodeId) => contacts.find(({ node }) => node === id)?.second ?? [];
-    this.#used = new Map(nodes.map(({ id, links }) => [id, [...links, ...secondOf(id)].map(transportAddress)]));
+    const further = (id: NodeId) => othersOf(contacts.find(({ node }) => node === id));
+    this.#used = new Map(nodes.map(({ id, links }) => [id, [...links, ...further(id)].map(transportAddress)]));
     this.#contacts = contacts;
     this.#heard.clear();
   }
@@ -35,9 +43,21 @@ export class Addresses {
   receives(sender: Addresses, nowMs: number): boolean {
     const sources = sender.#bound.filter((address) => this.#used.get(sender.#self)?.includes(address));
     const targets = this.#bound.filter((address) => sender.#used.get(this.#self)?.includes(address));
-    if (this.#contacts.some(({ second }) => second !== undefined))
+    if (this.#contacts.some((contact) => othersOf(contact).length > 0))
       for (const from of sources) for (const at of targets) this.#heard.add({ node: sender.#self, from, at }, nowMs);
     return sources.length > 0 && targets.length > 0;
+  }
+
+  /** What arrives of a roster datagram. An announcement may come from any sender and address. */
+  arriving(sender: Addresses, report: RosterReport): RosterReport | undefined {
+    if (report.report !== "announcement") return this.#dials(sender) ? report : undefined;
+    if (!sender.#dials(this) || sender.#bound.length === 0) return undefined;
+    if (this.#dials(sender)) return report;
+    return { ...report, announcement: introduction(report.announcement, sender.#self, this.#self) };
+  }
+
+  #dials(peer: Addresses): boolean {
+    return peer.#bound.some((address) => this.#used.get(peer.#self)?.includes(address));
   }
 
   /** If the process can bind nothing: the address of this machine that the sender sends to. */

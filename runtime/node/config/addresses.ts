@@ -1,6 +1,7 @@
 // Changes addresses in a configuration file without the cluster: for a node that is not a member, and so cannot follow
 // the roster.
 
+import { createSocket } from "node:dgram";
 import { isIP, SocketAddress } from "node:net";
 import { entryOf, type Links } from "../../model/node-list.ts";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
@@ -65,4 +66,13 @@ export function reloadAddresses(config: NodeConfig): void {
 
   config.self = config.nodes.find(({ id }) => id === config.self.id) ?? config.self;
   if (metrics !== undefined) config.metrics = metrics;
+}
+
+/** Whether this machine can bind the address. */
+export function hasAddress(address: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = createSocket(isIP(address) === 6 ? "udp6" : "udp4");
+    socket.once("error", () => socket.close(() => resolve(false)));
+    socket.bind(0, address, () => socket.close(() => resolve(true)));
+  });
 }

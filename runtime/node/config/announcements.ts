@@ -1,29 +1,53 @@
 // Splits a node list into datagrams of one node each, for a peer that is outside the sender's view and so has no
 // channel to it.
 
-import type { NodeList } from "../../model/node-list.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import { given } from "../../kernel/objects.ts";
+import { linksIn } from "../../model/records/roster.ts";
 import type { Configured } from "../../protocol/peer/roster-announcement.ts";
-import type { Announcement } from "../../services/roster/contract.ts";
+import type { Announcement } from "../../services/roster/announced.ts";
 
-export function splitAnnouncement({ nodes, version }: Announcement, incarnation: number): Configured[] {
-  return nodes.map((node, index) => ({ type: "configured", incarnation, of: nodes.length, index, node, version }));
+/**
+ * What a silent peer needs in order to answer. It is probably off, and datagrams for such an address fill the socket's
+ * buffer.
+ */
+export function introduction(announcement: Announcement, sender: NodeId, receiver: NodeId): Announcement {
+  return { ...announcement, nodes: announcement.nodes.filter(({ id }) => id === sender || id === receiver) };
+}
+
+export function splitAnnouncement(announcement: Announcement, incarnation: number): Configured[] {
+  const { nodes, version, era, otherLinks, generations } = announcement;
+  return nodes.map((node, index) => {
+    const generation = generations?.find((entry) => entry.node === node.id)?.generation;
+    const details = given({ era: era || undefined, pending: linksIn(otherLinks, node.id), generation });
+    return { type: "configured", incarnation, of: nodes.length, index, node, version, ...details };
+  });
 }
 
 /** Reassembles the announcements of one sender. */
 export class AnnouncementAssembler {
-  #nodes: (NodeList[number] | undefined)[] = [];
+  #pieces: (Configured | undefined)[] = [];
   #source = "";
 
   /** The announcement, when it is complete. */
-  add({ incarnation, version, index, of, node }: Configured): Announcement | undefined {
-    const source = `${incarnation} ${version} ${of}`;
-    // Lists from before the first roster cannot be told apart, so their pieces count for one round only.
-    if (source !== this.#source || (version === 0 && index === 0)) this.#nodes = Array.from({ length: of });
+  add(piece: Configured): Announcement | undefined {
+    const { incarnation, era, version, index, of } = piece;
+    const source = `${incarnation} ${era} ${version} ${of}`;
+    // Lists without a version cannot be told apart, so their pieces count for one round only.
+    if (source !== this.#source || (version === 0 && index === 0)) this.#pieces = Array.from({ length: of });
     this.#source = source;
-    if (index < of) this.#nodes[index] = node;
-    const nodes = this.#nodes.filter((one) => one !== undefined);
-    if (nodes.length < of) return undefined;
+    if (index < of) this.#pieces[index] = piece;
+
+    const pieces = this.#pieces.filter((received) => received !== undefined);
+    if (pieces.length < of) return undefined;
+
     this.#source = "";
-    return { version, nodes };
+    return {
+      ...given({ era }),
+      version,
+      nodes: pieces.map(({ node }) => node),
+      otherLinks: pieces.flatMap(({ node, pending }) => (pending ? [{ node: node.id, links: pending }] : [])),
+      generations: pieces.flatMap(({ node, generation }) => (generation ? [{ node: node.id, generation }] : [])),
+    };
   }
 }

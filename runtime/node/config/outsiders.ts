@@ -2,15 +2,19 @@
 
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
-import type { RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
-import type { AnnounceOrder, FromNetwork } from "../network/worker-protocol.ts";
-import { AnnouncementAssembler, splitAnnouncement } from "./announcements.ts";
+import { INTRODUCTIONS_LEVEL, type RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
+import type { Decrypted } from "../network/encryption.ts";
+import type { AnnounceOrder, FromNetwork, RemovalOrder } from "../network/worker-protocol.ts";
+import { AnnouncementAssembler, introduction, splitAnnouncement } from "./announcements.ts";
 
 /** A removed node sends on every link with each heartbeat. */
 const REPORT_INTERVAL_MS = 250;
 
 export interface OutsidersDeps {
+  readonly self: NodeId;
   readonly incarnation: Incarnation;
+  /** Whether the transport can use addresses that it learns. */
+  readonly introduces: boolean;
   readonly isReachable: (node: NodeId) => boolean;
   /** On all links. */
   readonly send: (to: NodeId, datagram: RosterDatagram) => void;
@@ -21,15 +25,27 @@ export class Outsiders {
   readonly #deps: OutsidersDeps;
   readonly #assemblers = new Map<NodeId, AnnouncementAssembler>();
   readonly #removed = new Map<NodeId, { readonly incarnation: Incarnation; readonly reportedMs: number }>();
+  /** The peers that were last heard with a feature level below `INTRODUCTIONS_LEVEL`. */
+  readonly #older = new Set<NodeId>();
 
   constructor(deps: OutsidersDeps) {
     this.#deps = deps;
   }
 
+  heard({ from, featureLevel }: Decrypted): void {
+    if (featureLevel < INTRODUCTIONS_LEVEL) this.#older.add(from);
+    else this.#older.delete(from);
+  }
+
   announce({ announcement, to }: Omit<AnnounceOrder, "order">): void {
-    const { incarnation, isReachable, send } = this.#deps;
-    for (const node of to.filter(isReachable))
-      for (const piece of splitAnnouncement(announcement, incarnation)) send(node, piece);
+    const { self, incarnation, introduces, isReachable, send } = this.#deps;
+    const { version, nodes } = announcement;
+
+    for (const node of introduces ? to : to.filter(isReachable)) {
+      const readable = this.#older.has(node) ? { version, nodes } : announcement;
+      const needed = isReachable(node) ? readable : introduction(readable, self, node);
+      for (const piece of splitAnnouncement(needed, incarnation)) send(node, piece);
+    }
   }
 
   /**
@@ -42,22 +58,24 @@ export class Outsiders {
     this.#deps.report({ type: "roster", report: "removed-node-runs", node });
   }
 
-  notifyRemoved(node: NodeId, version?: number): void {
+  notifyRemoved({ node, version, era }: Omit<RemovalOrder, "order">): void {
     const of = this.#removed.get(node)?.incarnation;
-    if (of !== undefined)
-      this.#deps.send(node, { type: "removed", incarnation: this.#deps.incarnation, of, ...given({ version }) });
+    const rank = given({ version, era: era === 0 || this.#older.has(node) ? undefined : era });
+    if (of !== undefined) this.#deps.send(node, { type: "removed", incarnation: this.#deps.incarnation, of, ...rank });
   }
 
-  receive(from: NodeId, datagram: RosterDatagram): void {
+  receive({ from, featureLevel }: Decrypted, datagram: RosterDatagram): void {
     const { incarnation, report } = this.#deps;
+    const era = featureLevel < INTRODUCTIONS_LEVEL ? undefined : (datagram.era ?? 0);
     if (datagram.type === "removed") {
       const { of, version } = datagram;
-      if (of === incarnation) report({ type: "roster", report: "removed", by: from, ...given({ version }) });
+      if (of === incarnation) report({ type: "roster", report: "removed", by: from, ...given({ version, era }) });
       return;
     }
+
     const assembler = this.#assemblers.get(from) ?? new AnnouncementAssembler();
     this.#assemblers.set(from, assembler);
-    const announcement = assembler.add(datagram);
+    const announcement = assembler.add({ ...datagram, ...given({ era }) });
     if (announcement !== undefined) report({ type: "roster", report: "announcement", announcement });
   }
 }

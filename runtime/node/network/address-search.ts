@@ -1,4 +1,4 @@
-// Finds the new address of a node that cannot bind its configured one. The others send their heartbeats to the address
+// Finds the new address of a node that cannot bind its configured one. The others send announcements to the address
 // that the cluster has for it, so the node only listens, on the addresses that its machine has.
 
 import { createSocket, type Socket } from "node:dgram";
@@ -6,7 +6,10 @@ import { isIPv6 } from "node:net";
 import { networkInterfaces } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Link, type Links, transportAddress } from "../../model/node-list.ts";
+import { nowMs } from "../../os/clock.ts";
+import { INTRODUCTIONS_LEVEL } from "../../protocol/peer/roster-announcement.ts";
 import { DatagramCipher } from "./encryption.ts";
+import { UnknownSenders } from "./unknown-senders.ts";
 import type { NetworkStart } from "./worker-protocol.ts";
 
 /**
@@ -19,14 +22,22 @@ export async function searchAddress(
   forMs: number,
 ): Promise<Links | undefined> {
   const cipher = new DatagramCipher({ ...start, self: start.self.number, peers: start.peers.map((one) => one.number) });
+  const senders = new UnknownSenders(cipher);
   const found = new Map<number, Link>();
 
   const sockets = candidates(start, links).map((local) =>
     listen(local, (bytes, from) => {
-      for (const { number, addresses, second } of start.peers) {
-        const link = links.findIndex((_, at) => addresses[at] === from || second?.[at] === from);
-        if (links[link]?.port === local.port && typeof cipher.decrypt(bytes, number) !== "string")
-          found.set(link, local);
+      // The announcement must name this address: a replay could be sent to any.
+      const piece = senders.read(bytes, nowMs())?.piece;
+      for (const named of piece?.node.id === start.self.number ? [piece.node.links, piece.pending ?? []] : [])
+        for (const [link, address] of named.entries())
+          if (transportAddress(address) === transportAddress(local)) found.set(link, local);
+
+      // The previous release sends only heartbeats.
+      for (const { number, addresses, others = [] } of start.peers) {
+        const link = links.findIndex((_, at) => [addresses, ...others].some((set) => set[at] === from));
+        const decrypted = links[link]?.port === local.port && cipher.decrypt(bytes, number);
+        if (typeof decrypted === "object" && decrypted.featureLevel < INTRODUCTIONS_LEVEL) found.set(link, local);
       }
     }),
   );
@@ -39,7 +50,7 @@ export async function searchAddress(
 /** Not the addresses of other nodes, which may run on the same machine. */
 function candidates({ self, peers, transport }: NetworkStart, links: Readonly<Links>): Link[] {
   if (transport.name !== "udp") return [];
-  const known = [self, ...peers].flatMap(({ addresses, second = [] }) => [...addresses, ...second]);
+  const known = [self, ...peers].flatMap(({ addresses, others = [] }) => [addresses, ...others].flat());
   const ports = [...new Set(links.map(({ port }) => port))];
   return Object.values(networkInterfaces())
     .flatMap((entries) => entries ?? [])
@@ -54,13 +65,4 @@ function listen({ address, port }: Link, receive: (bytes: Uint8Array, from: stri
   );
   // An address that cannot be bound is no candidate.
   return socket.on("error", () => undefined).bind(port, address);
-}
-
-/** Whether this machine can bind the address. */
-export function hasAddress(address: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = createSocket(isIPv6(address) ? "udp6" : "udp4");
-    socket.once("error", () => socket.close(() => resolve(false)));
-    socket.bind(0, address, () => socket.close(() => resolve(true)));
-  });
 }

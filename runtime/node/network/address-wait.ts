@@ -8,7 +8,6 @@ import type { Log } from "../../os/log.ts";
 import type { ServiceManager } from "../../os/sd-notify.ts";
 import { reloadAddresses, writeAddresses } from "../config/addresses.ts";
 import type { NodeConfig } from "../config/config.ts";
-import { searchAddress } from "./address-search.ts";
 import { type NetworkLink, startNetworkThread } from "./worker-link.ts";
 import type { NetworkStart } from "./worker-protocol.ts";
 
@@ -40,6 +39,7 @@ export async function openNetwork(
       }
     }
 
+    const { searchAddress } = await import("./address-search.ts");
     const links = await searchAddress(start(), config.self.links, backoff(retry, FIRST_RETRY_MS, MAX_RETRY_MS));
     try {
       if (links !== undefined) {

@@ -162,7 +162,7 @@ export class DatagramCipher {
    */
   decrypt(encrypted: Uint8Array, sender?: NodeId): Decrypted | DecryptionFailure {
     const bytes = Buffer.from(encrypted.buffer, encrypted.byteOffset, encrypted.byteLength);
-    const fault = this.#checkHeader(bytes);
+    const fault = this.#checkHeader(bytes, this.#peers);
     if (fault !== undefined) return fault;
 
     const from = bytes.readUInt32BE(12);
@@ -195,14 +195,24 @@ export class DatagramCipher {
     return { from, incarnation: state.incarnation, featureLevel, bytes: plain };
   }
 
-  #checkHeader(bytes: Buffer): DecryptionFailure | undefined {
+  /** Decrypts a datagram of any node that has the key, and remembers nothing of it. So it may be a replay. */
+  authenticate(encrypted: Uint8Array): Decrypted | undefined {
+    const bytes = Buffer.from(encrypted.buffer, encrypted.byteOffset, encrypted.byteLength);
+    if (this.#checkHeader(bytes) !== undefined) return undefined;
+
+    const from = bytes.readUInt32BE(12);
+    const plain = decryptWithAny(bytes, this.#deriveKeys(from, bytes.subarray(20, 28)));
+    return plain && { from, incarnation: readUint64(bytes, 28), featureLevel: bytes.readUInt16BE(2), bytes: plain };
+  }
+
+  #checkHeader(bytes: Buffer, senders?: ReadonlySet<NodeId>): DecryptionFailure | undefined {
     if (bytes.length < HEADER_BYTES + TAG_BYTES || bytes[0] !== MAGIC) return "not-systole";
     const version = bytes[1] ?? 0;
     if (version > WIRE_VERSION) return "too-new";
     if (version < WIRE_VERSION) return "too-old";
     if (!bytes.subarray(4, 4 + CLUSTER_BYTES).equals(this.#cluster)) return "foreign-cluster";
     const from = bytes.readUInt32BE(12);
-    if (!this.#peers.has(from)) return "unknown-node";
+    if (senders?.has(from) === false) return "unknown-node";
     if (bytes.readUInt32BE(16) !== this.#options.self) return "misdirected";
     return undefined;
   }

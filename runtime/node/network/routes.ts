@@ -1,6 +1,5 @@
 // Carries datagrams between all addresses of this node and of its peers. A transport knows one address for each node
-// and link. While an address changes, a peer's other addresses are further peers of the transport, and this node's
-// second address is a second transport.
+// and link. So a peer's other addresses are further peers of the transport, and this node's are further transports.
 
 import type { TransportPeer, TransportProvides } from "../../../sdk/mod.ts";
 import { assert } from "../../kernel/assert.ts";
@@ -38,19 +37,21 @@ interface Local {
   ending?: AbortController;
 }
 
-function remotesOf({ number: node, id, addresses, second, retired }: NetworkNode): Remote[] {
+function remotesOf({ number: node, id, addresses, others = [], retired }: NetworkNode): Remote[] {
   // No node has a space in its name.
   return [
     { node, id, addresses, isRetired: false },
-    ...(second ? [{ node, id: `${id} (second address)`, addresses: second, isRetired: false }] : []),
+    ...others.map((set, index) => ({ node, id: `${id} (address ${index + 2})`, addresses: set, isRetired: false })),
     ...(retired ? [{ node, id: `${id} (old machine)`, addresses: retired, isRetired: true }] : []),
   ];
 }
 
-function localsOf({ addresses, second }: NetworkNode): Local[] {
-  const first = { addresses, links: undefined };
-  if (second === undefined) return [first];
-  return [first, { addresses: second, links: [...second.keys()].filter((link) => second[link] !== addresses[link]) }];
+function localsOf({ addresses, others = [] }: NetworkNode): Local[] {
+  const further = others.map((set, index) => {
+    const bound = [addresses, ...others.slice(0, index)].flat();
+    return { addresses: set, links: set.flatMap((address, link) => (bound.includes(address) ? [] : [link])) };
+  });
+  return [{ addresses, links: undefined }, ...further.filter(({ links }) => links.length > 0)];
 }
 
 function isSameFamily(one = "", other = ""): boolean {
@@ -73,7 +74,7 @@ export class Routes {
     this.#remotes = new Map(peers.map((peer) => [peer.number, remotesOf(peer)]));
   }
 
-  /** Rejects unless one set of addresses can be used. The other is used as soon as it can. */
+  /** Rejects unless one set of addresses can be used. The others are used as soon as they can. */
   async open(): Promise<this> {
     const failures = await this.#openMissing();
     if (failures.length === this.#locals.length) throw failures[0];

@@ -13,7 +13,7 @@ import type { ClusterKeys } from "./encryption.ts";
 export interface NetworkNode extends TransportPeer {
   readonly number: NodeId;
   /** See `Contact`. Of this node, `generation` is that of its machine. */
-  readonly second?: readonly string[];
+  readonly others?: readonly (readonly string[])[];
   readonly retired?: readonly string[];
   readonly generation?: number;
 }
@@ -36,6 +36,7 @@ export interface NetworkStart extends NetworkSettings {
   readonly incarnation: Incarnation;
   readonly featureLevel: number;
   readonly chain: ChainPosition;
+  readonly votes?: WorkerConfig["votes"];
   readonly transport: { readonly name: string; readonly parameters: Readonly<Record<string, unknown>> };
   readonly plugins: readonly string[];
   readonly trustedPlugins?: readonly string[];
@@ -45,9 +46,10 @@ export interface NetworkStart extends NetworkSettings {
 }
 
 export type AnnounceOrder = Extract<RosterOrder, { order: "announce" }>;
+export type RemovalOrder = Extract<RosterOrder, { order: "notify-removed" }>;
 
 export type ToNetwork =
-  | Extract<WorkerInput, { type: "alive" | "chain" | "exclude" | "watch" | "confirm" | "leave" }>
+  | Extract<WorkerInput, { type: "alive" | "chain" | "votes" | "exclude" | "watch" | "confirm" | "leave" }>
   /** Messages for members of the view, in order. */
   | { readonly type: "submit"; readonly messages: readonly { readonly to: NodeId; readonly bytes: Uint8Array }[] }
   /** Drops the datagrams of earlier incarnations, as if this one had been heard. */
@@ -55,7 +57,7 @@ export type ToNetwork =
   | WatchdogOrder
   | { readonly type: "report"; readonly id: number }
   | ({ readonly type: "announce" } & Omit<AnnounceOrder, "order">)
-  | { readonly type: "notify-removed"; readonly node: NodeId; readonly version: number | undefined }
+  | ({ readonly type: "notify-removed" } & Omit<RemovalOrder, "order">)
   /** The reply is `settings`. */
   | { readonly type: "settings"; readonly settings: NetworkSettings }
   /** Closes the transport and exits. */

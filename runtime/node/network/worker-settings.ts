@@ -6,7 +6,7 @@ import { given } from "../../kernel/objects.ts";
 import { transportAddress } from "../../model/node-list.ts";
 import { rosterOf } from "../../model/records/roster.ts";
 import type { Contact } from "../../services/roster/contract.ts";
-import { contactsOf } from "../../services/roster/own-list.ts";
+import { contactsOf, viewVotes } from "../../services/roster/own-list.ts";
 import type { ConfiguredNode, NodeConfig } from "../config/config.ts";
 import { readGeneration } from "../config/generation.ts";
 import { listOf } from "../config/node-file.ts";
@@ -15,7 +15,7 @@ import type { NetworkNode, NetworkStart } from "./worker-protocol.ts";
 
 type Addressed = Pick<ConfiguredNode, "id" | "name" | "links">;
 
-/** `stored` has the roster: after a restart during a change of address, only the second address may work. */
+/** `stored` has the roster: after a restart during a change of address, those in the file may not work. */
 export function networkStart(
   config: NodeConfig,
   keys: ClusterKeys,
@@ -26,7 +26,9 @@ export function networkStart(
 ): NetworkStart {
   const { cluster, self, nodes, transport, plugins, trustedPlugins, baseDirectory, stateDirectory, watchdog } = config;
   const { heartbeatIntervalMs, detectionTimeoutMs, mainSilenceMs } = config;
-  const contacts = transport.name === "udp" ? contactsOf(stored && rosterOf(stored), self.id, listOf(nodes)) : [];
+  const file = listOf(nodes);
+  const known = { roster: stored && rosterOf(stored), era: 0, announced: undefined };
+  const contacts = contactsOf({ ...known, self: self.id, file, takesPeers: transport.name === "udp" }, file);
   return {
     cluster,
     ...keys,
@@ -36,6 +38,7 @@ export function networkStart(
     incarnation,
     featureLevel,
     chain,
+    votes: viewVotes(stored, file),
     transport,
     plugins,
     trustedPlugins,
@@ -54,11 +57,12 @@ export function networkPeers(
 }
 
 export function networkNode({ id, name, links }: Addressed, contacts: readonly Contact[]): NetworkNode {
-  const { second, retired, generation } = contacts.find(({ node }) => node === id) ?? {};
+  const { others = [], retired, generation } = contacts.find(({ node }) => node === id) ?? {};
   return {
     number: id,
     id: name,
     addresses: links.map(transportAddress),
-    ...given({ second: second?.map(transportAddress), retired: retired?.map(transportAddress), generation }),
+    ...(others.length > 0 && { others: others.map((set) => set.map(transportAddress)) }),
+    ...given({ retired: retired?.map(transportAddress), generation }),
   };
 }

@@ -6,7 +6,12 @@ import type { TransportView } from "../../../sdk/mod.ts";
 import { assert } from "../../kernel/assert.ts";
 import { Driver } from "../../kernel/driver.ts";
 import type { Datagram } from "../../kernel/membership/datagram.ts";
-import { createMembershipWorker, type WorkerEffect, type WorkerInput } from "../../kernel/membership-worker.ts";
+import {
+  createMembershipWorker,
+  type WorkerEffect,
+  type WorkerInput,
+  type WorkerMachine,
+} from "../../kernel/membership-worker.ts";
 import { MIN_MEMBER_LEVEL } from "../../kernel/release.ts";
 import type { WatchdogOrder } from "../../kernel/watchdog/types.ts";
 import { nowMs } from "../../os/clock.ts";
@@ -25,6 +30,7 @@ import { OlderPeers } from "./older-peers.ts";
 import { type DropCause, PeerCounters } from "./peer-counters.ts";
 import { HeardRoutes, Routes, type RoutesDeps } from "./routes.ts";
 import { transportFailure } from "./transport-failure.ts";
+import { UnknownSenders } from "./unknown-senders.ts";
 import type {
   FromNetwork,
   NetworkNode,
@@ -65,16 +71,20 @@ class NetworkThread {
   #peers: readonly NetworkNode[] = [];
   #names: ReadonlyMap<number, string> = new Map();
   #numbers: ReadonlyMap<string, number> = new Map();
+  readonly #unknownSenders: UnknownSenders;
+  readonly #machine: WorkerMachine;
   readonly #driver: Driver<WorkerInput, WorkerEffect>;
   /** Peers of the transport that the membership does not know. */
   #removed: ReadonlySet<number> = new Set();
-  /** Only while an address changes. */
+  /** Only while a node has several addresses. */
   #tracksRoutes = false;
   readonly #heard = new HeardRoutes(start.timing.detectionTimeoutMs, (routes) =>
     post({ type: "roster", report: "routes", routes }),
   );
   readonly #olderPeers: OlderPeers;
   readonly #outsiders = new Outsiders({
+    self: start.self.number,
+    introduces: start.transport.name === "udp",
     incarnation: start.incarnation,
     isReachable: (number) =>
       this.#counters.isReachable(this.#names.get(number) ?? "", start.timing.detectionTimeoutMs, nowMs()),
@@ -97,23 +107,26 @@ class NetworkThread {
     this.#openTo = openTo;
     this.#counters = new PeerCounters(cluster, peers);
     this.#cipher = new DatagramCipher({ ...start, self: self.number, peers: numbers, generation: self.generation });
+    this.#unknownSenders = new UnknownSenders(this.#cipher);
     this.#setNodes(self, peers);
 
     const datagramBytes = Math.min(routes.provides.maxBytes, DATAGRAM_BYTES);
     this.#codec = new DatagramParts(datagramBytes);
+    this.#machine = createMembershipWorker({
+      ...timing,
+      self: self.number,
+      incarnation,
+      featureLevel,
+      peers: numbers,
+      nameOf: (number) => this.#names.get(number),
+      links: routes.links,
+      fragmentBytes: datagramBytes - ENCRYPTION_OVERHEAD_BYTES - FRAGMENT_HEAD_BYTES,
+      chain,
+      votes: start.votes,
+      backendViews: routes.provides.views,
+    });
     this.#driver = new Driver({
-      machine: createMembershipWorker({
-        ...timing,
-        self: self.number,
-        incarnation,
-        featureLevel,
-        peers: numbers,
-        nameOf: (number) => this.#names.get(number),
-        links: routes.links,
-        fragmentBytes: datagramBytes - ENCRYPTION_OVERHEAD_BYTES - FRAGMENT_HEAD_BYTES,
-        chain,
-        backendViews: routes.provides.views,
-      }),
+      machine: this.#machine,
       perform: (effect, atMs) => this.#perform(effect, atMs),
       onBug: reportBug,
       timers: realTimers,
@@ -133,7 +146,7 @@ class NetworkThread {
     this.#names = new Map(peers.map((peer) => [peer.number, peer.id]));
     this.#numbers = new Map(peers.map((peer) => [peer.id, peer.number]));
     this.#cipher.setGenerations(new Map(peers.map(({ number, generation = 0 }) => [number, generation])));
-    this.#tracksRoutes = [self, ...peers].some(({ second }) => second !== undefined);
+    this.#tracksRoutes = [self, ...peers].some(({ others }) => others !== undefined);
     if (!this.#tracksRoutes) this.#heard.clear();
   }
 
@@ -164,8 +177,11 @@ class NetworkThread {
     const sender = route.node;
     const from = this.#names.get(sender) ?? "";
     const decrypted = this.#cipher.decrypt(encrypted, sender);
+    if (typeof decrypted !== "string") this.#outsiders.heard(decrypted);
 
-    if (this.#removed.has(sender) || (typeof decrypted !== "string" && decrypted.isReplaced)) {
+    const isShutOut = this.#removed.has(sender) || (typeof decrypted !== "string" && decrypted.isReplaced);
+    if (isShutOut || decrypted === "unknown-node" || decrypted === "misnumbered") this.receiveUnknown(encrypted);
+    if (isShutOut) {
       if (typeof decrypted !== "string") this.#outsiders.receivedFromRemoved(sender, decrypted.incarnation, atMs);
       else if (decrypted === "wrong-key") this.#outsiders.receivedFromRemoved(sender, 0, atMs);
       return;
@@ -188,10 +204,14 @@ class NetworkThread {
       this.#counters.received(this.#names.get(decrypted.from) ?? from, link, decrypted.incarnation, atMs);
       if (this.#tracksRoutes) this.#heard.add(route, atMs);
       const datagram = decoded.value;
-      if (datagram.type === "configured" || datagram.type === "removed")
-        this.#outsiders.receive(decrypted.from, datagram);
+      if (datagram.type === "configured" || datagram.type === "removed") this.#outsiders.receive(decrypted, datagram);
       else this.#driver.input({ type: "datagram", from: decrypted.from, link, datagram });
     }
+  }
+
+  receiveUnknown(encrypted: Uint8Array): void {
+    const announced = this.#unknownSenders.read(encrypted, nowMs());
+    if (announced !== undefined) this.#outsiders.receive(announced.sender, announced.piece);
   }
 
   #send(number: number, link: number, datagram: Datagram | RosterDatagram): void {
@@ -215,6 +235,7 @@ class NetworkThread {
         this.#driver.input(message);
         break;
       case "chain":
+      case "votes":
       case "exclude":
       case "watch":
       case "leave":
@@ -234,7 +255,7 @@ class NetworkThread {
         this.#outsiders.announce(message);
         break;
       case "notify-removed":
-        this.#outsiders.notifyRemoved(message.node, message.version);
+        this.#outsiders.notifyRemoved(message);
         break;
       case "settings":
         this.#applySettings(message.settings).then(
@@ -251,7 +272,8 @@ class NetworkThread {
   #report(): TransportReport {
     const peers = this.#counters.report(nowMs()).peers.map((peer) => {
       const lastDrop = this.#olderPeers.problem(peer.name);
-      return lastDrop === undefined ? peer : { ...peer, lastDrop, isTooOld: true };
+      if (lastDrop !== undefined) return { ...peer, lastDrop, isTooOld: true };
+      return { ...peer, lastDrop: peer.lastDrop ?? this.#machine.brokenLinkOf(peer.number) };
     });
     return { peers, downLinks: this.#routes.downLinks() };
   }
@@ -346,7 +368,7 @@ class NetworkThread {
 
 function addressesOf(nodes: readonly NetworkNode[]): string {
   return JSON.stringify(
-    nodes.map(({ number, id, addresses, second, retired }) => [number, id, addresses, second, retired]),
+    nodes.map(({ number, id, addresses, others, retired }) => [number, id, addresses, others, retired]),
   );
 }
 
@@ -368,6 +390,7 @@ async function run(): Promise<void> {
       peers,
       sink: {
         datagram,
+        unknownSender: (bytes) => thread?.receiveUnknown(bytes),
         view: (view) => {
           if (thread === undefined) firstView = view;
           else thread.receiveView(view);

@@ -6,6 +6,11 @@ import { nodeEntrySchema } from "../../model/node-list.ts";
 import { count, incarnation, message } from "../../services/wire/fields.ts";
 
 const place = Type.Integer({ minimum: 0, maximum: 64 });
+/** Omitted if 0, because a silent receiver may have feature level 6. */
+const era = Type.Optional(count);
+
+/** The feature level that has `era`, `pending` and `generation`, and announces to silent nodes. */
+export const INTRODUCTIONS_LEVEL = 7;
 
 /** Entry `index` of a node list with `of` entries. `version` is the roster's, or 0 without one. */
 export const configuredSchema = message("configured", {
@@ -14,6 +19,9 @@ export const configuredSchema = message("configured", {
   of: place,
   node: nodeEntrySchema,
   version: count,
+  era,
+  pending: Type.Optional(nodeEntrySchema.properties.links),
+  generation: Type.Optional(count),
 });
 
 /**
@@ -23,6 +31,7 @@ export const removedSchema = message("removed", {
   incarnation,
   of: incarnation,
   version: Type.Optional(count),
+  era,
 });
 
 export type Configured = Static<typeof configuredSchema>;

@@ -1,7 +1,8 @@
 // Computes a node's effective node list from its file, the roster and announcements.
 
+import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import { given } from "../../kernel/objects.ts";
+import { append } from "../../kernel/objects.ts";
 import {
   collide,
   endpointsOf,
@@ -13,34 +14,35 @@ import {
   type NodeList,
   votesOf,
 } from "../../model/node-list.ts";
-import { linksIn, outdatedEntries, type Roster, replacementOf } from "../../model/records/roster.ts";
-import type { Announcement, Contact } from "./contract.ts";
+import { type NodeLinks, outdatedEntries, replacementOf } from "../../model/records/roster.ts";
+import { committedVoters, type Votes } from "../controller/voters.ts";
+import { addressesIn, newerAnnouncement, type RosterKnowledge } from "./announced.ts";
+import type { Contact } from "./contract.ts";
 
 /** Removed nodes that are notified if they start again; each is a peer of the transport. */
 const MAX_NOTIFIED = 16;
 
-export interface ListSources {
+export interface ListSources extends RosterKnowledge {
   readonly self: NodeId;
   readonly file: NodeList;
-  readonly roster: Roster | undefined;
   /** Outside a primary view, the last log entries may still be discarded. */
   readonly isCommitted: boolean;
-  readonly announced: Announcement | undefined;
   readonly takesPeers: boolean;
 }
 
 /**
  * An extra peer is harmless, because votes and fencing follow the log; a missing one splits the cluster. So only a
- * committed removal drops a node. Addresses come from the file, unless it is known to be outdated.
+ * committed removal drops a node. An entry has the addresses of the file, unless that is known to be outdated;
+ * `contactsOf` adds the others.
  */
-export function ownNodes({ self, file, roster, isCommitted, announced, takesPeers }: ListSources): NodeList {
+export function ownNodes(sources: ListSources): NodeList {
+  const { self, file, roster, isCommitted, announced, takesPeers } = sources;
   const listed = roster?.nodes ?? [];
   const outdated = roster === undefined ? [] : outdatedEntries(roster, self);
-  const isNewer = announced !== undefined && announced.version > (roster?.version ?? 0);
   const merged = takesPeers
     ? mergeLists(
         file.filter(({ id }) => id === self),
-        isNewer ? announced.nodes : [],
+        newerAnnouncement(sources)?.nodes ?? [],
         listed.filter(({ id }) => outdated.includes(id)),
         file.filter(({ id }) => !(isCommitted && outdated.includes(id))),
         listed,
@@ -54,33 +56,66 @@ export function ownNodes({ self, file, roster, isCommitted, announced, takesPeer
 }
 
 /** The removed nodes to notify when a datagram arrives from them. */
-export function notifiedNodes({ roster, takesPeers }: ListSources, nodes: NodeList): NodeList {
+export function notifiedNodes(
+  { roster, takesPeers }: ListSources,
+  nodes: NodeList,
+  contacts: readonly Contact[],
+): NodeList {
   if (roster === undefined || !takesPeers) return [];
+  const used = nodes.map((node) => {
+    const others = contacts.find((contact) => contact.node === node.id)?.others ?? [];
+    return { ...node, links: [node.links, ...others].flat() };
+  });
   const isFree = (one: NodeList[number]) =>
-    one.links.length === nodes[0]?.links.length && !nodes.some((node) => collide(node, one));
+    one.links.length === nodes[0]?.links.length && !used.some((node) => collide(node, one));
   return mergeLists(roster.removed.filter(isFree).slice(-MAX_NOTIFIED).reverse());
 }
 
-/** For the nodes that have a change of address under way, or a replaced machine. */
-export function contactsOf(roster: Roster | undefined, self: NodeId, nodes: NodeList): Contact[] {
-  if (roster === undefined) return [];
-  const taken = [...nodes.map(({ id, links }) => ({ node: id, links })), ...(roster.pendingLinks ?? [])];
+/**
+ * For the nodes with several addresses or a replaced machine. Any source may be the outdated one, so a node binds and
+ * dials the addresses of all: the roster, its file and announcements.
+ */
+export function contactsOf(sources: Omit<ListSources, "isCommitted">, nodes: NodeList): Contact[] {
+  const { self, file, roster, announced, takesPeers } = sources;
+  if (!takesPeers) return [];
 
-  return nodes.flatMap(({ id, links }) => {
-    const foreign = taken.filter(({ node }) => node !== id).flatMap(endpointsOf);
-    const isUsable = (other: Links | undefined) =>
-      other?.length === links.length &&
-      !isSameLinks(other, links) &&
-      !endpointsOf({ links: other }).some((one) => foreign.includes(one));
+  // The source address identifies the sender, so an address belongs to the first node that claims it.
+  const owners = new Map<string, NodeId>();
+  const sets = new Map<NodeId, Links[]>();
+  const claim = ({ node, links }: NodeLinks): boolean => {
+    const endpoints = endpointsOf({ links });
+    if (entryOf(nodes, node)?.links.length !== links.length) return false;
+    if (endpoints.some((endpoint) => (owners.get(endpoint) ?? node) !== node)) return false;
+    if (sets.get(node)?.some((other) => isSameLinks(other, links))) return false;
 
-    // This node's file may be ahead of the roster, or behind it.
-    const changing = linksIn(roster.pendingLinks, id) ?? linksIn(roster.formerLinks, id);
-    const second = changing && [changing, entryOf(roster.nodes, id)?.links].find(isUsable);
-    const replacement = id === self ? undefined : replacementOf(roster, id);
-    if (second === undefined && replacement === undefined) return [];
-    const retired = [replacement?.links].find(isUsable);
-    return [{ node: id, ...given({ second, generation: replacement?.generation, retired }) }];
+    for (const endpoint of endpoints) owners.set(endpoint, node);
+    append(sets, node, links);
+    return true;
+  };
+
+  const lists = [
+    { nodes },
+    { nodes: roster?.nodes ?? [], otherLinks: roster?.pendingLinks ?? [] },
+    announced ?? { nodes: [] },
+    { nodes: file, otherLinks: roster?.formerLinks ?? [] },
+  ];
+  for (const addresses of lists.flatMap(addressesIn)) claim(addresses);
+
+  const newer = newerAnnouncement(sources);
+  return nodes.flatMap(({ id }) => {
+    const others = sets.get(id)?.slice(1) ?? [];
+    const generations = newer && entryOf(newer.nodes, id) ? newer.generations : roster?.replaced;
+    const generation = id === self ? undefined : generations?.find(({ node }) => node === id)?.generation;
+    if (generation === undefined) return others.length > 0 ? [{ node: id, others }] : [];
+
+    const replacement = roster && replacementOf(roster, id);
+    return [{ node: id, others, generation, ...(replacement && claim(replacement) && { retired: replacement.links }) }];
   });
+}
+
+/** The votes by which membership chooses a view. */
+export function viewVotes(cib: Element | undefined, nodes: NodeList): Votes {
+  return (cib && committedVoters(cib)) ?? new Map(nodes.map((node) => [node.id, votesOf(node)]));
 }
 
 export function entriesToWrite({ self, file, roster, isCommitted }: ListSources): NodeId[] {

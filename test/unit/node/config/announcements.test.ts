@@ -12,5 +12,5 @@ test("fragments of one version are reassembled over lossy rounds, and never mixe
   const [newer] = splitAnnouncement({ version: 8, nodes }, 1);
   assert.ok(first && second && third && newer);
   for (const piece of [second, third, newer, third, first]) assert.equal(assembler.add(piece), undefined);
-  assert.deepEqual(assembler.add(second), { version: 7, nodes });
+  assert.deepEqual(assembler.add(second), { version: 7, nodes, otherLinks: [], generations: [] });
 });

@@ -1,0 +1,101 @@
+// Announcements and removal notices: what nodes without a common view tell each other of the roster, and whose word
+// counts. A later era outranks any version, because a restore or a recovery may go back to an older roster.
+
+import type { NodeId } from "../../kernel/membership/view.ts";
+import type { LogPosition, QuorumState } from "../../kernel/messages.ts";
+import { eraOf, isRestored } from "../../kernel/quorum/era.ts";
+import { entryOf, isSameLinks, MAX_NODES, mergeLists, type NodeList } from "../../model/node-list.ts";
+import type { NodeLinks, Roster } from "../../model/records/roster.ts";
+
+export interface RosterRank {
+  /** Absent from a node of feature level 6, which is taken to be in the receiver's era. */
+  readonly era?: number;
+  /** 0: the sender has no roster, or only a restored one. */
+  readonly version: number;
+}
+
+export interface Announcement extends RosterRank {
+  readonly nodes: NodeList;
+  /** Further addresses that these nodes may use. */
+  readonly otherLinks?: readonly NodeLinks[];
+  /** Of those whose machine was replaced. */
+  readonly generations?: readonly { readonly node: NodeId; readonly generation: number }[];
+}
+
+export interface RosterKnowledge {
+  readonly roster: Roster | undefined;
+  /** The era of `roster`. A restored one has none until its era is founded, so it cannot be ranked. */
+  readonly era: number | "restored";
+  readonly announced: Announcement | undefined;
+}
+
+/** An established view shows the best log of its members, also without quorum. */
+export function eraOfRoster(position: LogPosition | undefined, established?: QuorumState): RosterKnowledge["era"] {
+  if (established?.primary) return eraOf(established.primaryNumber);
+  if (position !== undefined && isRestored(position)) return "restored";
+
+  const numbers = established?.view.members.map(({ primaryNumber }) => primaryNumber) ?? [];
+  return eraOf(Math.max(position?.adoptedPrimary ?? 0, ...numbers));
+}
+
+/** A restored roster ranks lowest, so that a stray restore redirects and stops no node. */
+export function rankOf({ roster, era }: RosterKnowledge): Required<RosterRank> {
+  return era === "restored" ? { era: 0, version: 0 } : { era, version: roster?.version ?? 0 };
+}
+
+function compareRanks(a: RosterRank, b: RosterRank): number {
+  return (a.era === undefined || b.era === undefined ? 0 : a.era - b.era) || a.version - b.version;
+}
+
+/** The announcement, if it overrides this node's roster. Otherwise it only adds peers and addresses. */
+export function newerAnnouncement(known: RosterKnowledge): Announcement | undefined {
+  const { announced, era } = known;
+  return announced && era !== "restored" && compareRanks(announced, rankOf(known)) > 0 ? announced : undefined;
+}
+
+export function announcementOf(known: RosterKnowledge, nodes: NodeList): Announcement {
+  const { pendingLinks = [], replaced = [] } = known.roster ?? {};
+  return {
+    ...rankOf(known),
+    nodes,
+    ...(pendingLinks.length > 0 && { otherLinks: pendingLinks }),
+    ...(replaced.length > 0 && { generations: replaced }),
+  };
+}
+
+/** Only a higher rank takes an address away, so a replayed announcement cannot. */
+export function mergeAnnouncement(known: RosterKnowledge, received: Announcement): Announcement | undefined {
+  const { announced } = known;
+  if (compareRanks(received, rankOf(known)) < 0) return announced;
+  if (announced === undefined) return received;
+
+  const order = known.era === "restored" ? 0 : compareRanks(received, announced);
+  if (order !== 0) return order > 0 ? received : announced;
+
+  const nodes = mergeLists(announced.nodes, received.nodes);
+  const addresses = addressesIn({ ...announced, nodes });
+  const added = addressesIn(received).filter(
+    ({ node, links }) => !addresses.some((other) => other.node === node && isSameLinks(other.links, links)),
+  );
+  const generations = received.generations?.filter(({ node }) => entryOf(announced.nodes, node) === undefined) ?? [];
+  return {
+    ...announced,
+    nodes,
+    otherLinks: [...(announced.otherLinks ?? []), ...added].slice(0, MAX_NODES),
+    generations: [...(announced.generations ?? []), ...generations].slice(0, MAX_NODES),
+  };
+}
+
+export function addressesIn({ nodes, otherLinks = [] }: Pick<Announcement, "nodes" | "otherLinks">): NodeLinks[] {
+  return [...nodes.map(({ id, links }) => ({ node: id, links })), ...otherLinks];
+}
+
+/**
+ * False if this node may have been added since, or is newly installed. A sender with quorum states no version, and only
+ * a later era outranks it.
+ */
+export function isRemovalBinding(known: RosterKnowledge, notice: Partial<RosterRank>): boolean {
+  if (notice.version !== undefined && (known.roster === undefined || known.era === "restored")) return false;
+  const rank = { version: Number.POSITIVE_INFINITY, ...notice };
+  return compareRanks(rank, newerAnnouncement(known) ?? rankOf(known)) >= 0;
+}
