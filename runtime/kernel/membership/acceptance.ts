@@ -1,11 +1,11 @@
 // The rule for accepting a proposed view: all its members are reachable, and it is no worse than the view that this
 // node wants.
 
-import type { Agreement, HeldProposal } from "./agreement.ts";
+import { type Agreement, type HeldProposal, MAX_FAST_RETRIES } from "./agreement.ts";
 import { compareCliques, votesIn } from "./clique.ts";
 import type { MemberRef } from "./datagram.ts";
 import type { PeerTable } from "./peer-table.ts";
-import { droppedMembers, outweighs, planGrowth, type ShrinkPlan, seniorityRank } from "./targets.ts";
+import { droppedMembers, groupOf, outweighs, planGrowth, type ShrinkPlan, seniorityRank } from "./targets.ts";
 
 export function isAcceptable(
   held: HeldProposal,
@@ -18,10 +18,10 @@ export function isAcceptable(
   if (!held.members.every(isReachable)) return false;
   if (own !== undefined && compareCliques(held.members, own.members, table) < 0) return false;
 
-  // An accepted view may be installed at any moment, and this one would then evict its members.
-  if (shrink.kind === "none" && awaited?.members.every(isReachable) && awaited.id.proposer !== held.id.proposer) {
-    const evicts = droppedMembers(awaited, held.members).length > 0;
-    if (evicts && !outweighs(table, held.members, awaited.members)) return false;
+  // An accepted view may be installed at any moment, and this one would then evict its voters. Repeats show a duel.
+  if (shrink.kind === "none" && awaited?.members.every(isReachable) && awaited.repeats < MAX_FAST_RETRIES) {
+    const isRival = awaited.id.proposer !== held.id.proposer;
+    if (isRival && votesIn(table, held.members) < votesIn(table, awaited.members)) return false;
   }
 
   const dropped = droppedMembers(table.view, held.members);
@@ -30,7 +30,9 @@ export function isAcceptable(
   // The proposal drops members, either to join a better view or because they failed.
   if (!held.members.every(({ id }) => table.memberOf.has(id))) {
     // Two views need not agree on which of their nodes without a vote stay, and that must not keep their voters apart.
-    const kept = votesIn(table, dropped) === 0 ? table.view.members : bestWithAllMembers(table);
+    const voting = held.members.flatMap(({ id }) => (table.votesOf(id) > 0 ? groupOf(table, id) : []));
+    const isMerger = held.members.every(({ id }) => voting.includes(groupOf(table, id)));
+    const kept = isMerger && votesIn(table, dropped) === 0 ? table.view.members : bestWithAllMembers(table);
     return shrink.kind === "none" && outweighs(table, held.members, kept);
   }
   if (shrink.kind !== "target") return false;

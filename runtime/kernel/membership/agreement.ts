@@ -38,6 +38,8 @@ export interface HeldProposal {
 export interface AcceptedProposal {
   readonly id: ViewId;
   readonly members: readonly MemberRef[];
+  /** How often in a row these members were accepted before, under lower numbers. */
+  readonly repeats: number;
   retries: number;
   retryAtMs: number;
 }

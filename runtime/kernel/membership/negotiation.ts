@@ -325,9 +325,11 @@ export class Negotiation {
   #accept(held: HeldProposal, nowMs: number): void {
     this.#agreement.promise(held.id);
     this.#agreement.own = undefined;
+    const before = this.#agreement.awaited;
     const awaited: AcceptedProposal = {
       id: held.id,
       members: held.members,
+      repeats: before && sameMembers(before.members, held.members) ? before.repeats + 1 : 0,
       retries: 0,
       retryAtMs: nowMs + this.retryMs,
     };

@@ -152,7 +152,7 @@ function bestClique(graph: Connectivity, candidates: readonly MemberRef[]): read
 }
 
 /** A key for the view that a node shows. */
-function groupOf(graph: Connectivity, id: NodeId): string {
+export function groupOf(graph: Connectivity, id: NodeId): string {
   const shown = id === graph.self ? graph.view.id : graph.peers.get(id)?.shown;
   return shown === undefined ? "" : `${shown.number} ${shown.proposer}`;
 }

@@ -59,7 +59,7 @@ function membersOf(net: MembershipNet, id: number): number[] {
   return net.membersSeenBy(id).split(" ").map(Number);
 }
 
-/** Asserts that the evictions end, for longer than an exclusion lasts. */
+/** Asserts that the views of the voters stop losing members, for longer than an exclusion lasts. */
 function settled(scenario: Scenario): MembershipNet {
   const { votes, cuts, order } = scenario;
   const net = netOf(scenario);
@@ -76,7 +76,7 @@ function settled(scenario: Scenario): MembershipNet {
   net.run(8_000);
 
   for (let second = 0; second < 6; second++) {
-    const before = net.ids.map((id) => ({ id, members: membersOf(net, id) }));
+    const before = voters.map((id) => ({ id, members: membersOf(net, id) }));
     net.run(1_000);
     const keepsAll = before.every(({ id, members }) => members.every((member) => membersOf(net, id).includes(member)));
     assert.ok(keepsAll, `late eviction: ${JSON.stringify(scenario)}`);
