@@ -6,6 +6,8 @@
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { literalValue } from "../cib/attribute-sets.ts";
+import { OCF } from "../cib/ocf-codes.ts";
+import { entriesOf, historiesOf } from "../history/entries.ts";
 import { remoteKeyRecords } from "./cluster-secrets.ts";
 import { clusterRecordEdit, REMOTE_INVITATION, recordNamed } from "./safety-state.ts";
 
@@ -13,6 +15,28 @@ import { clusterRecordEdit, REMOTE_INVITATION, recordNamed } from "./safety-stat
 export function awaitsKey(configuration: Element, node: string): boolean {
   const isCluster = literalValue(childNamed(configuration, "crm_config"), "cluster_property_set", "systole-voters");
   return isCluster !== undefined && !remoteKeyRecords(element("cib", {}, [configuration])).has(node);
+}
+
+/** The node has had a key, and by its <node_state> is known neither to be off nor to be empty. */
+export function mayRunServices(configuration: Element, node: string, state: Element | undefined): boolean {
+  const { node_fenced: fenced, expected } = state?.attributes ?? {};
+  return !awaitsKey(configuration, node) && (fenced === undefined || expected === "member");
+}
+
+/** The result of a connection's start if the member lacks the value of the node's key, or the daemon has another. */
+export const KEY_FAILURE = OCF.insufficientPrivileges;
+
+/** Whether these failures of a connection are due to its key. One that has broken had the right key. */
+export function lacksKey(failures: readonly { readonly operation: string; readonly result: number }[]): boolean {
+  return (
+    failures.every(({ operation }) => operation === "start") && failures.some(({ result }) => result === KEY_FAILURE)
+  );
+}
+
+/** Whether the member with this <node_state> has failed to connect to the node for lack of its key. */
+export function hasKeyFailure(member: Element | undefined, node: string): boolean {
+  const history = historiesOf(member).find(({ attributes }) => attributes["id"] === node);
+  return history !== undefined && entriesOf(history).some((entry) => lacksKey([entry]));
 }
 
 /** The one valid invitation of a node. Its secret stays on the member that has issued it. */

@@ -5,7 +5,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { given, groupBy } from "../../kernel/objects.ts";
 import type { RemoteNode } from "../cib/remote-nodes.ts";
 import { historiesOf } from "../history/entries.ts";
-import { awaitsKey } from "../records/remote-access.ts";
+import { awaitsKey, lacksKey, mayRunServices } from "../records/remote-access.ts";
 import { isTrue } from "../values/text.ts";
 import type { Configured } from "./configured.ts";
 import type { ResourceOnNode } from "./history.ts";
@@ -81,8 +81,9 @@ function judge(node: NodeFacts, evidence: Evidence): NodeFacts {
   if (remote === undefined && evidence.isPartial) return node;
 
   const host = remote === undefined ? formerHost(node, evidence) : remote.host;
+  const keyless = judgeKeyless(node, host, evidence);
   const { connection: state, ...verdict } =
-    host === undefined ? judgeRemote(node, evidence) : judgeGuest(node, host, evidence);
+    keyless ?? (host === undefined ? judgeRemote(node, evidence) : judgeGuest(node, host, evidence));
 
   const connection = {
     state,
@@ -93,6 +94,7 @@ function judge(node: NodeFacts, evidence: Evidence): NodeFacts {
       host,
       hostNode: host === undefined ? undefined : activeOf(host, evidence)[0]?.node,
       bundle: remote?.bundle,
+      lacksKey: keyless && true,
     }),
   };
   return { ...node, ...verdict, connection };
@@ -103,6 +105,19 @@ function formerHost({ name }: NodeFacts, evidence: Evidence): string | undefined
   const histories = [...evidence.judged.values()].flatMap(({ nodeState }) => historiesOf(nodeState));
   const hosts = histories.flatMap(({ attributes: { id, container } }) => (id === name ? (container ?? []) : []));
   return activeOf(name, evidence).length === 0 ? undefined : hosts.find((host) => activeOf(host, evidence).length > 0);
+}
+
+/** Undefined unless the connection fails because the node's key is lost or differs. */
+function judgeKeyless(node: NodeFacts, host: string | undefined, evidence: Evidence): Verdict | undefined {
+  const { name, nodeState } = node;
+  const failures = (evidence.byResource.get(name) ?? []).flatMap(({ failedOperations }) => failedOperations);
+  if (!lacksKey(failures.map(({ operation, rc }) => ({ operation, result: rc })))) return undefined;
+
+  const isOff = host !== undefined && activeOf(host, evidence).length === 0;
+  if (isOff || activeOf(name, evidence).length > 0 || hasNoKey(node, evidence)) return undefined;
+  if (mayRunServices(evidence.configuration, name, nodeState))
+    return { state: "unclean", connection: "unreachable", reason: "the cluster lacks its key" };
+  return isDisabled(node, evidence) ? undefined : { state: "offline", connection: "unreachable" };
 }
 
 function judgeRemote(node: NodeFacts, evidence: Evidence): Verdict {

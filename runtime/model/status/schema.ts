@@ -40,6 +40,7 @@ const ConnectionSchema = Type.Object(
     host: Type.Optional(Type.String({ description: "The resource that runs a guest's machine or container." })),
     hostNode: Type.Optional(Type.String({ description: "The node on which `host` runs." })),
     bundle: Type.Optional(Type.String({ description: "The bundle of which it is a replica." })),
+    lacksKey: Type.Optional(Type.Boolean({ description: "No member has the key that its daemon has." })),
   },
   { description: "Present for a remote or guest node. Such a node is no member, and has no vote." },
 );

@@ -52,15 +52,18 @@ export class RemoteKeys {
   }
 
   /**
-   * The current key, or else a new one. Concurrent callers get the same, also on different members. @throws
-   * SystoleError as `set`, `not-found`
+   * The current key, or a new one if there is none or its value is lost. Concurrent callers get the same, also on
+   * different members. @throws SystoleError as `set`, `not-found`
    */
   async ensure(node: string, who: string): Promise<Uint8Array> {
-    if (!remoteKeyRecords(this.#deps.host.cib).has(node)) {
-      await this.#deps.operations.commit(who, `The remote node ${node} has a key.`, async (cib) =>
-        remoteKeyRecords(cib).has(node) ? [] : [await this.#store(cib, node, newKey())],
-      );
-    }
+    const revisionIn = (cib: Element) => remoteKeyRecords(cib).get(node)?.revision;
+    const revision = revisionIn(this.#deps.host.cib);
+    const current = await this.get(node);
+    if (current !== undefined) return current;
+
+    await this.#deps.operations.commit(who, `The remote node ${node} has a key.`, async (cib) =>
+      revisionIn(cib) === revision ? [await this.#store(cib, node, newKey())] : [],
+    );
 
     const key = await this.get(node);
     if (key === undefined) throw new SystoleError("not-found", `No member has the key of the remote node ${node}.`);

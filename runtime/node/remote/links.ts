@@ -88,12 +88,12 @@ export class RemoteLinks {
     this.#connections.set(id, connection);
 
     // Most clusters have no remote nodes, and need not load TLS.
-    const [key, { dial }] = await Promise.all([keys.get(node), import("./tls.ts")]);
+    const [key, { dial, OTHER_KEY }] = await Promise.all([keys.get(node), import("./tls.ts")]);
     if (signal.aborted) return;
-    if (key === undefined) return this.#end(id, `the node has no key. Run "systole remote invite ${node}"`);
+    if (key === undefined) return this.#end(id, "no member has the node's key", true);
 
     const socket = await dial(endpoint, { cluster, key }, signal);
-    if (typeof socket === "string") return this.#end(id, socket);
+    if (typeof socket === "string") return this.#end(id, socket, socket === OTHER_KEY);
     if (signal.aborted) return void socket.destroy();
 
     const session = new RemoteSession(node, this.#deps, (message) => link.send(message));
@@ -132,8 +132,8 @@ export class RemoteLinks {
       if (connection.node === node) this.#end(id, `the node's key was ${change}`);
   }
 
-  #end(id: LinkId, reason: string): void {
-    if (this.#forget(id)) this.#deps.input({ type: "link-closed", link: id, reason });
+  #end(id: LinkId, reason: string, lacksKey = false): void {
+    if (this.#forget(id)) this.#deps.input({ type: "link-closed", link: id, reason, ...(lacksKey && { lacksKey }) });
   }
 
   #forget(id: LinkId): boolean {

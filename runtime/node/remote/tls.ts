@@ -27,6 +27,7 @@ const CONTEXT: SecureContextOptions = {
   secureOptions: constants.SSL_OP_NO_TICKET,
 };
 
+export const OTHER_KEY = "the daemon has another key";
 const OTHER_SERVER =
   "the server is not the Systole daemon of this node. If it is pacemaker-remoted, replace it with systole-remote; otherwise compare the node and cluster in its configuration";
 
@@ -35,7 +36,7 @@ const REASONS: readonly (readonly [RegExp, string])[] = [
   [/^ECONNREFUSED$/, "connection refused"],
   [/^(ENOTFOUND|EAI_AGAIN)$/, "the name of the server cannot be resolved"],
   [/^E(HOST|NET)UNREACH$/, "the server is unreachable"],
-  [/ALERT_(DECRYPT_ERROR|ILLEGAL_PARAMETER)$/, "the daemon has another key"],
+  [/ALERT_(DECRYPT_ERROR|ILLEGAL_PARAMETER)$/, OTHER_KEY],
   [/ALERT_NO_APPLICATION_PROTOCOL$/, "the daemon's release is not compatible"],
   [/^(ERR_SSL_|ECONNRESET$)/, OTHER_SERVER],
 ];

@@ -4,6 +4,8 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { type RemoteNode, remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { nodeState } from "../../model/cib/status-section.ts";
+import { hasKeyFailure } from "../../model/records/remote-access.ts";
 import { transientAttribute, transientPairs } from "../attributes/edits.ts";
 import type { LinkId, LinkInput } from "./contract.ts";
 import type { ConnectionsEffect } from "./effects.ts";
@@ -63,14 +65,17 @@ export class AbsentNodes {
     this.#deps.emit({ type: "report", report: { type: "remote-answers", ...session } });
   }
 
-  /** A guest's failed start is recovered by a restart of its host instead. */
+  /** A guest's failed start is recovered by a restart of its host instead, unless it is due to the key. */
   #absent(cib: Element): RemoteNode[] {
     const own = new Set(transientPairs(cib, `${this.#deps.self}`).map(({ attributes }) => attributes["name"]));
     // One that still counts as connected may have lost its owner while it was leaving.
     const names = remoteStates(cib).flatMap((state) => state.attributes["id"] ?? []);
     const held = new Set(names.filter((name) => transientAttribute(cib, name, "shutdown") !== undefined));
+    const lacksKey = (name: string) => hasKeyFailure(nodeState(cib, `${this.#deps.self}`), name);
+
     return [...remoteNodes(cib).values()].filter(
-      ({ name, kind }) => held.has(name) || (kind === "remote" && own.has(failedStartAttribute(name))),
+      ({ name, kind }) =>
+        held.has(name) || (own.has(failedStartAttribute(name)) && (kind === "remote" || lacksKey(name))),
     );
   }
 }

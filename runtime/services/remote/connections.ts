@@ -5,6 +5,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { KEY_FAILURE } from "../../model/records/remote-access.ts";
 import type { AgentCall, AgentOutcome } from "../calls.ts";
 import type { ExecutorInput } from "../executor/contract.ts";
 import { AbsentNodes } from "./absent-nodes.ts";
@@ -18,17 +19,27 @@ import { RemoteSession } from "./session.ts";
 /** A start gives up this long before its timeout, to report why. */
 const START_RESERVE_MS = 100;
 
+/** A start goes on this long without the right key, which may be on its way from another member or from a join. */
+const KEY_GRACE_MS = 2000;
+
 /** A change of `reconnect_interval` needs no new connection. */
 const NOTES = { restart: ["addr", "port", "server"] };
 
 const exit = (code: number, reason = ""): AgentOutcome => ({ outcome: "exit", code, reason, notes: NOTES });
+
+interface Start {
+  readonly callId: number;
+  readonly untilMs: number;
+  /** Every dial since has failed for the key. */
+  keylessSinceMs?: number | undefined;
+}
 
 export class Connections implements Machine<ConnectionsInput, ConnectionsEffect> {
   readonly #config: ConnectionsConfig;
   /** By the name of the remote node, which is also the id of its connection. */
   readonly #sessions = new Map<string, RemoteSession>();
   readonly #deadlines = new Deadlines();
-  readonly #starts = new Map<string, { readonly callId: number; readonly untilMs: number }>();
+  readonly #starts = new Map<string, Start>();
   readonly #links = new Map<LinkId, string>();
   readonly #attached = new Set<LinkId>();
   readonly #absent: AbsentNodes;
@@ -110,10 +121,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
   }
 
   #wake(nowMs: number): void {
-    for (const [remote, { untilMs }] of this.#starts) {
-      if (untilMs <= nowMs)
-        this.#close(remote, `its daemon is not reachable at ${this.#sessions.get(remote)?.linkProblem}`);
-    }
+    for (const [remote, { untilMs }] of this.#starts) if (untilMs <= nowMs) this.#failStart(remote);
     for (const remote of this.#deadlines.takeDue(nowMs)) this.#run(remote);
     this.#absent.wake(nowMs);
   }
@@ -140,6 +148,26 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
 
     if (remote === undefined) this.#absent.receive(input);
     else this.#run(remote, (session) => session.receive(input));
+    if (remote !== undefined) this.#judgeKey(remote, input);
+  }
+
+  #judgeKey(remote: string, input: LinkInput): void {
+    const start = this.#starts.get(remote);
+    if (start === undefined) return;
+
+    const lacksKey = input.type === "link-closed" && input.lacksKey;
+    start.keylessSinceMs = lacksKey ? (start.keylessSinceMs ?? this.#nowMs) : undefined;
+    if (this.#nowMs - (start.keylessSinceMs ?? this.#nowMs) >= KEY_GRACE_MS) this.#failStart(remote);
+  }
+
+  /** A replica gets its key only when its container starts, which is the recovery from an ordinary failure. */
+  #failStart(remote: string): void {
+    const isReplica = remoteNodes(this.#cib).get(remote)?.kind === "bundle";
+    const lacksKey = this.#starts.get(remote)?.keylessSinceMs !== undefined && !isReplica;
+    const reason = `its daemon is not reachable at ${this.#sessions.get(remote)?.linkProblem}`;
+
+    if (lacksKey) this.#close(remote, `${reason}. Run "systole remote invite ${remote}"`, KEY_FAILURE);
+    else this.#close(remote, reason);
   }
 
   /** A container that dies closes its link at once. Its monitor can tell that long before the silence counts. */
@@ -238,11 +266,11 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
     return new RemoteSession(endpoint, epoch, deps, this.#nowMs);
   }
 
-  /** `reason` is that of a start in progress. */
-  #close(remote: string, reason: string): void {
+  /** `reason` and `code` are those of a start in progress. */
+  #close(remote: string, reason: string, code: number = OCF.genericError): void {
     this.#sessions.get(remote)?.close(false);
     this.#forget(remote);
-    this.#endStart(remote, exit(OCF.genericError, reason));
+    this.#endStart(remote, exit(code, reason));
   }
 
   #endStart(remote: string, outcome: AgentOutcome): void {

@@ -51,8 +51,8 @@ export type LinkEffect =
 export type LinkInput =
   | { readonly type: "link-opened"; readonly link: LinkId }
   | { readonly type: "link-message"; readonly link: LinkId; readonly message: DaemonMessage }
-  /** `reason` is a clause for the operator, such as "connection refused". */
-  | { readonly type: "link-closed"; readonly link: LinkId; readonly reason: string };
+  /** `reason` is a clause for the operator, such as "connection refused". `lacksKey`: none, or not the daemon's. */
+  | { readonly type: "link-closed"; readonly link: LinkId; readonly reason: string; readonly lacksKey?: true };
 
 // --- the daemon's end ---
 

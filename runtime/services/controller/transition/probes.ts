@@ -9,6 +9,8 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import { append } from "../../../kernel/objects.ts";
 import { propertiesIn } from "../../../model/cib/properties.ts";
 import { isSeen, remoteNodes } from "../../../model/cib/remote-nodes.ts";
+import { nodeStates } from "../../../model/cib/status-section.ts";
+import { hasKeyFailure } from "../../../model/records/remote-access.ts";
 import { DELETED_PROBE } from "../../calls.ts";
 import { isConnection } from "../../remote/messages.ts";
 import { isUnseen, remoteStates } from "../../remote/node-state.ts";
@@ -36,7 +38,7 @@ export function mayHideServices(node: string, context: ControllerContext): boole
 
 /**
  * Without probes, a remote node that an attempt to connect has not reached may run anything, until it is connected or
- * fenced.
+ * fenced. No fence follows a missing key, so there the scheduler holds back only what the node may run.
  */
 export function hasUnreachedNode(context: ControllerContext): boolean {
   const cib = context.writer.working;
@@ -44,7 +46,9 @@ export function hasUnreachedNode(context: ControllerContext): boolean {
   if (!skipsProbes(configuration) || !propertiesIn(configuration).startupFencing) return false;
 
   const isRemote = ({ attributes: { id = "" } }: Element) => remoteNodes(cib).get(id)?.kind === "remote";
-  return remoteStates(cib).some((state) => isUnseen(state) && isRemote(state));
+  const lacksKey = ({ attributes: { id = "" } }: Element) =>
+    nodeStates(cib).some((member) => hasKeyFailure(member, id));
+  return remoteStates(cib).some((state) => isUnseen(state) && isRemote(state) && !lacksKey(state));
 }
 
 export class Probes {

@@ -6,6 +6,7 @@ import { type Entry, isProbe } from "../../../model/history/entries.ts";
 import { type Recovery, type Replay, replay } from "../../../model/history/replay.ts";
 import { isUncallable, type Progress, sparedProgress } from "../../../model/history/stop-rules.ts";
 import { verdictOf } from "../../../model/history/verdict.ts";
+import { lacksKey } from "../../../model/records/remote-access.ts";
 import { sameText } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { operationOf } from "../define/operations.ts";
@@ -113,6 +114,8 @@ function sparedAt(survey: Survey, primitive: Primitive, node: Node, { element: e
 
 function recoveryOf(definitions: Definitions, primitive: Primitive, node: Node, failure: Entry): Recovery {
   const { onFail, meta } = operationOf(definitions, primitive, failure.operation, failure.intervalMs, node);
+  // Neither a fence nor a restart of a machine would bring the key.
+  if (primitive.connectsTo !== undefined && lacksKey([failure])) return "restart";
   // A connection that fails to close is the remote node's fault, so this node is neither fenced nor blocked.
   const isRemote = primitive.connectsTo !== undefined && primitive.hostedBy === undefined;
   if (isRemote && !meta.has("on-fail")) return "restart";

@@ -2,6 +2,7 @@
 // last-failure-RESOURCE#OPERATION_INTERVAL.
 
 import { baseId } from "../../../model/cib/resources.ts";
+import { lacksKey } from "../../../model/records/remote-access.ts";
 import { addScores, parseScore } from "../../../model/values/score.ts";
 import type { Inventory } from "./inventory.ts";
 import type { Node } from "./state.ts";
@@ -40,15 +41,15 @@ export function failCountsOn({ attributes }: Node): ReadonlyMap<string, FailCoun
 
 /**
  * The failures of the resources in a container or a guest count towards its host's migration threshold. A bundle's do
- * not.
+ * not, nor does a missing key.
  */
 export function chargeHosts({ instances }: Inventory): void {
   for (const { primitive, service, facts } of instances.values()) {
     const host = primitive.hostedBy === undefined ? undefined : instances.get(primitive.hostedBy);
     if (host === undefined || service.definition.kind === "bundle") continue;
 
-    for (const { node, failCount } of facts) {
-      if (failCount === 0) continue;
+    for (const { node, failCount, failures } of facts) {
+      if (failCount === 0 || (primitive.connectsTo !== undefined && lacksKey(failures))) continue;
       const fact = ensureFact(host, node, host.id);
       fact.failCount = addScores(fact.failCount, failCount);
     }

@@ -3,6 +3,7 @@
 import { flatMap } from "../../../kernel/objects.ts";
 import { nodeStates } from "../../../model/cib/status-section.ts";
 import { historiesOf, isProbe } from "../../../model/history/entries.ts";
+import { lacksKey } from "../../../model/records/remote-access.ts";
 import { LEFT_RUNNING } from "../../../model/status/nodes.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
@@ -16,6 +17,7 @@ export interface LinkDraft {
   readonly connection: InstanceDraft;
   readonly host: InstanceDraft | undefined;
   isOwnerless?: boolean;
+  lacksKey?: boolean;
 }
 
 /** The connections that are no longer configured, but whose nodes may still run resources. */
@@ -73,6 +75,9 @@ export function observeLink(survey: Survey, node: NodeDraft, link: LinkDraft): v
 
   const isCutOff = isBroken(connection) || survey.distrusted.has(node) || (host !== undefined && hasFailed(host));
   if (isConnected(link) && !isCutOff) node.presence = "online";
+
+  const isAttached = connection.facts.some((fact) => isActive(fact) && !fact.failed && fact.pending !== "start");
+  link.lacksKey = !isAttached && lacksKey(flatMap(connection.facts, ({ failures }) => failures));
 }
 
 /**

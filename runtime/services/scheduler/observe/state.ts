@@ -207,6 +207,8 @@ export interface Link {
    * take it over.
    */
   readonly isOwnerless?: boolean;
+  /** The connection cannot start for lack of the right key. That says nothing about the node's health. */
+  readonly lacksKey?: boolean;
 }
 
 export interface Ticket {

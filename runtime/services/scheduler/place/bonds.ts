@@ -99,6 +99,7 @@ function groupBonds(service: Service, splits: ReadonlySet<Row>): Bond[] {
 /** Binds each resource to the machine or container that hosts it. */
 function hostBonds(cluster: Cluster): Bond[] {
   const machines = new Set([...cluster.links.values()].map(({ host }) => host));
+  const keyless = new Set([...cluster.links.values()].filter((link) => link.lacksKey).map((link) => link.connection));
   return flatMap([...hostsOf(cluster)], ([instance, host]) => {
     const inBundle = instance.service.definition.kind === "bundle";
     if (inBundle && instance.primitive.implicit !== "connection") return [];
@@ -107,7 +108,9 @@ function hostBonds(cluster: Cluster): Bond[] {
 
     // The node that the machine is about to leave may take no new resource.
     const isInterim = cluster.definitions.options.connectFirst?.has(instance.primitive.connectsTo ?? "") === true;
-    return [implicitBond("host", instance, host, inBundle || isInterim ? CONNECTION_AFFINITY : INFINITY)];
+    const bond = implicitBond("host", instance, host, inBundle || isInterim ? CONNECTION_AFFINITY : INFINITY);
+    // The key would be missing on the next member too.
+    return [keyless.has(instance) ? { ...bond, influence: false } : bond];
   });
 }
 

@@ -49,11 +49,11 @@ function hosting({ cluster, goals, fences }: Situation): Dependency[] {
     add("connected", "connection", link?.connection, instance);
 
     for (const fact of instance.active) {
-      const connection = cluster.links.get(fact.node)?.connection;
+      const { connection, lacksKey } = cluster.links.get(fact.node) ?? {};
       const isDown = connection?.active.every(({ failed }) => failed !== undefined) === true;
       if (isDown && !fences.has(fact.node) && needsConnection(cluster, instance, fact.node))
         add("cut-off", "connection", connection, instance);
-      else if (connection !== undefined && !isHeldElsewhere(instance, fact.node, fences))
+      else if (connection !== undefined && !lacksKey && !isHeldElsewhere(instance, fact.node, fences))
         add("reached", "connection", connection, instance);
     }
   }

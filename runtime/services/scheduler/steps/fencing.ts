@@ -23,12 +23,22 @@ export function fencesOf(cluster: Cluster, goals: Goals): Fences {
       if (why === undefined) continue;
 
       const step: NodeStep = { kind: "node", operation: "fence", node, why };
-      if (kind === "guest")
+      if (isOnlyForKey(cluster, step, goals, fences)) fences.set(node, { blocked: { kind: "keyless", node }, ...step });
+      else if (kind === "guest")
         fences.set(node, { implied: "host", blocked: hostObstacle(cluster, node, fences), ...step });
       else fences.set(node, { blocked: obstacle(cluster, node), ...step });
     }
   }
   return fences;
+}
+
+/** The fence has no other cause than a missing key. A guest whose machine stops anyway is fenced by that. */
+function isOnlyForKey(cluster: Cluster, { node, why }: NodeStep, goals: Goals, fences: Fences): boolean {
+  const { lacksKey, host } = cluster.links.get(node) ?? {};
+  const cause = why.kind === "distrust" ? why.distrust.kind : why.kind;
+  if (!lacksKey || !["connection-unplaced", "connection-lost", "still-active"].includes(cause)) return false;
+
+  return host === undefined || host.active.some((fact) => fact.node === goals(host).node && !fences.has(fact.node));
 }
 
 function fenceCause(cluster: Cluster, node: Node, goals: Goals, fences: Fences): Premise | undefined {

@@ -1,6 +1,7 @@
 // The claims that follow directly from the observed state and the placement. The rules derive all others from them.
 
 import { flatMap, NONE } from "../../../kernel/objects.ts";
+import { mayRunServices } from "../../../model/records/remote-access.ts";
 import { copiesOf, hostsOf, instancesIn } from "../observe/queries.ts";
 import type { Fact } from "../observe/state.ts";
 import { mayReplace, successorsOf } from "../observe/successors.ts";
@@ -11,7 +12,7 @@ import { type Goal, isActive, isHeld, isStuck, survives } from "./goal.ts";
 import { outlivesFences, type Situation } from "./situation.ts";
 import type { Claim, Finding, Premise } from "./step.ts";
 import { needsUnfencing } from "./unfencing.ts";
-import { unprobedOn } from "./unprobed.ts";
+import { possiblyOn, unprobedOn } from "./unprobed.ts";
 
 type Note = (claim: Claim, premise: Premise) => void;
 
@@ -30,6 +31,7 @@ export function seedsOf(situation: Situation): Finding[] {
     heldSurplus(situation),
     stuckOrphans(situation),
     awaitedProbes(situation),
+    awaitedKeys(situation),
     unknownRoles(situation),
   );
 }
@@ -218,4 +220,21 @@ function awaitedProbes({ cluster, goals, fences }: Situation): Finding[] {
       .filter((instance) => !isActive(goals(instance)))
       .map((instance): Finding => ({ instance, claim: "no start", premise: { kind: "unprobed", instance, node } })),
   );
+}
+
+/** A node whose key is missing is not fenced, so it holds back whatever might run on it. */
+function awaitedKeys({ cluster, goals }: Situation): Finding[] {
+  return flatMap([...cluster.links], ([node, { lacksKey, host }]) => {
+    if (
+      !lacksKey ||
+      host?.active.length === 0 ||
+      !mayRunServices(cluster.definitions.configuration, node.name, node.state)
+    )
+      return NONE;
+
+    return possiblyOn(cluster, node).map((instance): Finding => {
+      const claim = isActive(goals(instance)) ? "no new promote" : "no start";
+      return { instance, claim, premise: { kind: "keyless", node } };
+    });
+  });
 }

@@ -40,6 +40,8 @@ export type Premise =
   | { readonly kind: "distrust"; readonly node: Node; readonly distrust: Distrust }
   /** The remote node's connection can run nowhere, while resources are or may be active behind it. */
   | { readonly kind: "connection-unplaced"; readonly node: Node; readonly instance: Instance }
+  /** The cluster lacks the key of the remote or guest node, which is neither fenced nor probed. */
+  | { readonly kind: "keyless"; readonly node: Node }
   /** The node is unclean, and `premise` prevents its fence. */
   | { readonly kind: "unfenceable"; readonly node: Node; readonly premise: Premise }
   /** The node must be unfenced: for the instance's probe or start, or because the instance, a device, has changed. */

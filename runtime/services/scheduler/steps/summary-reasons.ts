@@ -39,6 +39,7 @@ function causeText(premise: Premise, placement: Placement, node: Node): string {
     case "unfenceable":
     case "unreachable":
     case "unprobed":
+    case "keyless":
     case "full":
       return `${premise.kind} node ${premise.node.name}`;
     case "unfencing":

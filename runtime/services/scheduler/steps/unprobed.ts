@@ -1,6 +1,7 @@
 // What is still to be probed: each resource on each node where its state is unknown and where it could run.
 
 import { groupBy, NONE } from "../../../kernel/objects.ts";
+import { INFINITY } from "../../../model/values/score.ts";
 import type { Cluster, Location } from "../compile/cluster.ts";
 import { outsidersOf } from "../compile/guests.ts";
 import { covers } from "../compile/subjects.ts";
@@ -15,17 +16,27 @@ interface Unknown {
 }
 
 export function unprobed(cluster: Cluster, nodes: readonly Node[]): Unknown[] {
-  const { definitions, services, locations } = cluster;
+  const { definitions, locations } = cluster;
   if (definitions.options.skipProbes === true || !definitions.properties.startupProbes) return [];
 
-  const limits = groupBy(
-    locations.filter(({ discovery }) => discovery !== "always"),
-    ({ subject }) => subject.service,
+  const limiting = locations.filter(({ discovery }) => discovery !== "always");
+  return unknownsOn(cluster, nodes, limiting);
+}
+
+/** What may run on the node unnoticed, even if the configuration spares it the probe. */
+export function possiblyOn(cluster: Cluster, node: Node): Instance[] {
+  const excluding = cluster.locations.filter(
+    ({ discovery, scores }) => discovery === "exclusive" || (discovery === "never" && scores.get(node) === -INFINITY),
   );
+  return unknownsOn(cluster, [node], excluding).flatMap(({ copies }) => copies);
+}
+
+function unknownsOn(cluster: Cluster, nodes: readonly Node[], limiting: readonly Location[]): Unknown[] {
+  const limits = groupBy(limiting, ({ subject }) => subject.service);
 
   const members = nodes.filter(({ kind }) => kind === "member");
   const unknowns: Unknown[] = [];
-  for (const service of services) {
+  for (const service of cluster.services) {
     for (const copies of historiesOf(service)) {
       const instance = copies.find(({ removed }) => !removed);
       if (instance === undefined) continue;

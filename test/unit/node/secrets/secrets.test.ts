@@ -246,6 +246,15 @@ test("members that need the key of a remote node at once get the same, and an ab
   assert.notDeepEqual(await one.keys.ensure("r2", "test"), first);
 });
 
+test("a replica whose key no member has gets a new one", async (t) => {
+  const { one, two, formView } = threeNodes(t);
+  formView(1);
+  const lost = await one.keys.ensure("box-0", "test");
+  formView(2, 3);
+
+  assert.notDeepEqual(await two.keys.ensure("box-0", "test"), lost);
+});
+
 test("the key of a remote node is no secret that a resource or an operator can name", async (t) => {
   const { one } = threeNodes(t);
   await one.keys.ensure("r1", "test");

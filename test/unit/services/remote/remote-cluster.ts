@@ -38,6 +38,8 @@ const REMOTE = 4;
 export class RemoteCluster extends Cluster {
   /** The members that r1 neither hears nor reaches. */
   readonly cut = new Set<NodeId>();
+  /** Every dial fails for the key. */
+  lacksKey = false;
   daemon: RemoteDaemon | undefined;
   ownership: Ownership | undefined;
   /** The result of arming r1's watchdog. */
@@ -126,6 +128,13 @@ export class RemoteCluster extends Cluster {
     const { link } = effect;
     if (effect.type === "link-dial") {
       if (this.cut.has(member)) return;
+      if (this.lacksKey) {
+        this.after(MESSAGE_MS, () =>
+          this.input(member, { type: "link-closed", link, reason: "no key", lacksKey: true }),
+        );
+        return;
+      }
+
       this.#lastLink += 1;
       this.#links.set(this.#lastLink, { member, link });
       this.after(MESSAGE_MS, () => this.input(member, { type: "link-opened", link }));

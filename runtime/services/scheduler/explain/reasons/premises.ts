@@ -54,6 +54,8 @@ const PREMISES: { readonly [K in Kind]: (context: Context, premise: Of<K>) => Re
       phrase`${asSubject(node, "has", "have")} too little capacity, because a resource there cannot be stopped`,
       { node },
     ),
+  keyless: (_, { node }) =>
+    cause("probe-impossible", `the cluster lacks the key of ${node.name}, and cannot probe what runs there`, { node }),
   unprobed: ({ cluster }, { node }) => {
     const text = `it may run on ${node.name} already, and cannot be probed there now`;
     return cause("probe-impossible", text, { node, because: [unavailableReason(cluster, node, "pending")] });
