@@ -3,7 +3,7 @@
 import { DEFAULT_SOCKET } from "../os/paths.ts";
 import { aclOperations } from "./acls.ts";
 import { alertOperations } from "./alerts.ts";
-import { backup } from "./backup.ts";
+import { backup } from "./backup/create.ts";
 import { createBinder } from "./binding/check-arguments.ts";
 import { thisUser } from "./caller.ts";
 import { documentOperations } from "./cib/document.ts";
@@ -53,7 +53,7 @@ export type { Incident } from "../model/incidents/types.ts";
 export type { ClusterStatus } from "../model/status/schema.ts";
 export { type ErrorCode, hasCode, SystoleError } from "../os/errors.ts";
 export type { Pairs, Selector } from "./arguments.ts";
-export { restore } from "./backup.ts";
+export { restore } from "./backup/restore.ts";
 export type { Change } from "./change/change.ts";
 export type { Applied, ApplyOptions, Impact, Preview, PreviewOptions, Progress, WaitOptions } from "./change/types.ts";
 export { verifyCib } from "./cib/verify.ts";

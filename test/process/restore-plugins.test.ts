@@ -1,27 +1,14 @@
-// Tests the restore of a cluster whose service needs an added plugin, on a machine that lacks its code.
+// Tests the restore of a cluster whose service needs an added plugin, from a backup that lacks its code.
 
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { bundleDirectory } from "../../runtime/plugin-host/bundling.ts";
 import { Cluster, configuration } from "../lab/cluster.ts";
+import { LAMP, LAMP_AGENT } from "../lab/lamp.ts";
 import { eraseMachine } from "../lab/lost-machine.ts";
 import { systole } from "../unit/cli/fake-node.ts";
-
-const AGENT = `import { defineResourceAgent, Type } from "systole/sdk";
-export default defineResourceAgent({
-  name: "lamp",
-  summary: "A lamp",
-  parameters: Type.Object({}),
-  monitor: async ({ state }) => ((await state.get("on")) === undefined ? "stopped" : "running"),
-  start: ({ state }) => state.set("on", "yes"),
-  stop: ({ state }) => state.remove("on"),
-});`;
-
-const LAMP = `<primitive id="lamp" class="ocf" provider="systole" type="lamp"><operations>
-  <op id="lamp-probe" name="monitor" interval="0" timeout="5s"/>
-  <op id="lamp-start" name="start" interval="0" timeout="5s"/>
-</operations></primitive>`;
 
 test("a missing plugin is named and fails no stop, and its service starts once it is added", async (t) => {
   const cluster = await Cluster.create(t, { nodes: 1 });
@@ -32,11 +19,12 @@ test("a missing plugin is named and fails no stop, and its service starts once i
   const run = async (...words: string[]) =>
     JSON.parse((await systole([...words, "--json"], { env: { SYSTOLE_SOCKET: node.socketPath } })).out);
 
-  writeFileSync(plugin, AGENT);
+  writeFileSync(plugin, LAMP_AGENT);
   await cluster.startAll();
   await run("plugin", "add", plugin, "--yes");
   await cluster.give(node, configuration(cluster, { resources: LAMP, options: { "stonith-enabled": "false" } }));
   await cluster.runs(node, "lamp");
+  rmSync(bundleDirectory(join(node.directory, "state")), { recursive: true });
   assert.deepEqual((await run("backup", backup)).omittedPlugins, ["lamp"]);
 
   await cluster.powerOff(node);

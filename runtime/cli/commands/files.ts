@@ -23,15 +23,27 @@ export const nodeCommand = verb("node", "run a node in the foreground", [
   });
 
 export const backupCommands = [
-  readVerb("backup", "back up the configuration and its history to a file", ["systole backup cluster.backup"])
+  readVerb("backup", "back up the configuration, nodes and plugins to a file", [
+    "systole backup cluster.backup",
+    "systole backup cluster.backup --with-keys",
+  ])
     .argument("<file>", "where to write it; it has secrets, so only its owner may read it")
     .option("--overwrite", "replace an existing file")
+    .option("--with-keys", "include the keys and secrets, encrypted with a passphrase; needs root")
+    .option(
+      "--passphrase-file <file>",
+      "read the passphrase from this file, or - for standard input; implies --with-keys",
+    )
     .runs(handlers, "runBackup"),
-  verb("restore", "restore a backup to a stopped node, for a new cluster", [
+  verb("restore", "prepare a stopped node or a blank machine from a backup", [
     "systole restore cluster.backup /etc/systole/node1.json",
+    "systole restore cluster.backup /etc/systole/node.json --node n2",
   ])
     .argument("<file>", "a file from systole backup")
     .argument("<config>", "the node's configuration, as for systole node")
+    .option("--node <name>", "the node that this machine is; writes its configuration if that is missing")
+    .option("--passphrase-file <file>", "read the passphrase from this file, or - for standard input")
+    .option("--without-keys", "leave out the encrypted keys and secrets, and need no passphrase")
     .option("--overwrite", "restore even if the node has data; the old data is moved aside")
     .option("--other-cluster", "restore even if the backup is from a cluster with another name")
     .runs(handlers, "runRestore"),

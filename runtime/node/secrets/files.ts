@@ -41,6 +41,14 @@ function checksum({ name, revision, base, value }: Secret): string {
     .digest("hex");
 }
 
+export function secretPath(stateDirectory: string, revision: string): string {
+  return join(stateDirectory, DIRECTORY, `${revision}.json`);
+}
+
+export function secretFileContent(secret: Secret): object {
+  return { format: FORMAT, version: VERSION, secret, sha256: checksum(secret) };
+}
+
 /** The store's own messages say that the node stops. */
 function causeOf(error: unknown): string {
   return (error instanceof Error && systemCode(error.cause)) || errorText(error);
@@ -116,7 +124,7 @@ export class SecretFiles {
   }
 
   #pathOf(revision: string): string {
-    return join(this.#directory, `${revision}.json`);
+    return secretPath(this.#options.stateDirectory, revision);
   }
 
   #remember(secret: Secret): void {
@@ -134,7 +142,7 @@ export class SecretFiles {
 
   async #write(secret: Secret): Promise<void> {
     const path = this.#pathOf(secret.revision);
-    const content = { format: FORMAT, version: VERSION, secret, sha256: checksum(secret) };
+    const content = secretFileContent(secret);
 
     await this.#files.makeDirectory(this.#directory);
     await saveJson(this.#files, path, content).finally(() => this.#files.remove(path + TEMPORARY_SUFFIX));

@@ -93,6 +93,12 @@ export class SecretReplica {
     return this.#current(name);
   }
 
+  /** Those of the revisions that this node or another member has. */
+  async values(revisions: readonly string[]): Promise<Secret[]> {
+    await this.#fetch(revisions);
+    return revisions.flatMap((revision) => this.#deps.files.get(revision) ?? []);
+  }
+
   /** The value for a call of the resource, device or alert `owner`. */
   async read(name: string, owner: string): Promise<SecretLookup> {
     if (!isValidSecretName(name)) return { problem: `${secretReference(name)} is not the name of a secret.` };

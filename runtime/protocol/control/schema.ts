@@ -25,7 +25,6 @@ import {
   changeOutcomeSchema,
   changeRequestSchema,
   elementSchema,
-  logSnapshotSchema,
   pastChangeSchema,
   quorumStateSchema,
   versionSchema,
@@ -34,6 +33,7 @@ import { heardSchema } from "../peer/links.ts";
 import { nodeReportSchema } from "../peer/node-report.ts";
 import { outputQuerySchema, outputsSchema } from "../peer/output.ts";
 import { observationSchema } from "../peer/readiness.ts";
+import { BACKUP_METHODS } from "./backup.ts";
 import { fencingBoardSchema } from "./fencing-board.ts";
 import { MEMBER_METHODS } from "./members.ts";
 import type { MethodSpec } from "./method.ts";
@@ -170,12 +170,7 @@ export const API = {
     result: closed({ version: versionSchema, element: elementSchema }),
     access: { role: "readOnly", acl: "reads-all" },
   },
-  /** Returns the cluster's durable state, for a backup. */
-  backup: {
-    params: empty,
-    result: closed({ cluster: Type.String(), primary: Type.Boolean(), snapshot: logSnapshotSchema }),
-    access: { role: "change", acl: "writes-all", reveals: "its secrets" },
-  },
+  ...BACKUP_METHODS,
   /**
    * Changes the CIB, and responds when the cluster has decided. A repeated request id is never applied twice. A change
    * that adds or alters a resource, fence device or alert so that it cannot run is refused, unless `force` is true.

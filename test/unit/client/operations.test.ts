@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { backup } from "../../../runtime/client/backup.ts";
+import { backup } from "../../../runtime/client/backup/create.ts";
 import { startCluster } from "../../../runtime/client/cluster/start.ts";
 import { stopCluster } from "../../../runtime/client/cluster/stop.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";

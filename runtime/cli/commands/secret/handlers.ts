@@ -1,15 +1,14 @@
 // Input and output of `systole secret`.
 
-import { isUtf8 } from "node:buffer";
 import { checkSecretName, deleteSecret, listSecrets, setSecret } from "../../../client/cluster/secrets.ts";
-import { MAX_SECRET_BYTES, secretReference } from "../../../model/records/cluster-secrets.ts";
+import { secretReference } from "../../../model/records/cluster-secrets.ts";
 import { formatInstant } from "../../../model/values/iso8601.ts";
-import { readFileBounded } from "../../../os/bounded-read.ts";
-import { errorText, hasCode, refused, SystoleError } from "../../../os/errors.ts";
+import { hasCode, refused } from "../../../os/errors.ts";
 import type { ApiResult } from "../../../protocol/control/schema.ts";
 import type { CliIo } from "../../io.ts";
 import { printResult, type SessionOptions, withClient } from "../../session.ts";
 import { formatTable } from "../../table.ts";
+import { readSecretInput } from "./input.ts";
 
 export interface SetFlags extends SessionOptions {
   readonly file?: string;
@@ -19,37 +18,9 @@ export interface DeleteFlags extends SessionOptions {
   readonly force?: true;
 }
 
-/** Asks twice, because nobody sees a typo. */
-async function promptValue(io: CliIo, name: string): Promise<string> {
-  const value = await io.ask(`Value of ${name}: `, { isHidden: true });
-  const repeated = value === undefined ? undefined : await io.ask("Repeat it: ", { isHidden: true });
-
-  if (value === undefined || repeated === undefined) throw refused("not-confirmed", "Cancelled. Nothing was changed.");
-  if (value !== repeated) throw refused("not-confirmed", "The two values differ. Nothing was changed.");
-  return value;
-}
-
-/** Strips one trailing line break, as `secret:file:` does. */
-async function readValue(io: CliIo, file: string): Promise<string> {
-  const source = file === "-" ? "Standard input" : file;
-  const maxBytes = MAX_SECRET_BYTES + "\r\n".length;
-
-  let bytes: Uint8Array;
-  try {
-    bytes = file === "-" ? await io.readStdin(maxBytes) : readFileBounded(file, maxBytes);
-  } catch (error) {
-    throw new SystoleError("file-unreadable", `${source} cannot be read (${errorText(error)}). Nothing was changed.`);
-  }
-
-  if (!isUtf8(bytes))
-    throw new SystoleError("not-utf8", `${source} is not text in UTF-8. Encode it with base64. Nothing was changed.`);
-  return new TextDecoder().decode(bytes).replace(/\r?\n$/, "");
-}
-
 export async function runSet(io: CliIo, options: SetFlags, name: string): Promise<void> {
   checkSecretName(name);
-  const { file = "-" } = options;
-  const value = file === "-" && io.inIsTerminal ? await promptValue(io, name) : await readValue(io, file);
+  const value = await readSecretInput(io, options.file, `Value of ${name}`, { isNew: true });
 
   const result = await withClient(io, options, (session) => setSecret(session, name, value));
   const { confirmed, unconfirmed } = result;

@@ -5,14 +5,10 @@ import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, wr
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { type Backup, readBackup, writeBackup } from "../../../../runtime/client/backup/file.ts";
 import { snapshotOf } from "../../../../runtime/kernel/cib/log.ts";
-import {
-  type Backup,
-  readBackup,
-  restoreBackup,
-  STORE_DIRECTORY,
-  writeBackup,
-} from "../../../../runtime/node/store/backup.ts";
+import { restoredSnapshot } from "../../../../runtime/model/restore.ts";
+import { restoreBackup, STORE_DIRECTORY } from "../../../../runtime/node/store/backup.ts";
 import { openStore } from "../../../../runtime/node/store/store.ts";
 import { SystoleError } from "../../../../runtime/os/errors.ts";
 import { grow, newLog } from "../../kernel/cib/log-harness.ts";
@@ -74,8 +70,8 @@ test("a modified or foreign file is refused with a message", async () => {
     writeFileSync(file, good.subarray(0, length));
     await assert.rejects(readBackup(file), failsWith("backup-invalid", /not a backup|damaged/), `cut at ${length}`);
   }
-  writeFileSync(file, String(good).replace('"version":1', '"version":2'));
-  await assert.rejects(readBackup(file), failsWith("backup-version", /version 2/));
+  writeFileSync(file, String(good).replace('"version":1', '"version":3'));
+  await assert.rejects(readBackup(file), failsWith("backup-version", /version 3/));
   await assert.rejects(readBackup(fresh()), failsWith("backup-unreadable", /ENOENT/));
 });
 
@@ -87,7 +83,8 @@ test("a restored store starts with configuration, history and requests, and wait
   assert.deepEqual(initial.cib, backup.snapshot.cib);
   assert.deepEqual(initial.history, backup.snapshot.history);
   assert.deepEqual(initial.recentRequests, backup.snapshot.recentRequests);
-  assert.deepEqual(initial.position, { ...backup.snapshot.position, promisedMembers: [] });
+  assert.deepEqual(initial.position, restoredSnapshot(backup.snapshot, undefined).position);
+  assert.deepEqual(initial.position.promisedMembers, []);
   await close();
   for (const name of readdirSync(join(state, STORE_DIRECTORY))) {
     assert.equal(statSync(join(state, STORE_DIRECTORY, name)).mode & 0o777, 0o600, name);

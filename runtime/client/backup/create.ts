@@ -1,0 +1,122 @@
+// Collects a backup from a running node, and tells what it lacks.
+
+import { resolve } from "node:path";
+import type { Element } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
+import { remoteKeyRecords, secretRecords, storedRecords } from "../../model/records/cluster-secrets.ts";
+import { readPluginLock } from "../../model/records/plugin-lock.ts";
+import { isUnderWay, keyStateOf } from "../../model/records/roster.ts";
+import { hasCode, refused } from "../../os/errors.ts";
+import { SECRETS_PER_EXPORT } from "../../protocol/control/backup.ts";
+import { usage } from "../errors.ts";
+import type { Session } from "../session.ts";
+import { type BackupKeys, encryptKeys } from "./encryption.ts";
+import { writeBackup } from "./file.ts";
+import { type BackupSummary, summarize } from "./summary.ts";
+
+/** A response holds a whole CIB and its history, or waits for other members. */
+const TIMEOUT = { timeoutMs: 60_000 };
+/** Whoever has the file can guess without limit. */
+const MIN_PASSPHRASE_CHARACTERS = 12;
+/** Half of what a backup may have, so that plugins never prevent one. */
+const MAX_BUNDLE_CHARACTERS = 128 * 1024 * 1024;
+
+export interface BackupOptions {
+  readonly overwrite?: boolean;
+  /** Includes the cluster key, the secrets and the keys of remote nodes, encrypted with it. Needs root. */
+  readonly passphrase?: string;
+}
+
+export interface BackupResult extends BackupSummary {
+  /** If false, the node had no quorum, and newer changes may exist elsewhere. */
+  readonly primary: boolean;
+  readonly hasKeys: boolean;
+  /** False if the node runs an older release, or its file is invalid. */
+  readonly hasNodeFile: boolean;
+  /** A key change was under way, so the cluster may end up with another key. */
+  readonly isKeyChanging: boolean;
+  /** The secrets whose values it lacks. */
+  readonly omittedSecrets: readonly string[];
+  /** The remote nodes whose keys it lacks. */
+  readonly omittedRemoteKeys: readonly string[];
+  /** The added plugins whose code it lacks. */
+  readonly omittedPlugins: readonly string[];
+  /** The keys of the node's file whose values it lacks. */
+  readonly omittedSettings: readonly string[];
+}
+
+export async function backup(
+  session: Session,
+  file: string,
+  { overwrite = false, passphrase }: BackupOptions = {},
+): Promise<BackupResult> {
+  if (passphrase !== undefined && [...passphrase].length < MIN_PASSPHRASE_CHARACTERS)
+    throw usage(`No backup was made: the passphrase needs at least ${MIN_PASSPHRASE_CHARACTERS} characters.`);
+
+  const { cluster, primary, snapshot } = await session.call("backup", {}, TIMEOUT);
+  const { node, version: release } = session.hello;
+  if (!snapshot.position.intact)
+    throw refused("nothing-stored", `${node} has stored no configuration yet, so there is nothing to back up.`);
+
+  const { cib } = snapshot;
+  const keys = passphrase === undefined ? undefined : await fetchKeys(session, cib);
+  const { settings } = (await session.call("backup-settings", {}, TIMEOUT).catch(ignoreOlderNode)) ?? {};
+  const bundles = await fetchBundles(session, cib);
+
+  const additions = given({ settings, bundles: bundles.size === 0 ? undefined : [...bundles.values()] });
+  const plain = { cluster, node, release, takenEpochMs: Date.now(), snapshot, ...additions };
+  const encrypted = keys && passphrase ? await encryptKeys(keys, plain, passphrase) : undefined;
+  await writeBackup(resolve(file), { ...plain, ...given({ encrypted }) }, overwrite);
+
+  const revisions = new Set(keys?.secrets.map(({ revision }) => revision));
+  const omitted = (records: ReturnType<typeof storedRecords>) =>
+    [...records].flatMap(([name, { revision }]) => (revisions.has(revision) ? [] : name)).sort();
+  return {
+    primary,
+    ...summarize(plain),
+    hasKeys: keys !== undefined,
+    hasNodeFile: (keys ?? settings) !== undefined,
+    isKeyChanging: isUnderWay(keyStateOf(cib).change),
+    omittedSecrets: omitted(secretRecords(cib)),
+    omittedRemoteKeys: omitted(remoteKeyRecords(cib)),
+    omittedPlugins: readPluginLock(cib).plugins.flatMap(({ name, current }) =>
+      bundles.has(current.sha512) ? [] : name,
+    ),
+    omittedSettings: keys === undefined ? (settings?.withheld ?? []) : [],
+  };
+}
+
+function ignoreOlderNode(error: unknown): undefined {
+  if (hasCode(error, "node-too-old")) return undefined;
+  throw error;
+}
+
+/** By digest. The versions for a rollback come last, in case not all fit. */
+async function fetchBundles(session: Session, cib: Element): Promise<ReadonlyMap<string, string>> {
+  const { digestOf } = await import("../../plugin-host/bundling.ts");
+  const { plugins } = readPluginLock(cib);
+  const versions = [...plugins.map(({ current }) => current), ...plugins.flatMap(({ previous }) => previous ?? [])];
+
+  const bundles = new Map<string, string>();
+  let freeCharacters = MAX_BUNDLE_CHARACTERS;
+  for (const sha512 of new Set(versions.map((version) => version.sha512))) {
+    const { bytes } = (await session.call("backup-plugin", { sha512 }, TIMEOUT).catch(ignoreOlderNode)) ?? {};
+    if (bytes === undefined || bytes.length > freeCharacters || digestOf(Buffer.from(bytes, "base64")) !== sha512)
+      continue;
+
+    bundles.set(sha512, bytes);
+    freeCharacters -= bytes.length;
+  }
+  return bundles;
+}
+
+async function fetchKeys(session: Session, cib: Element): Promise<BackupKeys> {
+  const remaining = [...storedRecords(cib).values()].map(({ revision }) => revision);
+  const fetchPage = () =>
+    session.call("backup-keys", { who: session.who, revisions: remaining.splice(0, SECRETS_PER_EXPORT) }, TIMEOUT);
+
+  const { clusterKey, nodeFile, secrets: first } = await fetchPage();
+  const secrets = [...first];
+  while (remaining.length > 0) secrets.push(...(await fetchPage()).secrets);
+  return { clusterKey, nodeFile, secrets };
+}

@@ -1,0 +1,56 @@
+// The node that a restore is for: its existing configuration file, or a new one from the backup.
+
+import { dirname, resolve } from "node:path";
+import { rosterOf } from "../../model/records/roster.ts";
+import { type NodeConfig, parseConfig, parseConfigFile, readConfigText } from "../../node/config/config.ts";
+import { formatNodeFile } from "../../node/config/node-file.ts";
+import { refused, SystoleError } from "../../os/errors.ts";
+import type { ConfigFile } from "../../protocol/config-schema.ts";
+import { inherit } from "../cluster/settings.ts";
+import { pathsOf } from "../cluster/setup.ts";
+import type { BackupKeys } from "./encryption.ts";
+import type { Backup } from "./file.ts";
+
+export interface Target {
+  readonly text: string;
+  readonly content: ConfigFile;
+  readonly config: NodeConfig;
+  /** Settings of the backup's machine that have no counterpart here, as `key (value)`. */
+  readonly omitted: readonly string[];
+}
+
+export function existingTarget(path: string, node: string | undefined): Target {
+  const target = parse(readConfigText(path), path);
+  if (node === undefined || node === target.content.node) return { ...target, omitted: [] };
+
+  const text = `${path} is the file of ${target.content.node}, not of ${node}, so nothing was restored. Check that this is the right machine.`;
+  throw refused("file-exists", text);
+}
+
+/** The file of the backup's node, with the roster's nodes, and adapted as for a joining machine. */
+export function newTarget(path: string, node: string, backup: Backup, keys: BackupKeys | undefined): Target {
+  const saved = keys?.nodeFile ?? backup.settings?.content;
+  if (saved === undefined) {
+    const text = `${path} does not exist, and this backup has no node's file, so nothing was restored. Write the file first: see docs/configuration.md.`;
+    throw new SystoleError("config-unreadable", text);
+  }
+
+  const original = parseConfigFile(saved, "in the backup");
+  const { nodes } = rosterOf(backup.snapshot.cib) ?? original;
+  const names = nodes.map(({ name }) => name);
+  if (!names.includes(node))
+    throw refused("not-found", `The backup has no node ${node}, so nothing was restored. It has ${names.join(", ")}.`);
+
+  const { keyFile, stateDirectory, socket, watchdog } = original;
+  const isSamePlace = resolve(path) === backup.settings?.path;
+  const paths = isSamePlace ? { keyFile, stateDirectory, socket } : pathsOf({ directory: dirname(path) });
+  const devices = node === original.node ? [{ path: ["watchdog"], value: watchdog }] : [];
+  const { content, omitted } = inherit({ ...original, node, nodes }, paths, devices);
+  return { ...parse(formatNodeFile(content), path), omitted };
+}
+
+/** The keys of plugin signatures are not read, because they may be among what is missing. */
+function parse(text: string, path: string): Pick<Target, "text" | "content" | "config"> {
+  const content = parseConfigFile(text, path);
+  return { text, content, config: parseConfig(JSON.stringify({ ...content, pluginSignatures: undefined }), path) };
+}
