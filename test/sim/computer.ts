@@ -10,7 +10,7 @@ import type { TicketSnapshot } from "../../runtime/services/tickets/snapshot.ts"
 import { Clock } from "../../runtime/sim/clock.ts";
 import { type Disk, RecordDisk } from "../../runtime/sim/disk.ts";
 import type { ResourceState } from "../../runtime/sim/observations.ts";
-import { Process } from "../../runtime/sim/process.ts";
+import type { Process } from "../../runtime/sim/process.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import { Watchdog } from "../../runtime/sim/watchdog.ts";
 import { foundingCib } from "./configuration.ts";
@@ -39,7 +39,7 @@ export class Computer implements NodeFacts {
   readonly name: string;
   readonly random: Random;
   readonly clock: Clock;
-  readonly disk: Disk;
+  disk: Disk;
   readonly services: Services;
   readonly programs: Agents;
   readonly agents: SimulatedHost;
@@ -64,6 +64,8 @@ export class Computer implements NodeFacts {
   isRetired = false;
   /** Its store was wiped, and it has not been in a primary view since. */
   isNew = false;
+  /** It stays off, whatever its fence device does. */
+  isUnplugged = false;
 
   constructor(world: World, id: NodeId, name: string) {
     this.#world = world;
@@ -74,10 +76,7 @@ export class Computer implements NodeFacts {
     this.settings = new Settings(world, this);
     const drift = this.random.between(-dials.clockDrift, dials.clockDrift);
     this.clock = new Clock(1 + drift, this.random.between(-2000, 2000));
-    const chance = this.random.fork("disk");
-    this.disk = dials.disk.realStore
-      ? new StoreDisk(queue, chance, dials.disk)
-      : new RecordDisk(queue, chance, dials.disk, (text) => world.violation("log-out-of-order", `${name}: ${text}`));
+    this.disk = this.blankDisk();
     const { services, programs, agents } = createWorkload(world, this, this.random);
     this.services = services;
     this.programs = programs;
@@ -90,6 +89,15 @@ export class Computer implements NodeFacts {
       const sender = world.nodes[from - 1];
       if (this.#process && sender && this.settings.admits(sender)) this.#process.receive(from, link, datagram);
     });
+  }
+
+  blankDisk(): Disk {
+    const { queue, dials } = this.#world;
+    const random = this.random.fork("disk");
+    const report = (text: string) => this.#world.violation("log-out-of-order", `${this.name}: ${text}`);
+    return dials.disk.realStore
+      ? new StoreDisk(queue, random, dials.disk)
+      : new RecordDisk(queue, random, dials.disk, report);
   }
 
   get boot(): string {
@@ -113,7 +121,7 @@ export class Computer implements NodeFacts {
   }
 
   switchPower(power: "on" | "off", why: string): void {
-    if (power === this.#power) return;
+    if (power === this.#power || (power === "on" && this.isUnplugged)) return;
     this.#power = power;
     this.#world.observe({ seen: "power", node: this, power, why });
     if (power === "off") {
@@ -127,7 +135,7 @@ export class Computer implements NodeFacts {
       this.tickets = { records: this.tickets.records.map(afterReboot), atMs: 0 };
       this.staysStopped = false;
       this.clock.boot(this.#world.queue.nowMs, this.random.between(0, 1000));
-      this.startAfter(this.random.exponential(BOOT_MS));
+      this.startAfter(this.random.exponential(this.#world.dials.bootMs ?? BOOT_MS));
     }
   }
 
@@ -225,7 +233,7 @@ export class Computer implements NodeFacts {
       this.#incarnation += 1;
       this.settings.read();
       this.recorded = this.agents.open(this.boot);
-      const process = new Process(this.#world, this, this.#incarnation, initial);
+      const process = this.#world.createProcess(this, this.#incarnation, initial);
       this.#process = process;
       this.#world.observe({ seen: "started", node: this, incarnation: process.incarnation });
       process.start();

@@ -132,6 +132,10 @@ export interface Dials extends ProcessOptions {
   /** No faults, and operators do one thing at a time. No fence is then justified. */
   readonly calm: boolean;
   readonly nodes: number;
+  /** Machines that can be added to the cluster. Default 1. */
+  readonly spareNodes?: number;
+  /** Mean time from power on to the start of Systole. Default 3 s. */
+  readonly bootMs?: number;
   readonly network: NetworkOptions;
   readonly disk: DiskOptions;
   readonly agents: AgentDials;

@@ -43,26 +43,30 @@ export async function runPatchedTask(task: Task, print?: (line: string) => void)
 }
 
 /** One process, until there are no more tasks. */
-function runWorker(bundle: string, tasks: Iterator<Task>, done: (answer: WorkerResponse) => void): Promise<void> {
+export function runWorker<Response extends object>(
+  bundle: string,
+  tasks: Iterator<object>,
+  done: (response: Response) => void,
+): Promise<void> {
   return new Promise((resolve, reject) => {
     const child = fork(bundle, [], { execArgv: ["--enable-source-maps", ...ENGINE_OPTIONS] });
-    let seed = 0;
+    let current: object | undefined;
     const next = () => {
       const task = tasks.next();
       if (task.done) child.disconnect();
       else {
-        seed = task.value.seed;
+        current = task.value;
         child.send(task.value);
       }
     };
-    child.on("message", (answer: WorkerResponse) => {
-      done(answer);
+    child.on("message", (response: Response) => {
+      done(response);
       next();
     });
     child.on("error", reject);
     child.on("exit", (code) => {
       if (code === 0) resolve();
-      else reject(new Error(`the process that ran seed ${seed} ended with status ${code}`));
+      else reject(new Error(`the process that ran ${JSON.stringify(current)} ended with status ${code}`));
     });
     next();
   });

@@ -14,11 +14,13 @@ import {
   transportAddress,
   votesOf,
 } from "../../runtime/model/node-list.ts";
+import type { ConfigFile } from "../../runtime/protocol/config-schema.ts";
 import type { RosterOrder, RosterReport } from "../../runtime/services/roster/contract.ts";
 import type { VoteSettings } from "../../runtime/services/validation.ts";
 import { Addresses } from "./addresses.ts";
 import type { Computer } from "./computer.ts";
 import type { NodeName } from "./configuration.ts";
+import type { Dials } from "./dials.ts";
 import type { World } from "./world.ts";
 
 /** Keys are known by their fingerprints alone. */
@@ -30,12 +32,23 @@ export function entryFor({ id, name }: NodeName): NodeEntry {
   return { id, name, links: [{ address: `192.0.2.${id}`, port: 7400 }] };
 }
 
+/** The section "quorum" of a file. */
+export type QuorumSection = NonNullable<ConfigFile["quorum"]>;
+
+export const ARBITER_SETTING = { plugin: "http-register", parameters: {} };
+
+function sectionOf({ setup, arbiter }: Dials): QuorumSection {
+  if (setup.quorum === "arbiter") return { arbiter: ARBITER_SETTING, ...(arbiter?.waitForAll && { waitForAll: true }) };
+  return setup.quorum === "twoNode" || setup.quorum === "autoTieBreaker" ? { [setup.quorum]: true } : {};
+}
+
 export class Settings {
   readonly #world: World;
   readonly #computer: Computer;
   readonly addresses: Addresses;
   /** Undefined: Systole is not set up here. */
   file: NodeList | undefined;
+  quorum: QuorumSection;
   /** The key that it sends with, and the one that it also accepts during a change. */
   key = FIRST_KEY;
   #other: { readonly key: string; readonly is: "next" | "last" } | undefined;
@@ -49,6 +62,7 @@ export class Settings {
   constructor(world: World, computer: Computer) {
     this.#world = world;
     this.#computer = computer;
+    this.quorum = sectionOf(world.dials);
     this.addresses = new Addresses(computer.id, world.dials.detectionTimeoutMs, (routes) =>
       this.#report({ report: "routes", routes }),
     );
@@ -93,14 +107,8 @@ export class Settings {
   }
 
   get votes(): VoteSettings {
-    const { setup, arbiter } = this.#world.dials;
-    return {
-      nodes: this.#nodes,
-      twoNode: setup.quorum === "twoNode",
-      waitForAll: arbiter?.waitForAll ?? setup.quorum === "twoNode",
-      autoTieBreaker: setup.quorum === "autoTieBreaker",
-      acceptLoss: false,
-    };
+    const { twoNode = false, waitForAll = twoNode, autoTieBreaker = false, expectedVotes } = this.quorum;
+    return { nodes: this.#nodes, twoNode, waitForAll, autoTieBreaker, acceptLoss: false, ...given({ expectedVotes }) };
   }
 
   knows(id: NodeId): boolean {

@@ -12,6 +12,7 @@ import { HandleCodec, type MessageCodec } from "../../runtime/sim/codec.ts";
 import type { SimNode } from "../../runtime/sim/environment.ts";
 import { Links } from "../../runtime/sim/links.ts";
 import { Network } from "../../runtime/sim/network.ts";
+import { Process } from "../../runtime/sim/process.ts";
 import { EventQueue } from "../../runtime/sim/queue.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import { withRemoteKeys } from "../../runtime/sim/remote-keys.ts";
@@ -61,7 +62,7 @@ export class World implements Facts {
   readonly codec: MessageCodec;
   /** Set when everything is to go through the real codecs. */
   readonly wire: Wire | undefined;
-  /** By id, from 1. With services there is one more than the cluster has at first. */
+  /** By id, from 1. With services there are more than the cluster has at first. */
   readonly nodes: readonly Computer[];
   /** Remote and guest nodes. */
   readonly remotes: readonly RemoteComputer[];
@@ -109,7 +110,10 @@ export class World implements Facts {
     this.#watchWith(layer.makeCheckers(dials.setup));
     this.#layer = layer;
     this.names = Array.from({ length: dials.nodes }, (_, index) => ({ id: index + 1, name: `n${index + 1}` }));
-    const ids = Array.from({ length: dials.nodes + (this.hasServices ? 1 : 0) }, (_, index) => index + 1);
+    const ids = Array.from(
+      { length: dials.nodes + (this.hasServices ? (dials.spareNodes ?? 1) : 0) },
+      (_, index) => index + 1,
+    );
     const remotes = remoteAndGuestNames(dials.remotes).map((name, index) => ({ id: ids.length + 1 + index, name }));
     const addresses = [...ids, ...remotes.map(({ id }) => id)];
     this.network = new Network(this.queue, random.fork("network"), dials.network, addresses);
@@ -173,6 +177,10 @@ export class World implements Facts {
 
   foundingCib(): Element {
     return withRemoteKeys(foundingCib(this.names, this.register), remoteAndGuestNames(this.dials.remotes));
+  }
+
+  createProcess(computer: Computer, incarnation: Incarnation, initial: KernelInitial): Process {
+    return new Process(this, computer, incarnation, initial);
   }
 
   createNode(computer: Computer, incarnation: Incarnation, initial: KernelInitial): SimNode {

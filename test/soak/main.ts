@@ -142,6 +142,11 @@ const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
     options: "[--families NAME,...] [--clusters N] [--seed FIRST] [--upgrade] [--show NAME,...]",
     run: async (options) => (await import("./plans/plans.ts")).plans(options),
   },
+  procedures: {
+    options:
+      "[--workers N] [--only PATTERN] [--every N] [--minutes N] [--seed N] [--known] [--thorough] [--list] [--replay SEQUENCE [--trace]]",
+    run: async (options) => (await import("../sim/procedures/procedures.ts")).procedures(options),
+  },
 };
 
 const [name = "", ...options] = process.argv.slice(2);
@@ -150,7 +155,7 @@ if (campaign === undefined) {
   const list = Object.entries(CAMPAIGNS).map(([each, { options }]) => `  ${each.padEnd(12)} ${options}`.trimEnd());
   process.stderr.write(`usage: npm run soak -- NAME [OPTIONS]\n${list.join("\n")}\n`);
   process.exitCode = 64;
-} else if (name !== "plans" && !existsSync(PROGRAM)) {
+} else if (!["plans", "procedures"].includes(name) && !existsSync(PROGRAM)) {
   process.stderr.write("There is no dist/systole.mjs to run. Build it first: npm run build\n");
   process.exitCode = 1;
 } else {

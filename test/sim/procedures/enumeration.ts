@@ -1,0 +1,105 @@
+// Lists every sequence of up to two steps, and samples longer ones.
+
+import { Random } from "../../../runtime/sim/random.ts";
+import { MODES, ORIGINS, parseSequence, type Sequence, STEP_KINDS, type Step, type StepKind } from "./sequence.ts";
+
+/** The unfenced mode has no key in the files. */
+const FILE_MODES = MODES.filter((mode) => mode !== "unfenced");
+
+/** Each of these has exposed a fault of the product. */
+export const KNOWN_SEQUENCES: readonly Sequence[] = [
+  "3/majority/healthy/stop:3,readdress:2,power-loss:1,start:3",
+  "3/majority/healthy/reboot:2,rebuild:1+2",
+  "3/majority/recovered/",
+  "2/fence/healthy/add-cut:2,add-cut:2",
+  "3/majority/healthy/odd-file:3",
+  "2/unfenced/healthy/mode:fence",
+].map(parseSequence);
+
+/** Without the empty and the whole set. */
+function properSubsets(ids: readonly number[]): number[][] {
+  return Array.from({ length: 2 ** ids.length - 2 }, (_, index) => ids.filter((_id, bit) => ((index + 1) >> bit) & 1));
+}
+
+function targetsOf(kind: StepKind, ids: readonly number[]): number[][] {
+  const singles = ids.map((id) => [id]);
+  const majoritySize = Math.floor(ids.length / 2) + 1;
+  const majorities = properSubsets(ids).filter(({ length }) => length === majoritySize);
+
+  switch (kind) {
+    case "add":
+    case "heal":
+    case "backup":
+    case "mode":
+    case "files":
+      return [[]];
+    case "reboot":
+    case "upgrade":
+      return [...singles, []];
+    case "restore":
+      return [...singles, ...majorities, []];
+    case "rebuild":
+      return [...singles.slice(-1), ...majorities.slice(0, 1), []];
+    case "partition":
+      // The side without the last node names the partition, unless the other one is smaller.
+      return properSubsets(ids).filter(
+        (side) => side.length * 2 < ids.length || (side.length * 2 === ids.length && !side.includes(ids.length)),
+      );
+    case "cut":
+      return properSubsets(ids).filter(({ length }) => length === 2);
+    default:
+      return singles;
+  }
+}
+
+function idsAfter({ size, steps }: Sequence): number[] {
+  const added = steps.filter(({ kind }) => kind === "add" || kind === "add-cut");
+  return Array.from({ length: size + added.length }, (_, index) => index + 1);
+}
+
+function stepsOf(kind: StepKind, ids: readonly number[]): Step[] {
+  if (kind === "mode") return MODES.map((mode) => ({ kind, mode, targets: [] }));
+  if (kind === "files") return FILE_MODES.map((mode) => ({ kind, mode, targets: [] }));
+  return targetsOf(kind, ids).map((targets) => ({ kind, targets }));
+}
+
+function extended(sequence: Sequence, step: Step): Sequence {
+  return { ...sequence, steps: [...sequence.steps, step] };
+}
+
+function continuations(sequence: Sequence): Sequence[] {
+  const ids = idsAfter(sequence);
+  return STEP_KINDS.flatMap((kind) => stepsOf(kind, ids)).map((step) => extended(sequence, step));
+}
+
+/** The sequences of a batch have the same cluster and first step. */
+export function* allBatches(seed: number): Generator<Sequence[]> {
+  const clusters = [2, 3].flatMap((size) =>
+    MODES.flatMap((mode) => ORIGINS.map((origin) => ({ size, mode, origin, steps: [], seed }))),
+  );
+
+  for (const cluster of clusters) {
+    yield [cluster];
+    for (const first of continuations(cluster)) yield [first, ...continuations(first)];
+  }
+}
+
+/** A sample applies these to any set of machines. */
+const FOR_ANY_SET: readonly StepKind[] = ["files", "stop", "start", "reboot", "power-loss", "lose-disk", "rebuild"];
+
+/** Three to eight steps on two, three or five nodes. */
+export function sample(seed: number): Sequence {
+  const random = new Random(`sequence-${seed}`);
+  const size = random.pick([2, 3, 5]);
+  let sequence: Sequence = { size, mode: random.pick(MODES), origin: random.pick(ORIGINS), steps: [], seed };
+
+  for (let left = random.integer(3, 8); left > 0; left -= 1) {
+    const ids = idsAfter(sequence);
+    // Without more starts, most long sequences would end with all machines off.
+    const kind = random.chance(0.1) ? "start" : random.pick(STEP_KINDS);
+    const step = random.pick(stepsOf(kind === "cut" && ids.length === 2 ? "partition" : kind, ids));
+    const isWidened = FOR_ANY_SET.includes(kind) && random.chance(0.4);
+    sequence = extended(sequence, isWidened ? { ...step, targets: random.pick(properSubsets(ids)) } : step);
+  }
+  return sequence;
+}
