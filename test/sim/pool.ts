@@ -47,9 +47,10 @@ export function runWorker<Response extends object>(
   bundle: string,
   tasks: Iterator<object>,
   done: (response: Response) => void,
+  engineOptions: readonly string[] = [],
 ): Promise<void> {
   return new Promise((resolve, reject) => {
-    const child = fork(bundle, [], { execArgv: ["--enable-source-maps", ...ENGINE_OPTIONS] });
+    const child = fork(bundle, [], { execArgv: ["--enable-source-maps", ...ENGINE_OPTIONS, ...engineOptions] });
     let current: object | undefined;
     const next = () => {
       const task = tasks.next();

@@ -233,6 +233,12 @@ export class Settings {
     const receiver = nodes[to - 1]?.settings;
     if (receiver === undefined || !network.reaches(from.id, to) || from.random.chance(dials.network.lossRate)) return;
     queue.after(dials.network.delayMs, () => {
+      if (
+        receiver.knows(from.id) &&
+        !receiver.addresses.receives(this.addresses, queue.nowMs) &&
+        report.report === "announcement"
+      )
+        return;
       if (receiver.#opens(from) && receiver.knows(from.id)) receiver.#report(report);
     });
   }

@@ -144,7 +144,7 @@ const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
   },
   procedures: {
     options:
-      "[--workers N] [--only PATTERN] [--every N] [--minutes N] [--seed N] [--known] [--thorough] [--list] [--replay SEQUENCE [--trace]]",
+      "[--workers N] [--only PATTERN] [--one-target] [--every N] [--minutes N] [--seed N] [--known] [--thorough] [--list] [--replay SEQUENCE [--trace]]",
     run: async (options) => (await import("../sim/procedures/procedures.ts")).procedures(options),
   },
 };

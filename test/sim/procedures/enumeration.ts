@@ -1,7 +1,18 @@
 // Lists every sequence of up to two steps, and samples longer ones.
 
+import { groupBy } from "../../../runtime/kernel/objects.ts";
 import { Random } from "../../../runtime/sim/random.ts";
-import { MODES, ORIGINS, parseSequence, type Sequence, STEP_KINDS, type Step, type StepKind } from "./sequence.ts";
+import {
+  formatKinds,
+  formatSequence,
+  MODES,
+  ORIGINS,
+  parseSequence,
+  type Sequence,
+  STEP_KINDS,
+  type Step,
+  type StepKind,
+} from "./sequence.ts";
 
 /** The unfenced mode has no key in the files. */
 const FILE_MODES = MODES.filter((mode) => mode !== "unfenced");
@@ -67,21 +78,25 @@ function extended(sequence: Sequence, step: Step): Sequence {
   return { ...sequence, steps: [...sequence.steps, step] };
 }
 
+/** The order of the targets is random, because `--one-target` takes the first that has an effect. */
 function continuations(sequence: Sequence): Sequence[] {
   const ids = idsAfter(sequence);
-  return STEP_KINDS.flatMap((kind) => stepsOf(kind, ids)).map((step) => extended(sequence, step));
+  const random = new Random(formatSequence(sequence));
+  return STEP_KINDS.flatMap((kind) => random.shuffled(stepsOf(kind, ids))).map((step) => extended(sequence, step));
 }
 
-/** The sequences of a batch have the same cluster and first step. */
+/** The sequences of a batch have the same cluster and kind of first step. */
 export function* allBatches(seed: number): Generator<Sequence[]> {
   const clusters = [2, 3].flatMap((size) =>
     MODES.flatMap((mode) => ORIGINS.map((origin) => ({ size, mode, origin, steps: [], seed }))),
   );
 
-  for (const cluster of clusters) {
-    yield [cluster];
-    for (const first of continuations(cluster)) yield [first, ...continuations(first)];
-  }
+  for (const cluster of clusters) yield [cluster];
+
+  // In random order, so that an interrupted run has seen all clusters.
+  const groups = [...groupBy(clusters.flatMap(continuations), formatKinds).values()];
+  for (const firsts of new Random(`batches-${seed}`).shuffled(groups))
+    yield firsts.flatMap((first) => [first, ...continuations(first)]);
 }
 
 /** A sample applies these to any set of machines. */

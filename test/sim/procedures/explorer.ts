@@ -2,7 +2,7 @@
 
 import { found } from "./origins.ts";
 import { canLoseMachines, type Ending, repair } from "./repair.ts";
-import { formatSequence, hasUpgrade, type Sequence } from "./sequence.ts";
+import { formatKinds, formatSequence, hasUpgrade, type Sequence } from "./sequence.ts";
 import { Site, type SiteOptions, Violation } from "./site.ts";
 import { isPossible, takeStep } from "./steps.ts";
 import { checkSurvival, fingerprintOf } from "./survival.ts";
@@ -24,6 +24,8 @@ export interface Results {
 export interface ExplorerOptions extends SiteOptions {
   /** Checks the next loss after every repair, even if a cluster with the same fingerprint has passed. */
   readonly isThorough?: boolean | undefined;
+  /** Of sequences that differ only in their targets, plays only the first in which each step has an effect. */
+  readonly hasOneTarget?: boolean | undefined;
 }
 
 /** The fingerprints of repaired clusters that have survived their next losses. */
@@ -47,7 +49,8 @@ class Explorer {
   readonly #options: ExplorerOptions;
   /** First steps that were impossible, or refused without any effect. */
   readonly #ineffective = new Set<string>();
-  /** A site before a last step that was impossible. The next sequence with that prefix continues on it. */
+  readonly #playedKinds = new Set<string>();
+  /** A site whose second step was ineffective. The next sequence with that prefix continues on it. */
   #unused: { readonly key: string; readonly site: Site } | undefined;
 
   constructor(options: ExplorerOptions) {
@@ -55,6 +58,8 @@ class Explorer {
   }
 
   explore(sequence: Sequence): void {
+    if (this.#options.hasOneTarget && this.#playedKinds.has(formatKinds(sequence))) return;
+
     this.#count("sequences");
     if (this.#ineffective.has(this.#keyOf(sequence))) this.#count("redundant");
     else if (this.#play(sequence, "return")) this.#play(sequence, "gone");
@@ -96,6 +101,8 @@ class Explorer {
       if (isOfRelease) this.#count("failed before the upgrade");
       else this.results.findings.push({ check, text: message, sequence: shown, ending: reached });
     }
+
+    this.#playedKinds.add(formatKinds(sequence));
     return hasOtherEnding === true;
   }
 
@@ -114,7 +121,7 @@ class Explorer {
 
     this.#count("redundant");
     if (index === 0) this.#ineffective.add(this.#keyOf(sequence));
-    else if (outcome === "impossible") this.#unused = { key: this.#keyOf(sequence), site };
+    else this.#unused = { key: this.#keyOf(sequence), site };
     return false;
   }
 

@@ -9,7 +9,7 @@ import { allBatches, KNOWN_SEQUENCES, sample } from "./enumeration.ts";
 import type { Results } from "./explorer.ts";
 import { withRelease } from "./release.ts";
 import { formatResults } from "./report.ts";
-import { formatSequence, hasUpgrade, parseSequence, type Sequence } from "./sequence.ts";
+import { formatKinds, formatSequence, hasUpgrade, parseSequence, type Sequence } from "./sequence.ts";
 import type { Batch } from "./worker.ts";
 
 const WORKER = "test/sim/procedures/worker.ts";
@@ -21,6 +21,7 @@ const OPTIONS = {
   every: { type: "string", default: "1" },
   minutes: { type: "string" },
   seed: { type: "string", default: "0" },
+  "one-target": { type: "boolean", default: false },
   known: { type: "boolean", default: false },
   thorough: { type: "boolean", default: false },
   list: { type: "boolean", default: false },
@@ -28,16 +29,19 @@ const OPTIONS = {
   trace: { type: "boolean", default: false },
 } as const;
 
-interface PoolOptions extends Pick<Batch, "isThorough" | "output"> {
+interface PoolOptions extends Pick<Batch, "isThorough" | "hasOneTarget" | "output"> {
+  /** For fewer than some hundred sequences, optimising the code takes longer than it saves. */
+  readonly isShort: boolean;
   readonly workers: number;
   readonly needsRelease: boolean;
 }
 
-/** One in `every` of the enumerated sequences that match. A hash chooses them, because a stride could miss a kind. */
+/** The matching sequences of one in `every` pairs of kinds. A hash chooses them, because a stride could miss a kind. */
 export function* slice(every: number, pattern = /^/, seed = 0): Generator<readonly Sequence[]> {
-  const isChosen = (name: string) => pattern.test(name) && new Random(name).uint32() % every === 0;
+  const isChosen = (sequence: Sequence) =>
+    pattern.test(formatSequence(sequence)) && new Random(formatKinds(sequence)).uint32() % every === 0;
   for (const batch of allBatches(seed)) {
-    const chosen = batch.filter((sequence) => isChosen(formatSequence(sequence)));
+    const chosen = batch.filter(isChosen);
     if (chosen.length > 0) yield chosen;
   }
 }
@@ -50,8 +54,16 @@ function* samples(minutes: number, pattern: RegExp, firstSeed: number): Generato
   }
 }
 
+/** Ends the batches after Ctrl-C, so that the results so far are printed. */
+function* untilAborted<Item>(items: Iterable<Item>, signal: AbortSignal): Generator<Item> {
+  for (const item of items) {
+    if (signal.aborted) return;
+    yield item;
+  }
+}
+
 export async function exploreInPool(batches: Iterable<readonly Sequence[]>, options: PoolOptions): Promise<Results> {
-  const { workers, needsRelease, isThorough, output } = options;
+  const { workers, needsRelease, isShort, ...settings } = options;
   const total: Results = { findings: [], counts: {} };
   const add = ({ findings, counts }: Results) => {
     total.findings.push(...findings);
@@ -59,12 +71,12 @@ export async function exploreInPool(batches: Iterable<readonly Sequence[]>, opti
   };
 
   function* tasksWith(releaseBundle: string | undefined): Generator<Batch> {
-    for (const sequences of batches) yield { sequences, releaseBundle, isThorough, output };
+    for (const sequences of batches) yield { sequences, releaseBundle, ...settings };
   }
   const run = (releaseBundle?: string) => {
     const tasks = tasksWith(releaseBundle);
-    return withBundle(WORKER, { isPatched: false, hasSourceMap: output === "trace" }, (bundle) =>
-      Promise.all(Array.from({ length: workers }, () => runWorker(bundle, tasks, add))),
+    return withBundle(WORKER, { isPatched: false, hasSourceMap: settings.output === "trace" }, (bundle) =>
+      Promise.all(Array.from({ length: workers }, () => runWorker(bundle, tasks, add, isShort ? ["--no-opt"] : []))),
     );
   };
 
@@ -85,12 +97,18 @@ export async function procedures(args: readonly string[]): Promise<boolean> {
       ? slice(Number(values.every), pattern, seed)
       : samples(Number(values.minutes), pattern, seed);
 
-  const results = await exploreInPool(named?.map((sequence) => [sequence]) ?? generated, {
+  const interruption = new AbortController();
+  process.on("SIGINT", () => interruption.abort());
+  const batches = untilAborted(named?.map((sequence) => [sequence]) ?? generated, interruption.signal);
+
+  const results = await exploreInPool(batches, {
     workers: named === undefined ? Number(values.workers) : 1,
     needsRelease: named?.some(hasUpgrade) ?? true,
+    isShort: named !== undefined,
+    hasOneTarget: values["one-target"],
     isThorough: named !== undefined || values.thorough,
     output: values.replay && (values.trace ? "trace" : "actions"),
   });
   process.stdout.write(`${formatResults(results, values.list)}\n`);
-  return results.findings.length === 0 && (results.counts["sequences"] ?? 0) > 0;
+  return !interruption.signal.aborted && results.findings.length === 0 && (results.counts["sequences"] ?? 0) > 0;
 }

@@ -62,6 +62,11 @@ export function formatSequence({ size, mode, origin, steps, seed }: Sequence): s
   return `${size}/${mode}/${origin}/${steps.map(formatStep).join(",")}${seed === 0 ? "" : `@${seed}`}`;
 }
 
+/** The notation without the targets. */
+export function formatKinds(sequence: Sequence): string {
+  return formatSequence({ ...sequence, steps: sequence.steps.map((step) => ({ ...step, targets: [] })) });
+}
+
 export function parseSequence(text: string): Sequence {
   const [path = "", seed = "0"] = text.split("@");
   const [size, mode, origin, steps = ""] = path.split("/");

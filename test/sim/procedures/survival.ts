@@ -29,9 +29,9 @@ export function outcomesOfNew(size: number, mode: Mode): readonly Outcome[] {
   const measure = (id: number) => {
     const site = new Site(sequence, {});
     found(site, sequence);
-    site.wait(ARBITER_SETUP_MS);
+    if (mode === "arbiter") site.wait(ARBITER_SETUP_MS);
     unplug([site.node(id)]);
-    site.wait(PATIENCE_MS);
+    site.settle();
     return outcomeOf(site);
   };
 
