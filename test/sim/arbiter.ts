@@ -64,6 +64,8 @@ export class Arbiter {
   #active = false;
   /** Nodes that cannot reach it now. */
   #cut: readonly number[] = [];
+  /** Whether a node's file names it. */
+  isKnownTo = (_node: number): boolean => true;
   calls = 0;
   replaced = 0;
 
@@ -108,6 +110,11 @@ export class Arbiter {
 
   /** Answers each call once, by its deadline. A request in flight still arrives afterwards. */
   perform(from: number, call: ArbiterCall, timeoutMs: number, answer: (outcome: ArbiterOutcome) => void): void {
+    if (!this.isKnownTo(from)) {
+      answer({ outcome: "error", reason: "This node's file names no arbiter." });
+      return;
+    }
+
     this.calls += 1;
     let answered = false;
     const once = (outcome: ArbiterOutcome): void => {

@@ -200,7 +200,11 @@ export class Computer implements NodeFacts {
     const plan = this.#plan;
     this.disk.open(foundingCib([], undefined), (present) => {
       if (plan !== this.#plan) return;
-      restoring.restored = restoredSnapshot(restoring.backup, present.position.intact ? present : undefined);
+      restoring.restored = restoredSnapshot(
+        restoring.backup,
+        present.position.index > 0 ? present : undefined,
+        this.settings.file,
+      );
       this.startAfter(0);
     });
   }

@@ -107,6 +107,7 @@ export const OPERATION_KINDS = [
   "change-parameters",
   "delete",
   "secret-missing",
+  "mode-change",
 ] as const;
 
 export type OperationKind = (typeof OPERATION_KINDS)[number];
@@ -184,10 +185,11 @@ const LONGEST_RIDE_THROUGH_MS = 1_500;
  * The fewest nodes that can have a majority, or half of the votes and the tie-breaker. Where the votes change, one node
  * may have two.
  */
-export function fewestOfMajority({ setup, votesIntervalMs, rings }: Dials, nodes: number): number {
+export function fewestOfMajority(dials: Dials, nodes: number): number {
+  const { setup, votesIntervalMs, rings } = dials;
   if (isTwoNode(setup) || (setup.fencing === "none" && nodes === 2)) return 1;
   const one = votesIntervalMs === undefined ? 0 : 1;
-  if (setup.quorum === "majority") return Math.floor(nodes / 2) + 1 - one;
+  if (setup.quorum === "majority" && !changesModes(dials)) return Math.floor(nodes / 2) + 1 - one;
   if (setup.quorum === "quorumDevice") return fewestWithDevice(nodes, rings?.votes?.device ?? 0) - one;
   return Math.ceil(nodes / 2) - one;
 }
@@ -230,8 +232,8 @@ function drawFaultWeights(random: Random, setup: Setup): Record<FaultKind, numbe
   return weights;
 }
 
-/** With a lost store these may need an operator's recovery, so only members.test.ts draws them. */
-const NEED_STORES: readonly OperationKind[] = ["member-address", "member-replace"];
+/** With a lost store these may need an operator's recovery, so only runs without that fault have them. */
+const NEED_STORES: readonly OperationKind[] = ["member-address", "member-replace", "mode-change"];
 
 function drawOperationWeights(random: Random): Record<OperationKind, number> {
   return tableOf(OPERATION_KINDS, (kind) => (NEED_STORES.includes(kind) ? 0 : drawWeight(random.fork(kind))));
@@ -374,6 +376,20 @@ export function withFailingOwners(dials: Dials): Dials {
 export function withoutProbes(dials: Dials): Dials {
   const operationWeights = { ...dials.operationWeights, "keep-services": 1 };
   return { ...dials, startupProbes: false, operationWeights };
+}
+
+/** The same parameters, where operators change the quorum mode. It needs datagrams and power fencing. */
+export function withModeChanges({ votesIntervalMs: _never, ...dials }: Dials, random: Random): Dials {
+  return {
+    ...dials,
+    arbiter: { ...(dials.arbiter ?? drawArbiter(random)), waitForAll: false },
+    faultWeights: { ...dials.faultWeights, "store-lost": 0, "bit-rot": 0 },
+    operationWeights: { ...dials.operationWeights, "mode-change": 3, "member-edit": 0 },
+  };
+}
+
+export function changesModes({ operationWeights }: Dials): boolean {
+  return operationWeights["mode-change"] > 0;
 }
 
 /** The same parameters, scaled down to run many seeds quickly. */

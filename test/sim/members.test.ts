@@ -1,8 +1,9 @@
-// Changes of address, replaced machines, and a pair that grows and shrinks, under faults.
+// Changes of address, replaced machines, a pair that grows and shrinks, and changes of the mode, under faults.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Dials, NO_FAULTS, NO_OPERATIONS, type OperationKind } from "./dials.ts";
+import { Random } from "../../runtime/sim/random.ts";
+import { type Dials, NO_FAULTS, NO_OPERATIONS, type OperationKind, withModeChanges } from "./dials.ts";
 import { allLayers } from "./layers/all.ts";
 import { runSeed } from "./run.ts";
 import { PLAIN_SETUP, type Setup } from "./setups.ts";
@@ -12,7 +13,7 @@ const FAULTS = { ...NO_FAULTS, partition: 2, crash: 1, "crash-at-effect": 2, "po
 
 async function simulate(quorum: Setup["quorum"], kinds: readonly OperationKind[]): Promise<void> {
   const turn = ({ votesIntervalMs: _, ...dials }: Dials): Dials => ({
-    ...dials,
+    ...(kinds.includes("mode-change") ? withModeChanges(dials, new Random("modes")) : dials),
     faultIntervalMs: 40_000,
     faultWeights: FAULTS,
     operationIntervalMs: 6_000,
@@ -34,3 +35,6 @@ for (const quorum of ["twoNode", "arbiter", "majority"] as const)
     simulate(quorum, ["member-address", "member-replace"]));
 
 test("a pair grows and shrinks", () => simulate("twoNode", ["member-add", "member-remove"]));
+
+for (const quorum of ["twoNode", "autoTieBreaker"] as const)
+  test(`the quorum mode changes, beginning with ${quorum}`, () => simulate(quorum, ["mode-change"]));

@@ -8,6 +8,7 @@ import {
   type OperationKind,
   reduced,
   withFailingOwners,
+  withModeChanges,
   withoutFaults,
   withoutProbes,
   withRemotes,
@@ -16,7 +17,7 @@ import { Faults } from "./faults.ts";
 import type { Layer } from "./layer.ts";
 import type { RemoteFaultKind } from "./remote/dials.ts";
 import { withLeanMembers } from "./remote/lean.ts";
-import { type Setup, setupOfSeed, setupsFor, smallestSize } from "./setups.ts";
+import { matches, type Setup, setupOfSeed, setupsFor, smallestSize } from "./setups.ts";
 import { Trace } from "./trace.ts";
 import type { Wire } from "./wire.ts";
 import { type Counts, type Violation, World } from "./world.ts";
@@ -31,6 +32,8 @@ const QUIET_START_MS = 15_000;
 const FAULT_FREE_SHARE = 0.15;
 /** The share of the seeds with enable-startup-probes=false. */
 const WITHOUT_PROBES_SHARE = 0.1;
+/** The share of the seeds with datagrams and power fencing in which the quorum mode changes. */
+const MODE_CHANGE_SHARE = 0.4;
 /** The share of the seeds with remote nodes in which only their owners fail. It takes a majority without the owner. */
 const OWNERS_ONLY_SHARE = 0.4;
 /** A run is aborted after this many violations: the first ones are the informative ones. */
@@ -137,6 +140,10 @@ function dialsOf(options: RunOptions, random: Random): Dials {
   if (ordinary !== true && layer.name === "all") {
     if (random.fork("calm").chance(FAULT_FREE_SHARE)) dials = withoutFaults(dials);
     if (random.fork("probes").chance(WITHOUT_PROBES_SHARE)) dials = withoutProbes(dials);
+
+    const modes = random.fork("modes");
+    const fitsAllModes = matches(setup, { backend: "datagrams", fencing: "power" }) && !dials.calm && remote !== true;
+    if (fitsAllModes && modes.chance(MODE_CHANGE_SHARE)) dials = withModeChanges(dials, modes);
   }
   if (remote === true) {
     dials = withRemotes(dials, random.fork("remotes"));

@@ -4,7 +4,7 @@
 
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
 import { given } from "../../runtime/kernel/objects.ts";
-import type { QuorumNode } from "../../runtime/kernel/quorum/types.ts";
+import type { QuorumNode, QuorumRules } from "../../runtime/kernel/quorum/types.ts";
 import {
   entryOf,
   isSameList,
@@ -14,13 +14,12 @@ import {
   transportAddress,
   votesOf,
 } from "../../runtime/model/node-list.ts";
-import type { ConfigFile } from "../../runtime/protocol/config-schema.ts";
+import { rulesOf } from "../../runtime/model/records/quorum.ts";
 import type { RosterOrder, RosterReport } from "../../runtime/services/roster/contract.ts";
 import type { VoteSettings } from "../../runtime/services/validation.ts";
 import { Addresses } from "./addresses.ts";
 import type { Computer } from "./computer.ts";
 import type { NodeName } from "./configuration.ts";
-import type { Dials } from "./dials.ts";
 import type { World } from "./world.ts";
 
 /** Keys are known by their fingerprints alone. */
@@ -28,18 +27,14 @@ export const FIRST_KEY = "000000000000";
 /** Between two reports of one removed node. */
 const REPORT_INTERVAL_MS = 3_000;
 
+const FILE_MODES: Readonly<Record<string, QuorumRules["mode"]>> = {
+  twoNode: "fence",
+  autoTieBreaker: "lowest-id",
+  arbiter: "arbiter",
+};
+
 export function entryFor({ id, name }: NodeName): NodeEntry {
   return { id, name, links: [{ address: `192.0.2.${id}`, port: 7400 }] };
-}
-
-/** The section "quorum" of a file. */
-export type QuorumSection = NonNullable<ConfigFile["quorum"]>;
-
-export const ARBITER_SETTING = { plugin: "http-register", parameters: {} };
-
-function sectionOf({ setup, arbiter }: Dials): QuorumSection {
-  if (setup.quorum === "arbiter") return { arbiter: ARBITER_SETTING, ...(arbiter?.waitForAll && { waitForAll: true }) };
-  return setup.quorum === "twoNode" || setup.quorum === "autoTieBreaker" ? { [setup.quorum]: true } : {};
 }
 
 export class Settings {
@@ -48,7 +43,12 @@ export class Settings {
   readonly addresses: Addresses;
   /** Undefined: Systole is not set up here. */
   file: NodeList | undefined;
-  quorum: QuorumSection;
+  /** `quorum` in the file. */
+  rules: QuorumRules;
+  /** The process's copy of the nodes and rules. */
+  votes: VoteSettings;
+  /** The last release is installed, and not this build. */
+  isLastRelease = false;
   /** The key that it sends with, and the one that it also accepts during a change. */
   key = FIRST_KEY;
   #other: { readonly key: string; readonly is: "next" | "last" } | undefined;
@@ -62,7 +62,10 @@ export class Settings {
   constructor(world: World, computer: Computer) {
     this.#world = world;
     this.#computer = computer;
-    this.quorum = sectionOf(world.dials);
+    const { setup, arbiter } = world.dials;
+    const mode = FILE_MODES[setup.quorum] ?? "majority";
+    this.rules = { mode, waitForAll: arbiter?.waitForAll || undefined, acceptLoss: false };
+    this.votes = { ...this.rules, nodes: this.#nodes };
     this.addresses = new Addresses(computer.id, world.dials.detectionTimeoutMs, (routes) =>
       this.#report({ report: "routes", routes }),
     );
@@ -101,14 +104,10 @@ export class Settings {
   read(): void {
     this.#read = this.file ?? [];
     this.#nodes = [];
+    this.votes = { ...this.rules, self: this.#computer.id, nodes: this.#nodes };
     this.#removed = [];
     this.#use(this.#read);
     this.addresses.use(this.#read, []);
-  }
-
-  get votes(): VoteSettings {
-    const { twoNode = false, waitForAll = twoNode, autoTieBreaker = false, expectedVotes } = this.quorum;
-    return { nodes: this.#nodes, twoNode, waitForAll, autoTieBreaker, acceptLoss: false, ...given({ expectedVotes }) };
   }
 
   knows(id: NodeId): boolean {
@@ -151,7 +150,8 @@ export class Settings {
   }
 
   reportFiles(problem?: string): void {
-    const files = { nodes: this.#read, key: this.key, ...given({ otherKey: this.otherKey }) };
+    const quorum = this.isLastRelease ? undefined : rulesOf(this.votes);
+    const files = { nodes: this.#read, key: this.key, ...given({ quorum, otherKey: this.otherKey }) };
     this.#report({ report: "files", files, takesPeers: this.#takesPeers, ...given({ problem }) });
   }
 
@@ -170,6 +170,9 @@ export class Settings {
         return;
       case "write-nodes":
         this.#later(() => this.#computer.disk.faults.failure ?? this.#writeEntries(order.entries, order.nodes));
+        return;
+      case "write-quorum":
+        this.#later(() => this.#computer.disk.faults.failure ?? this.#writeRules(order.rules));
         return;
       case "key":
         this.#later(() => this.#computer.disk.faults.failure ?? this.#changeKey(order.step, order.fingerprint));
@@ -215,6 +218,15 @@ export class Settings {
     this.file &&= rewrite(this.file);
     this.#read = rewrite(this.#read);
     this.#use([...this.#nodes]);
+
+    // As `withReachableVotes` in runtime/node/config/node-file.ts.
+    const votes = this.#read.reduce((sum, node) => sum + votesOf(node), 0);
+    if ((this.rules.expectedVotes ?? 0) >= 2 * votes) this.#writeRules({ ...this.rules, expectedVotes: undefined });
+  }
+
+  #writeRules(rules: QuorumRules): undefined {
+    this.rules = rules;
+    Object.assign(this.votes, { waitForAll: undefined, expectedVotes: undefined }, rules);
   }
 
   #changeKey(step: "use" | "forget" | "drop", fingerprint: string): string | undefined {
@@ -233,12 +245,6 @@ export class Settings {
     const receiver = nodes[to - 1]?.settings;
     if (receiver === undefined || !network.reaches(from.id, to) || from.random.chance(dials.network.lossRate)) return;
     queue.after(dials.network.delayMs, () => {
-      if (
-        receiver.knows(from.id) &&
-        !receiver.addresses.receives(this.addresses, queue.nowMs) &&
-        report.report === "announcement"
-      )
-        return;
       if (receiver.#opens(from) && receiver.knows(from.id)) receiver.#report(report);
     });
   }

@@ -137,6 +137,7 @@ export class World implements Facts {
       fencing === "sharedDisk" ? new Slots(this.queue, random.fork("slots"), () => devices.failing) : undefined;
     const chance = random.fork("arbiter");
     this.arbiter = dials.arbiter && new Arbiter(this.queue, chance, dials.arbiter, ids, this.register !== undefined);
+    if (this.arbiter) this.arbiter.isKnownTo = (id) => this.nodes[id - 1]?.settings.votes.mode === "arbiter";
     this.rings = dials.rings && new Rings(this, random.fork("rings"), dials.rings);
     this.operators = new Operators(this, random.fork("operators"));
   }

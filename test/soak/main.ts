@@ -6,7 +6,6 @@ import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { CHAOS_OPTIONS, chaos } from "./chaos/chaos.ts";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "../..");
 const PROGRAM = join(ROOT, "dist/systole.mjs");
@@ -103,7 +102,11 @@ const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
   mutations: { options: "[--messages N]", run: mutations },
   heartbeat: { options: "", run: heartbeat },
   conform: { options: "", run: conform },
-  chaos: { options: CHAOS_OPTIONS, run: (options) => chaos(options, PROGRAM) },
+  chaos: {
+    options:
+      "[--minutes N] [--nodes N] [--remotes N] [--seed N] [--loops N] [--round FIRST] [--faults NAME,...] [--lying-fence] [--keep]",
+    run: async (options) => (await import("./chaos/chaos.ts")).chaos(options, PROGRAM),
+  },
   endurance: {
     options: "[--minutes N] [--seed N] [--detection-ms N] [--keep]",
     run: async (options) => (await import("./endurance/endurance.ts")).endurance(options),

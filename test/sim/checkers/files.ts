@@ -2,6 +2,7 @@
 // key.
 
 import { isSameList } from "../../../runtime/model/node-list.ts";
+import { isModeChanging } from "../../../runtime/model/records/quorum.ts";
 import { pendingRosterChanges, rosterOf } from "../../../runtime/model/records/roster.ts";
 import type { Facts } from "../observations.ts";
 
@@ -13,6 +14,7 @@ export function filesMissing({ members }: Facts): string | undefined {
   if (cib === undefined || roster === undefined) return undefined;
   const [pending] = pendingRosterChanges(cib);
   if (pending !== undefined) return pending;
+  if (isModeChanging(cib)) return "the quorum mode is changing";
   for (const { name, settings } of members) {
     if (!isSameList(settings?.file ?? [], roster.nodes)) return `the file of ${name} has another list than the roster`;
     if (settings?.key !== first?.settings?.key) return `${name} has another key`;

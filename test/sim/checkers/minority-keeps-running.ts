@@ -8,6 +8,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { singleResources } from "../configuration.ts";
+import { changesModes } from "../dials.ts";
 import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
 import { primitivesOf, serviceOf } from "../resources/definitions.ts";
 import { isUnmanaged } from "./unmanaged.ts";
@@ -52,7 +53,7 @@ export class MinorityKeepsRunning implements Checker {
     // A half may hold the tie-breaker, and where votes change, few nodes may have the majority.
     const { setup, votesIntervalMs } = facts.dials;
     const votesChange = votesIntervalMs !== undefined || facts.fewestVoters < facts.dials.nodes;
-    if ((setup.quorum !== "majority" || votesChange) && life?.standing?.quorate === true) {
+    if ((setup.quorum !== "majority" || votesChange || changesModes(facts.dials)) && life?.standing?.quorate === true) {
       this.#since.set(node, { ...since, atMs: facts.nowMs });
       return undefined;
     }

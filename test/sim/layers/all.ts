@@ -30,7 +30,7 @@ export function machineConfig(world: World, computer: Computer, incarnation: Inc
     incarnation,
     nodes: computer.settings.votes.nodes,
     kernel: kernelConfig(computer),
-    voters: wantedVoters(computer.settings.votes, computer.settings.quorum.arbiter && { cluster: "sim" }),
+    voters: wantedVoters(computer.settings.votes, { cluster: "sim" }),
     schedule,
     plansInBackground: () => world.dials.planAsideMs !== undefined,
     gatherMonitors: world.dials.gatherMonitors,

@@ -11,7 +11,7 @@ import { isTwoNode } from "../setups.ts";
 import type { World } from "../world.ts";
 import { isPrimary, newestCib, request, type Script, startNodes, stopNode, until } from "./script.ts";
 
-function* command(world: World, random: Random, asked: RosterCommand, via?: Computer): Script {
+export function* command(world: World, random: Random, asked: RosterCommand, via?: Computer): Script {
   if (!(yield* until(world, () => world.members.some(isPrimary)))) return false;
 
   const node = via ?? random.pick(world.members.filter(isPrimary));
@@ -39,8 +39,8 @@ function spareMember({ members, dials }: World, random: Random): Computer | unde
 /** Gives the members that have no files those of the cluster, and starts them. */
 export function installNewMembers(world: World): void {
   const { roster, members } = world;
-  const key = members.find(isPrimary)?.settings.key;
-  if (roster === undefined || key === undefined) return;
+  const { key, rules } = members.find(isPrimary)?.settings ?? {};
+  if (roster === undefined || key === undefined || rules === undefined) return;
 
   // The operator who has taken a node out of the other files does so in the new ones too.
   const staying = members.filter(({ isRetired }) => !isRetired);
@@ -51,6 +51,7 @@ export function installNewMembers(world: World): void {
     if (node.settings.file !== undefined) continue;
     node.settings.addresses.generation = generation;
     node.settings.install(list, key);
+    node.settings.rules = rules;
     node.switchPower("on", "by an operator, as a new node");
     node.resume();
   }

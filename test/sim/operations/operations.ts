@@ -25,6 +25,7 @@ import {
   removeMember,
   replaceMember,
 } from "./members.ts";
+import { changeMode } from "./modes.ts";
 import { applyOld, restore, undo } from "./restores.ts";
 import type { Operation, Script } from "./script.ts";
 import { changeAgent, changeParameters, deleteAndCreate, loseSecret, rename } from "./services.ts";
@@ -53,6 +54,7 @@ const SCRIPTS: Readonly<Record<OperationKind, Operation>> = {
   "change-parameters": changeParameters,
   delete: deleteAndCreate,
   "secret-missing": loseSecret,
+  "mode-change": changeMode,
 };
 
 /** One operator looks after the files of the nodes, so these never overlap. */

@@ -1,30 +1,60 @@
 // Reads `systole status` of a simulated node, and follows the commands in it.
 
+import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
+import { given } from "../../../runtime/kernel/objects.ts";
+import { effectiveQuorum } from "../../../runtime/kernel/quorum/effective.ts";
+import type { Problem } from "../../../runtime/model/status/problems/problem.ts";
 import { problemsOf } from "../../../runtime/model/status/problems/problems.ts";
-import { clusterStatus } from "../../../runtime/model/status.ts";
+import { quorumUnder, recountVotes } from "../../../runtime/services/validation.ts";
 import type { Computer } from "../computer.ts";
 import { acceptLoss, confirmOff, remove, replace, setMode } from "./commands.ts";
-import { restartWith } from "./machines.ts";
 import { MODES } from "./sequence.ts";
 import type { Site } from "./site.ts";
 
-/** The problems of `systole status --full`, with their causes and fixes. */
-export function statusText(site: Site, node: Computer): string {
-  const machine = site.machineOf(node);
-  if (machine?.standing === undefined) return "";
+/** What a healthy host adds to the report of a node that has run for long. */
+const HOST_REPORT = {
+  cluster: "sim",
+  node: { incarnation: 1, pid: 1, version: "", startedEpochMs: 0 },
+  transport: { name: "udp", links: [], peers: [] },
+  plugins: { confinement: "sandboxed", held: "", used: [] },
+  inFlight: [],
+  operations: [],
+  acceptsLoss: false,
+  longestLagMs: 0,
+  stateDirectory: "",
+  stopping: false,
+} as const;
 
-  const status = clusterStatus(machine.cib, machine.standing, {
+/** The problems of `systole status --full`, with their causes and fixes. */
+function problemsOn(site: Site, node: Computer): Problem[] {
+  const machine = site.machineOf(node);
+  if (machine?.standing === undefined) return [];
+
+  const { cib, standing, fencingHistory, fencingProblems, arbiter } = machine;
+  const { votes } = node.settings;
+  const rules = effectiveQuorum(quorumUnder(cib, votes), standing.view);
+  const { quorumVotes: neededVotes, twoNode, waitForAll, tieBreaker } = rules;
+  const status = statusOfReport({
+    ...HOST_REPORT,
+    node: { ...HOST_REPORT.node, id: node.id, name: node.name },
     epochMs: node.clock.epochMs(site.nowMs),
-    localNode: node.name,
-    nodes: node.settings.votes.nodes,
-    fencingHistory: machine.fencingHistory,
+    nodes: votes.nodes,
+    standing: recountVotes(standing, cib, votes),
+    quorum: { neededVotes, twoNode, waitForAll, autoTieBreaker: tieBreaker !== undefined },
+    cib,
+    fencingHistory,
+    fencingProblems,
+    ...given({ arbiter }),
   });
-  const texts = problemsOf(status).flatMap(({ message, title, cause, fix, command }) => [
-    message ?? title,
-    cause,
-    fix,
-    command,
-  ]);
+  return problemsOf(status);
+}
+
+export function statusText(site: Site, node: Computer): string {
+  return textOf(problemsOn(site, node));
+}
+
+function textOf(problems: readonly Problem[]): string {
+  const texts = problems.flatMap(({ message, title, cause, fix, command }) => [message ?? title, cause, fix, command]);
   return [...new Set(texts)].filter(Boolean).join(" ");
 }
 
@@ -53,17 +83,6 @@ const RULES: readonly AdviceRule[] = [
     pattern: /systole fence confirm (n\d+)/g,
     action: onAbsent((site, absent, via) => confirmOff(site, via, absent)),
   },
-  {
-    pattern: /start this node again/gi,
-    action: (site, node) => () => restartWith(site, [node], () => undefined),
-  },
-  {
-    pattern: /systole cluster quorum ([a-z-]+)/g,
-    action(site, _node, operand) {
-      const mode = MODES.find((candidate) => candidate === operand);
-      return mode && (() => setMode(site, mode));
-    },
-  },
   { pattern: /systole member remove (n\d+)/g, action: onAbsent(remove) },
   { pattern: /systole member replace (n\d+)/g, action: onAbsent(replace) },
   {
@@ -72,6 +91,18 @@ const RULES: readonly AdviceRule[] = [
     action: (site, node) => (site.sideOf(node).length < site.running.length ? undefined : () => acceptLoss(site, node)),
   },
 ];
+
+/** Settles files that disagree and an unfinished change of the mode, if the status reports them with a command. */
+export function followModeAdvice(site: Site): boolean {
+  const problems = site.console === undefined ? [] : problemsOn(site, site.console);
+  const text = textOf(problems.filter(({ code }) => code === "quorum-files-differ" || code === "quorum-changing"));
+  const [, operand] = /systole cluster quorum ([\w-]+)/.exec(text) ?? [];
+  if (operand === undefined) return false;
+
+  site.log(`status: ${text}`);
+  const mode = MODES.find((candidate) => candidate === operand) ?? site.modes.at(-1);
+  return mode !== undefined && site.modes.includes(mode) && setMode(site, mode) === undefined;
+}
 
 /** What the running nodes advise, in the order in which the operator tries it. */
 export function adviceOf(site: Site): Advice[] {

@@ -3,13 +3,12 @@
 import assert from "node:assert/strict";
 import { entryOf, isSameLinks, transportAddress } from "../../../runtime/model/node-list.ts";
 import { unfencedEdits } from "../../../runtime/model/unfenced.ts";
-import { committedVoters } from "../../../runtime/services/controller/voters.ts";
 import type { CoordinatorRequest, RequestOutcome } from "../../../runtime/services/messages.ts";
 import type { RosterCommand } from "../../../runtime/services/roster/contract.ts";
 import type { Computer } from "../computer.ts";
+import { FILE_WRITE_MS, writeArbiterToFiles } from "../operations/modes.ts";
 import { isPrimary } from "../operations/script.ts";
 import { entryFor } from "../settings.ts";
-import { changesIn } from "./ledger.ts";
 import { changesOn, install, stop, uninstall, unplug } from "./machines.ts";
 import type { Mode } from "./sequence.ts";
 import { PATIENCE_MS, type Site } from "./site.ts";
@@ -55,10 +54,10 @@ export function confirmOff(site: Site, via: Computer | undefined, node: Computer
   }));
 }
 
-/** `systole cib recover --accept-loss`. On a node with quorum, it excuses no loss. */
+/** `systole cib recover --accept-loss`. In a view with quorum, it excuses no loss. */
 export function acceptLoss(site: Site, node: Computer): void {
   site.log(`${node.name}: cib recover --accept-loss`);
-  if (!isPrimary(node)) {
+  if (!site.sideOf(node).every(isPrimary)) {
     site.ledger.lossAccepted(node.id, new Map(site.sideOf(node).map((member) => [member.id, changesOn(member)])));
     site.supersedeAbsent();
   }
@@ -83,8 +82,7 @@ export function backUp(site: Site): Refusal {
   const snapshot = site.nodes.find(isPrimary)?.life?.brain.stored;
   if (snapshot === undefined) return "No node has quorum.";
 
-  const voters = [...(committedVoters(snapshot.cib)?.keys() ?? [])];
-  site.backup = { snapshot, voters, changes: changesIn(snapshot.cib) };
+  site.backup = snapshot;
   return undefined;
 }
 
@@ -157,21 +155,35 @@ export function readdress(site: Site, node: Computer): Refusal {
   return undefined;
 }
 
-/** `systole cluster unfenced on` or `off`. */
-export function setUnfenced(site: Site, isWanted: boolean): Refusal {
-  const via = site.console;
-  const cib = via?.life?.cib;
-  if (via === undefined || cib === undefined) return NO_NODE;
-
-  const planned = unfencedEdits(cib, isWanted);
+/** `systole cluster unfenced on`, which the last release has too. */
+export function enterUnfencedMode(site: Site, via: Computer): Refusal {
+  const planned = unfencedEdits(via.life?.cib ?? site.cib, true);
   if ("refused" in planned) return planned.refused;
+
   const outcome = site.change(via, () => planned.edits);
   return outcome?.outcome === "done" ? undefined : (outcome?.reason ?? NO_RESPONSE);
 }
 
+/** `systole cluster quorum MODE`. */
 export function setMode(site: Site, mode: Mode): Refusal {
-  const isLeaving = mode === "fence" && site.modes.includes("unfenced");
-  const refusal = mode === "unfenced" || isLeaving ? setUnfenced(site, !isLeaving) : "There is no such command.";
-  if (refusal === undefined) site.modes = [mode];
+  const before = site.modes;
+  site.modes = [...before, mode];
+
+  const refusal = requestMode(site, mode);
+  site.modes = refusal === undefined ? [mode] : before;
   return refusal;
+}
+
+function requestMode(site: Site, mode: Mode): Refusal {
+  const via = site.console;
+  if (via === undefined) return NO_NODE;
+  if (site.sideOf(via).some(({ settings }) => settings.isLastRelease))
+    return mode === "unfenced" ? enterUnfencedMode(site, via) : "The last release has no such command.";
+
+  if (mode === "arbiter") {
+    const obstacle = writeArbiterToFiles(site, via);
+    if (obstacle !== undefined) return obstacle;
+    site.wait(FILE_WRITE_MS);
+  }
+  return changeRoster(site, { command: "mode", mode }, via);
 }

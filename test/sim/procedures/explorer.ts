@@ -5,7 +5,7 @@ import { canLoseMachines, type Ending, repair } from "./repair.ts";
 import { formatKinds, formatSequence, hasUpgrade, type Sequence } from "./sequence.ts";
 import { Site, type SiteOptions, Violation } from "./site.ts";
 import { isPossible, takeStep } from "./steps.ts";
-import { checkSurvival, fingerprintOf } from "./survival.ts";
+import { checkSurvival, fingerprintOf, settleMode } from "./survival.ts";
 
 export interface Finding {
   readonly check: string;
@@ -93,7 +93,7 @@ class Explorer {
       this.#end(site, ending);
     } catch (error) {
       const { check, message } = error instanceof Violation ? error : { check: "exception", message: stackOf(error) };
-      const isOfRelease = check !== "exception" && site.installed.every((node) => site.onRelease.has(node));
+      const isOfRelease = check !== "exception" && site.installed.every((node) => node.settings.isLastRelease);
       const shown = hasUpgrade(sequence) ? sequence : prefixOf(sequence, taken);
       const reached = hasOtherEnding === undefined ? undefined : ending;
 
@@ -128,6 +128,7 @@ class Explorer {
   #end(site: Site, ending: Ending): void {
     this.#count("repairs");
     repair(site, ending);
+    settleMode(site);
     this.#count("acknowledged changes", site.acknowledged);
 
     const fingerprint = fingerprintOf(site);

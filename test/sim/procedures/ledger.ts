@@ -3,7 +3,7 @@
 //
 // 1. No disk has it any more.
 // 2. The operator has accepted loss after it was acknowledged, on a side that did not have it.
-// 3. A majority of a backup's nodes was restored and has met, and the backup does not have it.
+// 3. A majority of the nodes was restored and has met, and the backup does not have it.
 
 import { childNamed, type Element, element } from "../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
@@ -21,8 +21,9 @@ export function changesIn(cib: Element): string[] {
   return set?.children.flatMap(({ attributes }) => attributes["id"] ?? []) ?? [];
 }
 
-export interface BackupFacts {
+interface BackupFacts {
   readonly changes: readonly string[];
+  /** The nodes in the file of the restored node. */
   readonly voters: readonly number[];
 }
 

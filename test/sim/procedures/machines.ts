@@ -48,8 +48,10 @@ export function restartWith(site: Site, nodes: readonly Computer[], change: (nod
 }
 
 export function upgrade(site: Site, nodes: readonly Computer[]): void {
-  const outdated = nodes.filter((node) => site.onRelease.has(node));
-  restartWith(site, outdated, (node) => site.onRelease.delete(node));
+  const outdated = nodes.filter((node) => node.settings.isLastRelease);
+  restartWith(site, outdated, ({ settings }) => {
+    settings.isLastRelease = false;
+  });
 }
 
 export function heal(site: Site): void {
@@ -84,7 +86,6 @@ export function eraseStore(site: Site, node: Computer): void {
 export function uninstall(site: Site, node: Computer): void {
   eraseStore(site, node);
   node.retire();
-  site.onRelease.delete(node);
 }
 
 /** `systole cluster join`, once the cluster has listed the node: it gets the inviting node's files, and starts. */
@@ -94,9 +95,9 @@ export function install(site: Site, node: Computer, inviter: Computer): void {
 
   node.isRetired = false;
   node.settings.install(roster.nodes, inviter.settings.key);
-  node.settings.quorum = inviter.settings.quorum;
+  node.settings.rules = inviter.settings.rules;
   node.settings.addresses.generation = replacementOf(roster, node.id)?.generation ?? 0;
-  if (site.onRelease.has(inviter)) site.onRelease.add(node);
+  node.settings.isLastRelease = inviter.settings.isLastRelease;
   start([node]);
 }
 
@@ -105,7 +106,7 @@ export function restoreStore(site: Site, node: Computer): void {
   const backup = site.backup ?? assert.fail("there is no backup");
   const present = storeOf(node);
   const restore = site.releaseOf(node)?.restoredSnapshot ?? restoredSnapshot;
-  const snapshot = restore(backup.snapshot, present.position.index === 0 ? undefined : present, node.settings.file);
+  const snapshot = restore(backup, present.position.index === 0 ? undefined : present, node.settings.file);
 
   let isWritten = false;
   node.disk = node.blankDisk();
@@ -113,7 +114,9 @@ export function restoreStore(site: Site, node: Computer): void {
     isWritten = true;
   });
   assert.ok(site.wait(PATIENCE_MS, () => isWritten));
-  site.ledger.storeReplaced(node.id, site.installed.flatMap(changesOn), backup);
+
+  const facts = { changes: changesIn(backup.cib), voters: node.settings.file?.map(({ id }) => id) ?? [] };
+  site.ledger.storeReplaced(node.id, site.installed.flatMap(changesOn), facts);
 }
 
 /** All machines fail, and these get new disks and the backup. */

@@ -1,22 +1,22 @@
 // Founds the cluster from which a sequence starts.
 
 import { isPrimary } from "../operations/script.ts";
-import { backUp, recover, setUnfenced } from "./commands.ts";
+import { backUp, enterUnfencedMode, recover } from "./commands.ts";
 import { rebuild, start, unplug } from "./machines.ts";
 import { describeWait } from "./repair.ts";
 import type { Sequence } from "./sequence.ts";
-import { FIRST_EDITS, SECTIONS } from "./setup.ts";
+import { FIRST_EDITS, fileRules } from "./setup.ts";
 import { PATIENCE_MS, type Site, Violation } from "./site.ts";
 
 /** Afterwards the service runs, and there is a backup that lacks an acknowledged change. */
-export function found(site: Site, { mode, origin }: Sequence): void {
+export function found(site: Site, { mode, origin }: Sequence, rules = fileRules(mode)): void {
   const nodes = site.installed;
-  for (const { settings } of nodes) settings.quorum = SECTIONS[mode];
+  for (const { settings } of nodes) settings.rules = rules;
   start(nodes);
   site.wait(PATIENCE_MS, () => site.roster !== undefined && nodes.every(isPrimary));
 
   site.change(site.node(1), () => FIRST_EDITS);
-  if (mode === "unfenced") setUnfenced(site, true);
+  if (mode === "unfenced") enterUnfencedMode(site, site.node(1));
   expectRunning(site);
   backUp(site);
   site.write();

@@ -19,15 +19,15 @@ const ENTRY = `
   export { Process } from "./runtime/sim/process.ts";
   export const codec = createMessageCodec();
 
-  export function createNode(config, { arbiter, twoNode = false, ...section }, initial) {
-    const defaults = { waitForAll: twoNode, autoTieBreaker: false, acceptLoss: false };
-    const settings = { nodes: config.nodes, twoNode, ...defaults, ...section };
+  export function createNode(config, { mode, ...rules }, initial) {
+    const twoNode = mode === "fence";
+    const settings = { ...rules, nodes: config.nodes, twoNode, waitForAll: twoNode, autoTieBreaker: mode === "lowest-id" };
     const kernel = {
       hash: config.kernel.hash,
       quorum: (cib) => quorumUnder(cib, settings),
       validateConfiguration: createValidator(settings),
     };
-    const voters = wantedVoters(settings, arbiter && { cluster: "sim" });
+    const voters = wantedVoters(settings, mode === "arbiter" ? { cluster: "sim" } : undefined);
     return create({ ...config, kernel, voters, schedule }, initial);
   }
 `;

@@ -2,24 +2,21 @@
 
 import { element } from "../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
+import type { QuorumRules } from "../../../runtime/kernel/quorum/types.ts";
 import { CRM_CONFIG, RESOURCES } from "../../../runtime/model/cib/sections.ts";
 import { Random } from "../../../runtime/sim/random.ts";
 import { FENCE_DEVICE, REGISTER_SET } from "../configuration.ts";
 import { type Dials, drawDials, withoutFaults } from "../dials.ts";
 import { pairs } from "../elements.ts";
-import { ARBITER_SETTING, type QuorumSection } from "../settings.ts";
 import { PLAIN_SETUP } from "../setups.ts";
 import type { Mode, Sequence } from "./sequence.ts";
 
 export const SERVICE = "shop";
 
-export const SECTIONS: Readonly<Record<Mode, QuorumSection>> = {
-  majority: {},
-  fence: { twoNode: true },
-  arbiter: { arbiter: ARBITER_SETTING },
-  "lowest-id": { autoTieBreaker: true },
-  unfenced: {},
-};
+/** As `cluster init` writes them. */
+export function fileRules(mode: Mode): QuorumRules {
+  return { mode: mode === "unfenced" ? "majority" : mode, acceptLoss: false };
+}
 
 /** The site has an arbiter in every mode. The files say whether the cluster uses it. */
 const DRAWN = withoutFaults(drawDials(new Random("procedures"), 2, { ...PLAIN_SETUP, quorum: "arbiter" }));

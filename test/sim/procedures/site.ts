@@ -5,6 +5,7 @@ import { emptyCib } from "../../../runtime/kernel/cib/version.ts";
 import type { KernelInitial } from "../../../runtime/kernel/kernel.ts";
 import type { Incarnation } from "../../../runtime/kernel/membership/view.ts";
 import type { ChangeOutcome, CibEdit, LogSnapshot, QuorumState } from "../../../runtime/kernel/messages.ts";
+import type { QuorumRules } from "../../../runtime/kernel/quorum/types.ts";
 import { isUnfenced } from "../../../runtime/model/cib/unfenced-mode.ts";
 import { rosterOf } from "../../../runtime/model/records/roster.ts";
 import type { restoredSnapshot } from "../../../runtime/model/restore.ts";
@@ -18,11 +19,10 @@ import type { Computer } from "../computer.ts";
 import { allLayers, machineConfig } from "../layers/all.ts";
 import type { Observation } from "../observations.ts";
 import { isPrimary } from "../operations/script.ts";
-import type { QuorumSection } from "../settings.ts";
 import { Trace } from "../trace.ts";
 import { lineOf } from "../trace-lines.ts";
 import { World } from "../world.ts";
-import { type BackupFacts, changeEdit, changesIn, Ledger } from "./ledger.ts";
+import { changeEdit, changesIn, Ledger } from "./ledger.ts";
 import { hasUpgrade, type Mode, type Sequence } from "./sequence.ts";
 import { dialsOf, SERVICE } from "./setup.ts";
 
@@ -38,7 +38,7 @@ export interface Release {
   readonly Process: typeof Process;
   readonly codec: MessageCodec;
   readonly restoredSnapshot: typeof restoredSnapshot;
-  createNode(config: NodeMachineConfig, section: QuorumSection, initial: KernelInitial): NodeMachine;
+  createNode(config: NodeMachineConfig, rules: QuorumRules, initial: KernelInitial): NodeMachine;
 }
 
 export interface SiteOptions {
@@ -66,13 +66,11 @@ export function names(nodes: readonly { readonly name: string }[]): string {
 export class Site extends World {
   readonly options: SiteOptions;
   readonly ledger = new Ledger();
-  /** The machines that have the last release installed. */
-  readonly onRelease = new Set<Computer>();
   /** Machines that were off during a recovery or a restore, and have not rejoined. */
   readonly superseded = new Set<Computer>();
   /** The network faults in effect, each with the machines that it cuts off. */
   cuts: { readonly nodes: readonly Computer[]; readonly heal: () => void }[] = [];
-  backup: (BackupFacts & { readonly snapshot: LogSnapshot }) | undefined;
+  backup: LogSnapshot | undefined;
   /** The modes that the cluster may be in: the last one commanded, and those that files have requested since. */
   modes: readonly Mode[];
   /** The newest document of a primary view. */
@@ -92,7 +90,7 @@ export class Site extends World {
     super(new Random(`procedures-${sequence.seed}`), dialsOf(sequence), layer, new Trace(options.print), {});
     this.options = options;
     this.modes = [sequence.mode];
-    if (hasUpgrade(sequence)) for (const node of this.members) this.onRelease.add(node);
+    if (hasUpgrade(sequence)) for (const node of this.members) node.settings.isLastRelease = true;
   }
 
   get installed(): Computer[] {
@@ -115,7 +113,7 @@ export class Site extends World {
   /** All running nodes are in one primary view, and the service runs once. */
   get isWhole(): boolean {
     const { running } = this;
-    const isInside = (node: Computer) => isPrimary(node) && this.sideOf(node).length === running.length;
+    const isInside = (node: Computer) => isPrimary(node) && node.life?.standing?.view.members.length === running.length;
     return running.length > 0 && running.every(isInside) && this.serving.length === 1;
   }
 
@@ -128,7 +126,7 @@ export class Site extends World {
   }
 
   releaseOf(node: Computer): Release | undefined {
-    if (!this.onRelease.has(node)) return undefined;
+    if (!node.settings.isLastRelease) return undefined;
     if (this.options.release === undefined) throw new Error("An upgrade needs the last release.");
     return this.options.release;
   }
@@ -146,7 +144,7 @@ export class Site extends World {
   override createNode(node: Computer, incarnation: Incarnation, initial: KernelInitial): NodeMachine {
     const config = machineConfig(this, node, incarnation);
     const machine =
-      this.releaseOf(node)?.createNode(config, node.settings.quorum, initial) ?? createNode(config, initial);
+      this.releaseOf(node)?.createNode(config, node.settings.rules, initial) ?? createNode(config, initial);
     this.#machines.set(node, machine);
     return machine;
   }
@@ -194,7 +192,7 @@ export class Site extends World {
   /** The client tries one change on each side. Returns whether one was acknowledged. */
   write(): boolean {
     const writers: Computer[] = [];
-    for (const node of this.running.filter((candidate) => this.sideOf(candidate)[0] === candidate)) {
+    for (const node of this.running.filter((candidate) => candidate.life?.standing?.coordinator === candidate.id)) {
       if (isPrimary(node)) this.#checkChanges(node);
       if (this.change(node, (id) => [changeEdit(id)])?.outcome !== "done") continue;
 
@@ -227,11 +225,6 @@ export class Site extends World {
       case "committed":
         this.#committed(seen.cib);
         return;
-      case "event":
-        // The supervisor does not restart a node after this exit.
-        if (seen.event.code === "exit" && seen.event.text.includes("so it stops"))
-          this.node(seen.node.id).staysStopped = true;
-        return;
       case "standing":
         if (!seen.standing.established || !seen.standing.primary) return;
         this.#primaryFormed(this.node(seen.node.id), seen.standing);
@@ -242,10 +235,13 @@ export class Site extends World {
       case "device-call":
         if (seen.call.want === "off") this.fenced.push(seen.call.target ?? "");
         break;
+      case "ended":
+        // The supervisor restarts only a node that has failed.
+        if (seen.clean) this.node(seen.node.id).staysStopped = true;
+        break;
       case "view":
       case "power":
       case "started":
-      case "ended":
       case "persisted":
         break;
       default:
@@ -295,7 +291,7 @@ export class Site extends World {
   /** The simulated network passes messages as objects, where the last release would drop what it does not know. */
   #checkReadable(from: number, to: number, message: Message): void {
     const codec = this.releaseOf(this.node(to))?.codec;
-    if (codec === undefined || this.onRelease.has(this.node(from))) return;
+    if (codec === undefined || this.node(from).settings.isLastRelease) return;
 
     const decoded = codec.decode(Buffer.from(JSON.stringify(message)));
     if ("rejection" in decoded)

@@ -16,7 +16,7 @@ import {
   upgrade,
 } from "./machines.ts";
 import { formatStep, type Mode, type Step, type StepKind } from "./sequence.ts";
-import { SECTIONS } from "./setup.ts";
+import { fileRules } from "./setup.ts";
 import { type Site, Violation } from "./site.ts";
 
 type Targets = readonly [Computer, ...Computer[]];
@@ -48,17 +48,20 @@ const RULES: Readonly<Record<StepKind, StepRule>> = {
     run(site, targets, mode) {
       site.modes = [...site.modes, mode];
       restartWith(site, targets, ({ settings }) => {
-        settings.quorum = SECTIONS[mode];
+        settings.rules = fileRules(mode);
       });
     },
   },
-  // One file expects a vote too many. It is invalid together with twoNode.
+  // One file has an old setting: a vote too many, or where that is invalid, waitForAll.
   "odd-file": {
     fits: (node) => isOn(node) && (node.settings.file?.length ?? 0) > 1,
     run(site, targets) {
-      if (targets.some(({ settings }) => settings.quorum.twoNode)) site.modes = [...site.modes, "majority"];
       restartWith(site, targets, ({ settings }) => {
-        settings.quorum = { ...settings.quorum, twoNode: false, expectedVotes: (settings.file?.length ?? 0) + 1 };
+        const { rules, file = [] } = settings;
+        settings.rules = {
+          ...rules,
+          ...(rules.mode === "fence" ? { waitForAll: true } : { expectedVotes: file.length + 1 }),
+        };
       });
     },
   },
@@ -116,7 +119,7 @@ const RULES: Readonly<Record<StepKind, StepRule>> = {
     },
   },
   recover: { fits: isRunning, run: (site, [node]) => recover(site, node) },
-  upgrade: { fits: (node, site) => site.onRelease.has(node), isRoutine: true, run: upgrade },
+  upgrade: { fits: (node) => node.settings.isLastRelease, isRoutine: true, run: upgrade },
 };
 
 /** Undefined if the step is impossible now, such as the stop of a machine that is off. */

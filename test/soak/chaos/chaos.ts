@@ -37,8 +37,6 @@ export interface CampaignOptions {
 /** A campaign leaves this file in its directory if the output is to be kept. */
 export const TIMELINE_FILE = "story.txt";
 
-export const CHAOS_OPTIONS = `[--minutes N] [--nodes N] [--remotes N] [--seed N] [--loops N] [--round FIRST] [--faults ${FAULT_KINDS.slice(0, 2).join(",")},...] [--lying-fence] [--keep]`;
-
 /** Runs the campaign. Returns true if it found no violation. */
 export async function chaos(args: readonly string[], program: string): Promise<boolean> {
   const missing = requires(...CHAOS);
