@@ -3,12 +3,12 @@
 import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
 import { given } from "../../../runtime/kernel/objects.ts";
 import { effectiveQuorum } from "../../../runtime/kernel/quorum/effective.ts";
+import { recordedRules } from "../../../runtime/model/records/quorum.ts";
 import type { Problem } from "../../../runtime/model/status/problems/problem.ts";
 import { problemsOf } from "../../../runtime/model/status/problems/problems.ts";
 import { quorumUnder, recountVotes } from "../../../runtime/services/validation.ts";
 import type { Computer } from "../computer.ts";
 import { acceptLoss, confirmOff, remove, replace, setMode } from "./commands.ts";
-import { MODES } from "./sequence.ts";
 import type { Site } from "./site.ts";
 
 /** What a healthy host adds to the report of a node that has run for long. */
@@ -93,15 +93,17 @@ const RULES: readonly AdviceRule[] = [
 ];
 
 /** Settles files that disagree and an unfinished change of the mode, if the status reports them with a command. */
-export function followModeAdvice(site: Site): boolean {
+export function followModeAdvice(site: Site): void {
   const problems = site.console === undefined ? [] : problemsOn(site, site.console);
   const text = textOf(problems.filter(({ code }) => code === "quorum-files-differ" || code === "quorum-changing"));
   const [, operand] = /systole cluster quorum ([\w-]+)/.exec(text) ?? [];
-  if (operand === undefined) return false;
+  if (operand === undefined) return;
 
   site.log(`status: ${text}`);
-  const mode = MODES.find((candidate) => candidate === operand) ?? site.modes.at(-1);
-  return mode !== undefined && site.modes.includes(mode) && setMode(site, mode) === undefined;
+  // Before the first record, the status leaves the choice to the operator.
+  const isOpen = recordedRules(site.cib) === undefined;
+  const mode = site.modes.findLast((candidate) => isOpen || candidate === operand);
+  if (mode !== undefined) setMode(site, mode);
 }
 
 /** What the running nodes advise, in the order in which the operator tries it. */

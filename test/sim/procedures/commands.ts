@@ -38,7 +38,7 @@ function request(
   return refusal;
 }
 
-function changeRoster(site: Site, command: RosterCommand, via = site.console): Refusal {
+function changeRoster(site: Site, command: RosterCommand, via: Computer | undefined): Refusal {
   return request(site, via, JSON.stringify(command), (id) => ({ id, request: "roster", who: "operator", command }));
 }
 
@@ -92,7 +92,7 @@ export function add(site: Site, unreached?: Computer): Refusal {
   if (via === undefined) return NO_NODE;
 
   const node = site.nodes.find(({ boots }) => boots === 0) ?? assert.fail("there is no spare machine");
-  const refusal = changeRoster(site, { command: "add", node: entryFor(node) });
+  const refusal = changeRoster(site, { command: "add", node: entryFor(node) }, via);
   if (refusal !== undefined) return refusal;
 
   if (unreached) site.cuts.push({ nodes: [node], heal: site.network.partition([[node.id], [unreached.id]]) });
@@ -144,7 +144,7 @@ export function readdress(site: Site, node: Computer): Refusal {
   const after = links.map(transportAddress);
 
   addresses.onMachine = [...before, ...after];
-  const refusal = changeRoster(site, { command: "address", nodes: [{ name: node.name, links }] });
+  const refusal = changeRoster(site, { command: "address", nodes: [{ name: node.name, links }] }, site.console);
   if (refusal !== undefined) {
     addresses.onMachine = before;
     return refusal;

@@ -102,7 +102,7 @@ export function* allBatches(seed: number): Generator<Sequence[]> {
 /** A sample applies these to any set of machines. */
 const FOR_ANY_SET: readonly StepKind[] = ["files", "stop", "start", "reboot", "power-loss", "lose-disk", "rebuild"];
 
-/** Three to eight steps on two, three or five nodes. */
+/** Three to eight steps, and some starts between them, on two, three or five nodes. */
 export function sample(seed: number): Sequence {
   const random = new Random(`sequence-${seed}`);
   const size = random.pick([2, 3, 5]);
@@ -110,11 +110,13 @@ export function sample(seed: number): Sequence {
 
   for (let left = random.integer(3, 8); left > 0; left -= 1) {
     const ids = idsAfter(sequence);
-    // Without more starts, most long sequences would end with all machines off.
-    const kind = random.chance(0.1) ? "start" : random.pick(STEP_KINDS);
+    const kind = random.pick(STEP_KINDS);
     const step = random.pick(stepsOf(kind === "cut" && ids.length === 2 ? "partition" : kind, ids));
     const isWidened = FOR_ANY_SET.includes(kind) && random.chance(0.4);
     sequence = extended(sequence, isWidened ? { ...step, targets: random.pick(properSubsets(ids)) } : step);
+
+    // Without more starts, most long sequences would end with all machines off.
+    if (left > 1 && random.chance(0.15)) sequence = extended(sequence, { kind: "start", targets: [] });
   }
   return sequence;
 }

@@ -91,6 +91,7 @@ class Explorer {
 
       hasOtherEnding = canLoseMachines(site);
       this.#end(site, ending);
+      if (site.stalePrimary !== undefined) throw site.stalePrimary;
     } catch (error) {
       const { check, message } = error instanceof Violation ? error : { check: "exception", message: stackOf(error) };
       const isOfRelease = check !== "exception" && site.installed.every((node) => node.settings.isLastRelease);

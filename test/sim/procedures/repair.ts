@@ -1,11 +1,12 @@
 // The end of a sequence: the network heals, and absent machines return or are gone for good. The operator follows the
 // advice of the status until the cluster runs, and then exchanges the lost machines.
 
+import { entryOf, transportAddress } from "../../../runtime/model/node-list.ts";
 import type { Computer } from "../computer.ts";
 import { isPrimary } from "../operations/script.ts";
 import { adviceOf, statusText } from "./advice.ts";
 import { add, remove, replace } from "./commands.ts";
-import { changesOn, heal, rebuild, start, uninstall, unplug, upgrade } from "./machines.ts";
+import { changesOn, heal, rebuild, restartWith, start, uninstall, unplug, upgrade } from "./machines.ts";
 import { names, PATIENCE_MS, type Site, Violation } from "./site.ts";
 
 export type Ending = "return" | "gone";
@@ -36,11 +37,18 @@ export function repair(site: Site, ending: Ending): void {
   if (available.every((node) => changesOn(node).length === 0)) restoreLastCopy(site, available, gone);
   else if (isDisturbed) startAll(site, available);
   upgrade(site, available);
+  for (const node of available) correctAddress(site, node);
 
   followAdvice(site);
-  const refused = available.filter((node) => site.members.includes(node) && node.life === undefined);
-  if (refused.length > 0) site.log(`${names(refused)} must join again as new machines`);
+  expectAdmitted(site, available);
   exchangeLost(site);
+  expectAdmitted(site, site.members);
+}
+
+/** The cluster must not become whole by sending a member away. */
+function expectAdmitted(site: Site, nodes: readonly Computer[]): void {
+  const dismissed = nodes.filter((node) => site.members.includes(node) && node.life === undefined);
+  if (dismissed.length > 0) throw new Violation("dead-end", `${names(dismissed)} exits, although it is a member`);
 }
 
 /** No disk has the configuration, so no node can know that there was one. */
@@ -65,7 +73,25 @@ function startAll(site: Site, nodes: readonly Computer[]): void {
   }
 }
 
-/** A restore or a recovery can lose the addition of a node. Its machine is wiped, like that of a removed one. */
+/** A node that cannot find its new address has no status. Its log advises `systole member address --file`. */
+function correctAddress(site: Site, node: Computer): void {
+  const { settings } = node;
+  const { onMachine } = settings.addresses;
+  const entry = () => entryOf(settings.file ?? [], node.id);
+  const isBound = () => entry()?.links.every((link) => onMachine.includes(transportAddress(link))) ?? true;
+  if (site.wait(PATIENCE_MS, isBound)) return;
+
+  const [address = "", port] = onMachine[0]?.split(":") ?? [];
+  const links = [{ address, port: Number(port) }];
+  site.log(`member address ${node.name} ${address} --file`);
+  restartWith(site, site.running, (other) => {
+    other.settings.file &&= other.settings.file.map((listed) =>
+      listed.id === node.id ? { ...listed, links } : listed,
+    );
+  });
+}
+
+/** A restore or a recovery can lose the addition of a node. Its machine is wiped, and taken out of the files. */
 function uninstallStrangers(site: Site): void {
   const strangers = site.installed.filter((node) => !site.members.includes(node));
   if (strangers.length === 0 || !site.members.some(isPrimary)) return;
@@ -73,6 +99,11 @@ function uninstallStrangers(site: Site): void {
   site.log(`${names(strangers)} are no members, and are wiped`);
   for (const node of strangers) uninstall(site, node);
   site.settle();
+
+  const isStranger = ({ id }: { readonly id: number }) => strangers.includes(site.node(id));
+  const listing = site.installed.filter(({ settings }) => settings.file?.some(isStranger));
+  for (const { settings } of listing) settings.file &&= settings.file.filter((entry) => !isStranger(entry));
+  restartWith(site, listing, () => undefined);
 }
 
 function followAdvice(site: Site): void {

@@ -14,7 +14,7 @@ import type { Mode, Sequence } from "./sequence.ts";
 export const SERVICE = "shop";
 
 /** As `cluster init` writes them. */
-export function fileRules(mode: Mode): QuorumRules {
+export function fileRules(mode: Mode): QuorumRules & { readonly mode: Mode } {
   return { mode: mode === "unfenced" ? "majority" : mode, acceptLoss: false };
 }
 
@@ -43,7 +43,7 @@ export function dialsOf({ size, steps }: Sequence): Dials {
 
 /** A fence device and a service. The service calls itself stateless, so that the unfenced mode takes it. */
 export const FIRST_EDITS: readonly CibEdit[] = [
-  { edit: "put", parent: CRM_CONFIG, element: pairs("cluster_property_set", "options", { "dc-deadtime": "3s" }) },
+  { edit: "put", parent: CRM_CONFIG, element: pairs("cluster_property_set", "options", { "dc-deadtime": "8s" }) },
   { edit: "put", parent: CRM_CONFIG, element: element("cluster_property_set", { id: REGISTER_SET }) },
   {
     edit: "put",

@@ -24,7 +24,7 @@ import { lineOf } from "../trace-lines.ts";
 import { World } from "../world.ts";
 import { changeEdit, changesIn, Ledger } from "./ledger.ts";
 import { hasUpgrade, type Mode, type Sequence } from "./sequence.ts";
-import { dialsOf, SERVICE } from "./setup.ts";
+import { dialsOf, fileRules, SERVICE } from "./setup.ts";
 
 /** A whole cluster has settled after this silence: longer than the detection timeout. */
 const SHORT_SILENCE_MS = 1_200;
@@ -78,6 +78,8 @@ export class Site extends World {
   /** When a process, a view, a disk or a service last changed. */
   activeMs = 0;
   acknowledged = 0;
+  /** A superseded node was primary on its return. This is reported last, so that it hides no other finding. */
+  stalePrimary: Violation | undefined;
   readonly fenced: string[] = [];
   readonly #machines = new Map<Computer, NodeMachine>();
   readonly #outcomes = new Map<string, ChangeOutcome>();
@@ -223,7 +225,7 @@ export class Site extends World {
         this.#outcomes.set(seen.requestId, seen.outcome);
         return;
       case "committed":
-        this.#committed(seen.cib);
+        if (!this.superseded.has(this.node(seen.node.id))) this.#committed(seen.cib);
         return;
       case "standing":
         if (!seen.standing.established || !seen.standing.primary) return;
@@ -267,6 +269,17 @@ export class Site extends World {
 
   #primaryFormed(node: Computer, { view }: QuorumState): void {
     if (this.ledger.primaryFormed(view.members.map(({ id }) => id))) this.supersedeAbsent();
+
+    const cib = this.machineOf(node)?.cib ?? emptyCib();
+    const isOldSide = view.members.every(({ id }) => this.superseded.has(this.node(id)));
+    if (isOldSide && this.ledger.missingFrom(changesIn(cib)).length > 0) {
+      this.stalePrimary ??= new Violation(
+        "stale-primary",
+        `${node.name} takes changes in an earlier era before it rejoins`,
+      );
+      return;
+    }
+
     this.superseded.delete(node);
     this.#checkChanges(node);
   }
@@ -276,10 +289,11 @@ export class Site extends World {
     const missing = this.ledger.missingFrom(changes);
     if (missing.length > 0) this.violation("change-lost", `${node.name} is primary without ${missing.join(", ")}`);
 
-    // A change of the mode is lost together with the changes around it.
+    // A change of the mode is lost together with the changes around it. The files still request what it wrote.
     const earlier = this.#modesAt.get(changes.at(-1) ?? "") ?? [];
+    const requested = this.modes.filter((mode) => !earlier.includes(mode)).map((mode) => fileRules(mode).mode);
     const isRolledBack = changesIn(this.cib).some((change) => !changes.includes(change));
-    if (isRolledBack) this.modes = [...new Set([...earlier, ...this.modes])];
+    if (isRolledBack) this.modes = [...new Set([...requested, ...earlier, ...this.modes])];
   }
 
   #checkService(): void {

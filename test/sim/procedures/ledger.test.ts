@@ -1,0 +1,53 @@
+// Tests which losses the explorer's oracle excuses.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Ledger } from "./ledger.ts";
+
+const BACKUP = { changes: ["a"], voters: [1, 2, 3] };
+
+function ledgerWith(...changes: string[]): Ledger {
+  const ledger = new Ledger();
+  for (const change of changes) ledger.acknowledged(change);
+  return ledger;
+}
+
+test("a change is required until its last copy is destroyed", () => {
+  const ledger = ledgerWith("a", "b");
+  ledger.storeReplaced(1, ["a", "a", "b"]);
+  assert.deepEqual(ledger.missingFrom([]), ["a", "b"]);
+
+  ledger.storeReplaced(2, ["a"]);
+  assert.deepEqual(ledger.missingFrom([]), ["a"]);
+});
+
+test("an accepted loss excuses neither what a survivor has nor a later change", () => {
+  const ledger = ledgerWith("a", "b", "c");
+  ledger.lossAccepted(
+    1,
+    new Map([
+      [1, ["a"]],
+      [2, ["a", "b"]],
+    ]),
+  );
+  ledger.acknowledged("d");
+  assert.deepEqual(ledger.missingFrom([]), ["a", "b", "d"]);
+});
+
+test("stray restores excuse nothing, also one after the other", () => {
+  const ledger = ledgerWith("a", "b");
+  for (const node of [1, 2, 3]) {
+    ledger.storeReplaced(node, ["a", "b"], BACKUP);
+    ledger.primaryFormed([1, 2, 3]);
+  }
+  assert.deepEqual(ledger.missingFrom(["a"]), ["b"]);
+});
+
+test("a restored majority excuses what the backup lacks, and only once", () => {
+  const ledger = ledgerWith("a", "b");
+  for (const node of [1, 2]) ledger.storeReplaced(node, ["a", "b"], BACKUP);
+  ledger.primaryFormed([1, 2]);
+  ledger.acknowledged("c");
+  ledger.primaryFormed([1, 2, 3]);
+  assert.deepEqual(ledger.missingFrom([]), ["a", "c"]);
+});

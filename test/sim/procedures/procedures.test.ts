@@ -1,0 +1,37 @@
+// A fixed slice of `npm run soak -- procedures`.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LATEST_RELEASE, releaseMissing } from "../../releases.ts";
+import { KNOWN_SEQUENCES } from "./enumeration.ts";
+import { exploreInPool } from "./procedures.ts";
+import { formatResults } from "./report.ts";
+import { hasUpgrade, MODES, parseSequence, type Sequence } from "./sequence.ts";
+import { outcomesOfNew } from "./survival.ts";
+
+async function assertPasses(sequences: readonly Sequence[]): Promise<void> {
+  const options = { workers: 1, isShort: true, needsRelease: sequences.some(hasUpgrade) };
+  const results = await exploreInPool([sequences], options);
+
+  const report = formatResults(results, true);
+  const omissions = Object.keys(results.counts).filter((key) => /refused|impossible|redundant|failed/.test(key));
+  assert.equal(results.findings.length, 0, report);
+  assert.deepEqual(omissions, [], report);
+}
+
+test("the sequences that have exposed faults end in a sound cluster", () => assertPasses(KNOWN_SEQUENCES));
+
+test("an upgrade keeps the mode", { skip: releaseMissing(LATEST_RELEASE) }, () =>
+  assertPasses(["2/fence/healthy/upgrade:2,reboot:1", "2/arbiter/healthy/upgrade"].map(parseSequence)),
+);
+
+test("a new pair, with which repaired ones are compared, survives what its mode promises", () => {
+  const all = "service and changes";
+  assert.deepEqual(Object.fromEntries(MODES.map((mode) => [mode, outcomesOfNew(2, mode)])), {
+    majority: ["nothing", "nothing"],
+    fence: [all, all],
+    arbiter: [all, all],
+    "lowest-id": ["nothing", all],
+    unfenced: ["service", "service"],
+  });
+});
