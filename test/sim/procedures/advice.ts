@@ -3,6 +3,7 @@
 import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
 import { given } from "../../../runtime/kernel/objects.ts";
 import { effectiveQuorum } from "../../../runtime/kernel/quorum/effective.ts";
+import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import { recordedRules } from "../../../runtime/model/records/quorum.ts";
 import type { Problem } from "../../../runtime/model/status/problems/problem.ts";
 import { problemsOf } from "../../../runtime/model/status/problems/problems.ts";
@@ -14,7 +15,7 @@ import type { Site } from "./site.ts";
 /** What a healthy host adds to the report of a node that has run for long. */
 const HOST_REPORT = {
   cluster: "sim",
-  node: { incarnation: 1, pid: 1, version: "", startedEpochMs: 0 },
+  node: { incarnation: 1, pid: 1, featureLevel: FEATURE_LEVEL, version: "", startedEpochMs: 0 },
   transport: { name: "udp", links: [], peers: [] },
   plugins: { confinement: "sandboxed", held: "", used: [] },
   inFlight: [],

@@ -44,6 +44,7 @@ function targetsOf(kind: StepKind, ids: readonly number[]): number[][] {
     case "mode":
     case "files":
       return [[]];
+    case "start":
     case "reboot":
     case "upgrade":
       return [...singles, []];

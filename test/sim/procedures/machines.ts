@@ -7,7 +7,7 @@ import { replacementOf } from "../../../runtime/model/records/roster.ts";
 import { restoredSnapshot } from "../../../runtime/model/restore.ts";
 import type { Computer } from "../computer.ts";
 import { changesIn } from "./ledger.ts";
-import { PATIENCE_MS, type Site, Violation } from "./site.ts";
+import { names, PATIENCE_MS, type Site, Violation } from "./site.ts";
 
 export function unplug(nodes: readonly Computer[]): void {
   for (const node of nodes) {
@@ -30,8 +30,8 @@ export function stop(site: Site, nodes: readonly Computer[]): void {
   for (const node of nodes) node.staysStopped = true;
   for (const process of processes) process.input({ type: "shutdown" });
 
-  if (!site.wait(10 * PATIENCE_MS, () => processes.every(({ ended }) => ended)))
-    throw new Violation("dead-end", "a node does not stop");
+  if (!site.wait(PATIENCE_MS, () => processes.every(({ ended }) => ended)))
+    throw new Violation("stop-hangs", `${names(nodes.filter(({ life }) => life !== undefined))} does not stop`);
 }
 
 /** One after the other. A node that is not running only gets the change. */

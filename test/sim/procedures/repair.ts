@@ -6,6 +6,7 @@ import type { Computer } from "../computer.ts";
 import { isPrimary } from "../operations/script.ts";
 import { adviceOf, statusText } from "./advice.ts";
 import { add, remove, replace } from "./commands.ts";
+import { changesIn } from "./ledger.ts";
 import { changesOn, heal, rebuild, restartWith, start, uninstall, unplug, upgrade } from "./machines.ts";
 import { names, PATIENCE_MS, type Site, Violation } from "./site.ts";
 
@@ -34,7 +35,9 @@ export function repair(site: Site, ending: Ending): void {
 
   unplug(gone);
   heal(site);
-  if (available.every((node) => changesOn(node).length === 0)) restoreLastCopy(site, available, gone);
+  const current = available.filter((node) => !site.superseded.has(node));
+  const holders = changesIn(site.cib).length === 0 ? current : available;
+  if (holders.every((node) => changesOn(node).length === 0)) restoreLastCopy(site, available, gone);
   else if (isDisturbed) startAll(site, available);
   upgrade(site, available);
   for (const node of available) correctAddress(site, node);
@@ -51,7 +54,7 @@ function expectAdmitted(site: Site, nodes: readonly Computer[]): void {
   if (dismissed.length > 0) throw new Violation("dead-end", `${names(dismissed)} exits, although it is a member`);
 }
 
-/** No disk has the configuration, so no node can know that there was one. */
+/** No disk has the configuration, or a recovery has given it up. No status can know that there was one. */
 function restoreLastCopy(site: Site, available: readonly Computer[], gone: readonly Computer[]): void {
   site.log("only the backup is left");
   for (const node of gone) uninstall(site, node);
@@ -134,7 +137,9 @@ export function describeWait(site: Site): string {
 
 /** Removes each lost member and adds a new one, or replaces it where the removal is refused. */
 function exchangeLost(site: Site): void {
-  const lost = site.members.filter(({ life }) => life === undefined);
+  // A removal that was interrupted has only taken the vote.
+  const isLeaving = ({ id }: Computer) => entryOf(site.roster?.nodes ?? [], id)?.votes === 0;
+  const lost = site.members.filter((node) => node.life === undefined || isLeaving(node));
   const kept = lost.filter((node) => remove(site, node) !== undefined);
 
   for (const node of [...kept, ...lost.filter((removed) => !kept.includes(removed))]) {

@@ -287,7 +287,10 @@ export class Site extends World {
   #checkChanges(node: Computer): void {
     const changes = changesIn(this.machineOf(node)?.cib ?? emptyCib());
     const missing = this.ledger.missingFrom(changes);
-    if (missing.length > 0) this.violation("change-lost", `${node.name} is primary without ${missing.join(", ")}`);
+    // While a view is divided, the other part has kept its changes. The repair must end the division.
+    const isDivided = node.life?.standing?.rivalry !== undefined;
+    if (missing.length > 0 && !isDivided)
+      this.violation("change-lost", `${node.name} is primary without ${missing.join(", ")}`);
 
     // A change of the mode is lost together with the changes around it. The files still request what it wrote.
     const earlier = this.#modesAt.get(changes.at(-1) ?? "") ?? [];

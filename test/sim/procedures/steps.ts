@@ -98,6 +98,8 @@ const RULES: Readonly<Record<StepKind, StepRule>> = {
     fits: isOn,
     run(site, targets) {
       site.cuts.push({ nodes: [], heal: site.network.partition(targets.map(({ id }) => [id])) });
+      // The nodes wait longer for this than for a dead peer.
+      site.wait(3 * site.dials.detectionTimeoutMs);
     },
   },
   heal: { fits: (_node, site) => site.cuts.length > 0, run: heal },
