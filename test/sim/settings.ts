@@ -4,7 +4,7 @@
 
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
 import { given } from "../../runtime/kernel/objects.ts";
-import type { QuorumNode } from "../../runtime/kernel/quorum/types.ts";
+import type { QuorumNode, QuorumRules } from "../../runtime/kernel/quorum/types.ts";
 import {
   entryOf,
   isSameList,
@@ -14,6 +14,7 @@ import {
   transportAddress,
   votesOf,
 } from "../../runtime/model/node-list.ts";
+import { rulesOf } from "../../runtime/model/records/quorum.ts";
 import type { RosterOrder, RosterReport } from "../../runtime/services/roster/contract.ts";
 import type { VoteSettings } from "../../runtime/services/validation.ts";
 import { Addresses } from "./addresses.ts";
@@ -26,6 +27,12 @@ export const FIRST_KEY = "000000000000";
 /** Between two reports of one removed node. */
 const REPORT_INTERVAL_MS = 3_000;
 
+const FILE_MODES: Readonly<Record<string, QuorumRules["mode"]>> = {
+  twoNode: "fence",
+  autoTieBreaker: "lowest-id",
+  arbiter: "arbiter",
+};
+
 export function entryFor({ id, name }: NodeName): NodeEntry {
   return { id, name, links: [{ address: `192.0.2.${id}`, port: 7400 }] };
 }
@@ -36,6 +43,12 @@ export class Settings {
   readonly addresses: Addresses;
   /** Undefined: Systole is not set up here. */
   file: NodeList | undefined;
+  /** `quorum` in the file. */
+  rules: QuorumRules;
+  /** The process's copy of the nodes and rules. */
+  votes: VoteSettings;
+  /** The last release is installed, and not this build. */
+  isLastRelease = false;
   /** The key that it sends with, and the one that it also accepts during a change. */
   key = FIRST_KEY;
   #other: { readonly key: string; readonly is: "next" | "last" } | undefined;
@@ -49,6 +62,10 @@ export class Settings {
   constructor(world: World, computer: Computer) {
     this.#world = world;
     this.#computer = computer;
+    const { setup, arbiter } = world.dials;
+    const mode = FILE_MODES[setup.quorum] ?? "majority";
+    this.rules = { mode, waitForAll: arbiter?.waitForAll || undefined, acceptLoss: false };
+    this.votes = { ...this.rules, nodes: this.#nodes };
     this.addresses = new Addresses(computer.id, world.dials.detectionTimeoutMs, (routes) =>
       this.#report({ report: "routes", routes }),
     );
@@ -87,20 +104,10 @@ export class Settings {
   read(): void {
     this.#read = this.file ?? [];
     this.#nodes = [];
+    this.votes = { ...this.rules, self: this.#computer.id, nodes: this.#nodes };
     this.#removed = [];
     this.#use(this.#read);
     this.addresses.use(this.#read, []);
-  }
-
-  get votes(): VoteSettings {
-    const { setup, arbiter } = this.#world.dials;
-    return {
-      nodes: this.#nodes,
-      twoNode: setup.quorum === "twoNode",
-      waitForAll: arbiter?.waitForAll ?? setup.quorum === "twoNode",
-      autoTieBreaker: setup.quorum === "autoTieBreaker",
-      acceptLoss: false,
-    };
   }
 
   knows(id: NodeId): boolean {
@@ -143,7 +150,8 @@ export class Settings {
   }
 
   reportFiles(problem?: string): void {
-    const files = { nodes: this.#read, key: this.key, ...given({ otherKey: this.otherKey }) };
+    const quorum = this.isLastRelease ? undefined : rulesOf(this.votes);
+    const files = { nodes: this.#read, key: this.key, ...given({ quorum, otherKey: this.otherKey }) };
     this.#report({ report: "files", files, takesPeers: this.#takesPeers, ...given({ problem }) });
   }
 
@@ -162,6 +170,9 @@ export class Settings {
         return;
       case "write-nodes":
         this.#later(() => this.#computer.disk.faults.failure ?? this.#writeEntries(order.entries, order.nodes));
+        return;
+      case "write-quorum":
+        this.#later(() => this.#computer.disk.faults.failure ?? this.#writeRules(order.rules));
         return;
       case "key":
         this.#later(() => this.#computer.disk.faults.failure ?? this.#changeKey(order.step, order.fingerprint));
@@ -207,6 +218,15 @@ export class Settings {
     this.file &&= rewrite(this.file);
     this.#read = rewrite(this.#read);
     this.#use([...this.#nodes]);
+
+    // As `withReachableVotes` in runtime/node/config/node-file.ts.
+    const votes = this.#read.reduce((sum, node) => sum + votesOf(node), 0);
+    if ((this.rules.expectedVotes ?? 0) >= 2 * votes) this.#writeRules({ ...this.rules, expectedVotes: undefined });
+  }
+
+  #writeRules(rules: QuorumRules): undefined {
+    this.rules = rules;
+    Object.assign(this.votes, { waitForAll: undefined, expectedVotes: undefined }, rules);
   }
 
   #changeKey(step: "use" | "forget" | "drop", fingerprint: string): string | undefined {

@@ -6,7 +6,6 @@ import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { CHAOS_OPTIONS, chaos } from "./chaos/chaos.ts";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "../..");
 const PROGRAM = join(ROOT, "dist/systole.mjs");
@@ -103,7 +102,11 @@ const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
   mutations: { options: "[--messages N]", run: mutations },
   heartbeat: { options: "", run: heartbeat },
   conform: { options: "", run: conform },
-  chaos: { options: CHAOS_OPTIONS, run: (options) => chaos(options, PROGRAM) },
+  chaos: {
+    options:
+      "[--minutes N] [--nodes N] [--remotes N] [--seed N] [--loops N] [--round FIRST] [--faults NAME,...] [--lying-fence] [--keep]",
+    run: async (options) => (await import("./chaos/chaos.ts")).chaos(options, PROGRAM),
+  },
   endurance: {
     options: "[--minutes N] [--seed N] [--detection-ms N] [--keep]",
     run: async (options) => (await import("./endurance/endurance.ts")).endurance(options),
@@ -142,6 +145,11 @@ const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
     options: "[--families NAME,...] [--clusters N] [--seed FIRST] [--upgrade] [--show NAME,...]",
     run: async (options) => (await import("./plans/plans.ts")).plans(options),
   },
+  procedures: {
+    options:
+      "[--workers N] [--only PATTERN] [--one-target] [--every N] [--minutes N] [--seed N] [--known] [--thorough] [--list] [--replay SEQUENCE [--trace]]",
+    run: async (options) => (await import("../sim/procedures/procedures.ts")).procedures(options),
+  },
 };
 
 const [name = "", ...options] = process.argv.slice(2);
@@ -150,7 +158,7 @@ if (campaign === undefined) {
   const list = Object.entries(CAMPAIGNS).map(([each, { options }]) => `  ${each.padEnd(12)} ${options}`.trimEnd());
   process.stderr.write(`usage: npm run soak -- NAME [OPTIONS]\n${list.join("\n")}\n`);
   process.exitCode = 64;
-} else if (name !== "plans" && !existsSync(PROGRAM)) {
+} else if (!["plans", "procedures"].includes(name) && !existsSync(PROGRAM)) {
   process.stderr.write("There is no dist/systole.mjs to run. Build it first: npm run build\n");
   process.exitCode = 1;
 } else {

@@ -1,0 +1,123 @@
+// Reads `systole status` of a simulated node, and follows the commands in it.
+
+import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
+import { given } from "../../../runtime/kernel/objects.ts";
+import { effectiveQuorum } from "../../../runtime/kernel/quorum/effective.ts";
+import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
+import { recordedRules } from "../../../runtime/model/records/quorum.ts";
+import type { Problem } from "../../../runtime/model/status/problems/problem.ts";
+import { problemsOf } from "../../../runtime/model/status/problems/problems.ts";
+import { quorumUnder, recountVotes } from "../../../runtime/services/validation.ts";
+import type { Computer } from "../computer.ts";
+import { acceptLoss, confirmOff, remove, replace, setMode } from "./commands.ts";
+import type { Site } from "./site.ts";
+
+/** What a healthy host adds to the report of a node that has run for long. */
+const HOST_REPORT = {
+  cluster: "sim",
+  node: { incarnation: 1, pid: 1, featureLevel: FEATURE_LEVEL, version: "", startedEpochMs: 0 },
+  transport: { name: "udp", links: [], peers: [] },
+  plugins: { confinement: "sandboxed", held: "", used: [] },
+  inFlight: [],
+  operations: [],
+  acceptsLoss: false,
+  longestLagMs: 0,
+  stateDirectory: "",
+  stopping: false,
+} as const;
+
+/** The problems of `systole status --full`, with their causes and fixes. */
+function problemsOn(site: Site, node: Computer): Problem[] {
+  const machine = site.machineOf(node);
+  if (machine?.standing === undefined) return [];
+
+  const { cib, standing, fencingHistory, fencingProblems, arbiter } = machine;
+  const { votes } = node.settings;
+  const rules = effectiveQuorum(quorumUnder(cib, votes), standing.view);
+  const { quorumVotes: neededVotes, twoNode, waitForAll, tieBreaker } = rules;
+  const status = statusOfReport({
+    ...HOST_REPORT,
+    node: { ...HOST_REPORT.node, id: node.id, name: node.name },
+    epochMs: node.clock.epochMs(site.nowMs),
+    nodes: votes.nodes,
+    standing: recountVotes(standing, cib, votes),
+    quorum: { neededVotes, twoNode, waitForAll, autoTieBreaker: tieBreaker !== undefined },
+    cib,
+    fencingHistory,
+    fencingProblems,
+    ...given({ arbiter }),
+  });
+  return problemsOf(status);
+}
+
+export function statusText(site: Site, node: Computer): string {
+  return textOf(problemsOn(site, node));
+}
+
+function textOf(problems: readonly Problem[]): string {
+  const texts = problems.flatMap(({ message, title, cause, fix, command }) => [message ?? title, cause, fix, command]);
+  return [...new Set(texts)].filter(Boolean).join(" ");
+}
+
+export interface Advice {
+  readonly name: string;
+  readonly follow: () => void;
+}
+
+interface AdviceRule {
+  readonly pattern: RegExp;
+  /** Undefined if a truthful operator cannot do it now. `operand` is the pattern's group. */
+  readonly action: (site: Site, node: Computer, operand: string) => (() => void) | undefined;
+}
+
+/** An action on a machine that does not run. */
+function onAbsent(act: (site: Site, absent: Computer, via: Computer) => void): AdviceRule["action"] {
+  return (site, via, name) => {
+    const absent = site.nodes.find((node) => node.name === name && node.life === undefined);
+    return absent && (() => act(site, absent, via));
+  };
+}
+
+/** The least dangerous first. Advice to start a node is missing, because all that can run have been started. */
+const RULES: readonly AdviceRule[] = [
+  {
+    pattern: /systole fence confirm (n\d+)/g,
+    action: onAbsent((site, absent, via) => confirmOff(site, via, absent)),
+  },
+  { pattern: /systole member remove (n\d+)/g, action: onAbsent(remove) },
+  { pattern: /systole member replace (n\d+)/g, action: onAbsent(replace) },
+  {
+    pattern: /systole cib recover --accept-loss/g,
+    // A node that runs is not lost.
+    action: (site, node) => (site.sideOf(node).length < site.running.length ? undefined : () => acceptLoss(site, node)),
+  },
+];
+
+/** Settles files that disagree and an unfinished change of the mode, if the status reports them with a command. */
+export function followModeAdvice(site: Site): void {
+  const problems = site.console === undefined ? [] : problemsOn(site, site.console);
+  const text = textOf(problems.filter(({ code }) => code === "quorum-files-differ" || code === "quorum-changing"));
+  const [, operand] = /systole cluster quorum ([\w-]+)/.exec(text) ?? [];
+  if (operand === undefined) return;
+
+  site.log(`status: ${text}`);
+  // Before the first record, the status leaves the choice to the operator.
+  const isOpen = recordedRules(site.cib) === undefined;
+  const mode = site.modes.findLast((candidate) => isOpen || candidate === operand);
+  if (mode !== undefined) setMode(site, mode);
+}
+
+/** What the running nodes advise, in the order in which the operator tries it. */
+export function adviceOf(site: Site): Advice[] {
+  const statuses = site.running.map((node) => ({ node, text: statusText(site, node) }));
+  for (const { node, text } of statuses) site.log(`${node.name}: status: ${text}`);
+
+  return RULES.flatMap(({ pattern, action }) =>
+    statuses.flatMap(({ node, text }) =>
+      [...text.matchAll(pattern)].flatMap(([command, operand = ""]) => {
+        const follow = action(site, node, operand);
+        return follow === undefined ? [] : [{ name: `${node.name}: ${command}`, follow }];
+      }),
+    ),
+  );
+}
