@@ -64,7 +64,7 @@ const loadMembers = () => import("./members.ts");
 export interface NodeApiDeps extends StatusDeps {
   readonly reporting: Reporting;
   readonly redactor: Redactor;
-  readonly replica: Pick<SecretReplica, "value">;
+  readonly replica: Pick<SecretReplica, "value" | "values">;
   readonly invitations: () => Promise<Invitations>;
   readonly remoteInvitations: Pick<RemoteInvitations, "invite" | "revoke">;
   readonly formation: ViewFormation;
@@ -85,6 +85,9 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       return handleAgentRequest({ ...deps, findRemote: (node) => findRemoteRoute(host, node) }, request);
     },
     backup: () => ({ cluster: config.cluster, primary: host.standing?.primary === true, snapshot: host.stored }),
+    "backup-settings": async () => (await import("./backup.ts")).exportSettings(deps),
+    "backup-plugin": async ({ sha512 }) => (await import("./backup.ts")).exportPlugin(deps, sha512),
+    "backup-keys": async (request, caller) => (await import("./backup.ts")).exportKeys(deps, request, caller),
     availability: ({ sinceEpochMs }, caller) => availabilityFor(deps, sinceEpochMs, caller),
     membership: async (_, caller) => membershipOf(await handlers.status({}, caller)),
     // Where ACLs apply to the caller, their gate answers.

@@ -172,6 +172,7 @@ function daemonProblems(report: StatusReport): Problem[] {
   return [
     ...(report.standing === undefined ? [problem("not-joined")] : []),
     ...(report.heldSinceMs === undefined ? [] : [problem("clock-jumped")]),
+    ...(report.standing?.rivalry === undefined ? [] : [problem("eras-conflict", report.standing.rivalry)]),
     ...(report.stopping ? [problem("node-stopping")] : []),
     ...[...new Set(alertProblems)].map((text) => problem("alert-failing", text)),
     ...[...new Set(fencingProblems)].map((text) => problem("fencing-impaired", text)),

@@ -66,6 +66,7 @@ export const ERROR_CODES = {
   "backup-unwritable": ["cannotCreate", "The backup file cannot be written."],
   "backup-unreadable": ["data", "The backup file cannot be read."],
   "backup-invalid": ["data", "The file is not a backup, or is corrupt."],
+  "backup-passphrase": ["data", "The passphrase of the backup is missing or wrong."],
   "backup-version": ["data", "The backup was written by a newer release."],
   // Control API
   "not-running": ["unavailable", "No node is running on this machine."],

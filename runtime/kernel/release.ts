@@ -42,4 +42,6 @@ export const FEATURES = {
   recordedQuorum: 7,
   /** A node records and obeys the traits of added plugins. */
   traits: 7,
+  /** Members report and record their eras, and follow the verdict of their coordinator. */
+  eras: 7,
 } as const;

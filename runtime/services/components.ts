@@ -27,6 +27,7 @@ import type { NodeMachineConfig } from "./node-config.ts";
 import type { GuardedAlerts } from "./observers.ts";
 import { Connections } from "./remote/connections.ts";
 import type { ConnectionsConfig } from "./remote/effects.ts";
+import { ERA_RECORDS } from "./roster/eras.ts";
 import { RosterService } from "./roster/roster.ts";
 import { RuleClock } from "./rule-clock.ts";
 import { Tickets } from "./tickets/tickets.ts";
@@ -69,6 +70,7 @@ export class Components {
       {
         ...config.kernel,
         self,
+        eras: ERA_RECORDS,
         mergeNodeState,
         mergeStatus: (status, nodeStates, nowMs, recorded) =>
           this.tickets.merge(withLocksOf(status, recorded), nodeStates, nowMs),
@@ -123,7 +125,8 @@ export class Components {
     this.controller = new Controller(controllerConfig, this.kernel.cib, config.observers);
     const workingCib = () => this.controller.workingCib;
     const isFencing = (node: string) => this.fencer.isFencing(node);
-    this.roster = new RosterService({ self, nodes, runId, quorum, workingCib, isFencing }, this.kernel.cib);
+    const position = () => this.kernel.stored.position;
+    this.roster = new RosterService({ self, position, nodes, runId, quorum, workingCib, isFencing }, this.kernel.cib);
   }
 
   /** What this node's executor has in common with those of its remote nodes. */

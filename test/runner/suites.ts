@@ -74,6 +74,7 @@ const SLOW = [
   "conformance/rules/",
   "sim/blackout.test.ts",
   "sim/recovery.test.ts",
+  "sim/procedures/procedures.test.ts",
   "sim/remote/",
   "sim/unfenced.test.ts",
   "sim/injected-bugs",

@@ -181,7 +181,11 @@ export class Settings {
         for (const id of order.to) this.#send(id, { report: "announcement", announcement: order.announcement });
         return;
       case "notify-removed":
-        this.#send(order.node, { report: "removed", by: this.#computer.id, ...given({ version: order.version }) });
+        this.#send(order.node, {
+          report: "removed",
+          by: this.#computer.id,
+          ...given({ version: order.version, era: order.era }),
+        });
         return;
     }
   }
@@ -238,14 +242,15 @@ export class Settings {
     return step === "drop" || this.key === fingerprint ? undefined : `it does not have the key ${fingerprint}`;
   }
 
-  /** As a datagram: it may be lost, and the receiver must know the sender and its key. */
+  /** As a datagram: it may be lost, and the receiver must have the sender's key. */
   #send(to: NodeId, report: RosterReport): void {
     const { nodes, network, queue, dials } = this.#world;
     const from = this.#computer;
     const receiver = nodes[to - 1]?.settings;
     if (receiver === undefined || !network.reaches(from.id, to) || from.random.chance(dials.network.lossRate)) return;
     queue.after(dials.network.delayMs, () => {
-      if (receiver.#opens(from) && receiver.knows(from.id)) receiver.#report(report);
+      const arrived = receiver.addresses.arriving(this.addresses, report);
+      if (arrived !== undefined && receiver.#opens(from)) receiver.#report(arrived);
     });
   }
 }

@@ -136,7 +136,7 @@ function writeFiles(file: string, text: string, key: Uint8Array, generation?: nu
 }
 
 /** The default directory uses the system paths for state and socket; any other directory is self-contained. */
-function pathsOf({ directory = DEFAULT_DIRECTORY }: MachineOptions) {
+export function pathsOf({ directory = DEFAULT_DIRECTORY }: MachineOptions) {
   return resolve(directory) === DEFAULT_DIRECTORY
     ? { keyFile: KEY, stateDirectory: "/var/lib/systole" }
     : { keyFile: KEY, stateDirectory: "state", socket: "control.sock" };

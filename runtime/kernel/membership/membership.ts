@@ -358,12 +358,16 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   #followBackendQuorum(nowMs: number): void {
     const [first] = this.view.members;
     if (first?.id !== this.#config.self || !this.#table.isQuorumOutdated()) return;
+    this.#renewView(nowMs);
+  }
+
+  #renewView(nowMs: number): void {
     if (this.view.members.length === 1) this.#negotiation.installAlone(nowMs);
     else this.#negotiation.renew();
   }
 
   #evict(node: NodeId, nowMs: number): void {
-    if (node === this.#config.self) this.#negotiation.renew();
+    if (node === this.#config.self) this.#renewView(nowMs);
     const peer = this.#table.peers.get(node);
     if (peer === undefined) return;
     this.#negotiation.exclusions.exclude(peer, nowMs);

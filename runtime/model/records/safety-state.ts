@@ -15,6 +15,7 @@ import { ACTIVATION_PREFIX } from "./activation.ts";
 import { NOTES } from "./cluster-stop.ts";
 import { CUT_OFF, KEPT_SERVICES, KEPT_STATE, LAST_BOOT, WATCHDOG_PROMISE } from "./node-records.ts";
 import { LOCK_PREFIX, TRAITS_PREFIX } from "./plugin-lock.ts";
+import { REQUEST_PROPERTY, RULES_PROPERTY } from "./quorum.ts";
 import { PARAMETERS_PREFIX } from "./renamed-parameters.ts";
 import { KEY_PROPERTY, ROSTER_PROPERTY } from "./roster.ts";
 
@@ -106,6 +107,8 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
     fromBackup: true,
     instead: "It is set while a two-node cluster grows or shrinks.",
   },
+  { of: "cluster", name: RULES_PROPERTY, fromBackup: true, instead: 'Use "systole cluster quorum".' },
+  { of: "cluster", name: REQUEST_PROPERTY, fromBackup: true, instead: 'Use "systole cluster quorum".' },
   // A file that does not know of the mode must not end failover.
   { of: "cluster", name: UNFENCED, fromBackup: true, mayBeSet: true },
   {

@@ -13,10 +13,10 @@ import { errorText } from "../../os/errors.ts";
 import type { PluginHost } from "../../plugin-host/contracts.ts";
 import type { SettingsStep } from "../../protocol/peer/settings.ts";
 import type { Contact, RosterHostInput, RosterOrder } from "../../services/roster/contract.ts";
-import { hasAddress } from "../network/address-search.ts";
 import type { ClusterKeys } from "../network/encryption.ts";
 import type { NetworkLink } from "../network/worker-link.ts";
 import { networkNode, networkPeers } from "../network/worker-settings.ts";
+import { hasAddress } from "./addresses.ts";
 import { type NodeConfig, parseConfig, readConfigText } from "./config.ts";
 import { keyFingerprint } from "./key.ts";
 import type { KeyFiles } from "./key-files.ts";
@@ -60,7 +60,11 @@ export class NodeSettings {
     switch (order.order) {
       case "use-nodes":
         this.#removed = order.removed;
-        this.#contacts = order.contacts;
+        // Only udp can be opened once for each address.
+        this.#contacts =
+          this.#deps.config.transport.name === "udp"
+            ? order.contacts
+            : order.contacts.map((contact) => ({ ...contact, others: [] }));
         this.#useNodes(order.nodes);
         this.#runAndReport(() => this.#configureNetwork(this.#keys));
         break;
@@ -73,11 +77,14 @@ export class NodeSettings {
       case "key":
         this.#runAndReport(() => keys[order.step](order.fingerprint) ?? this.#configureNetwork(keys.read()));
         break;
+      case "use-votes":
+        network.post({ type: "votes", votes: order.votes });
+        break;
       case "announce":
         network.post({ type: "announce", announcement: order.announcement, to: order.to });
         break;
       case "notify-removed":
-        network.post({ type: "notify-removed", node: order.node, version: order.version });
+        network.post({ ...order, type: "notify-removed" });
         break;
     }
   }

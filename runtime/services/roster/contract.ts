@@ -9,6 +9,7 @@ import { type Links, type NodeList, nodeEntrySchema, nodeListSchema } from "../.
 import { quorumModeSchema, quorumRulesSchema } from "../../model/records/quorum.ts";
 import { fingerprintSchema } from "../../model/records/roster.ts";
 import { closed } from "../../model/values/schema.ts";
+import type { Announcement, RosterRank } from "./announced.ts";
 
 const id = Type.String({ minLength: 1, maxLength: 256 });
 const who = Type.String({ maxLength: 8_192 });
@@ -86,17 +87,11 @@ export interface Refusal {
 export interface Contact {
   readonly node: NodeId;
   /** Addresses that it uses beside those of its entry. */
-  readonly second?: Links;
+  readonly others: readonly Links[];
   /** Machines of an earlier generation are refused. */
   readonly generation?: number;
   /** Where such a machine may run. It is only notified of its replacement. */
   readonly retired?: Links;
-}
-
-/** A node list sent to a node outside the view. Version 0: the cluster has no roster. */
-export interface Announcement {
-  readonly version: number;
-  readonly nodes: NodeList;
 }
 
 /** From the host. The service is inactive until the first `files`. */
@@ -117,7 +112,7 @@ export type RosterReport =
    * Another node reports that this one was removed. Outside a primary view it adds its roster version, which may be
    * outdated.
    */
-  | { readonly report: "removed"; readonly by: NodeId; readonly version?: number };
+  | ({ readonly report: "removed"; readonly by: NodeId } & Partial<RosterRank>);
 
 /** To the host. `use-nodes`, `write-nodes` and `key` are answered by the report `files`. */
 export type RosterOrder =
@@ -133,7 +128,8 @@ export type RosterOrder =
   /** Rewrites `quorum` in that file, and is answered by `files` too. */
   | { readonly order: "write-quorum"; readonly rules: QuorumRules }
   | { readonly order: "key"; readonly step: "use" | "forget" | "drop"; readonly fingerprint: string }
-  | { readonly order: "notify-removed"; readonly node: NodeId; readonly version?: number }
+  | { readonly order: "use-votes"; readonly votes: ReadonlyMap<NodeId, number> }
+  | ({ readonly order: "notify-removed"; readonly node: NodeId } & Partial<RosterRank>)
   | { readonly order: "announce"; readonly announcement: Announcement; readonly to: readonly NodeId[] };
 
 export type RosterHostInput = { readonly type: "roster" } & RosterReport;

@@ -12,6 +12,7 @@ import { CRM_CONFIG, configSection, RECORD_SET } from "../../model/cib/sections.
 import { nodeState } from "../../model/cib/status-section.ts";
 import { entryOf } from "../../model/node-list.ts";
 import { erasEdit, erasOf } from "../../model/records/eras.ts";
+import { withoutExpectedVotes } from "../../model/records/quorum.ts";
 import { rosterOf } from "../../model/records/roster.ts";
 import { clusterRecordEdit } from "../../model/records/safety-state.ts";
 import { isDown } from "../controller/status/node-states.ts";
@@ -57,7 +58,7 @@ function foundingEdits(cib: Element, { eras, survivors, isRegistered }: Founding
   const kept = [...(committedVoters(cib) ?? [])].filter(([id, votes]) => votes > 0 && survivors.includes(id));
   const voters = formatVoters(new Map(kept.length > 0 ? kept : survivors.map((id) => [id, 1])));
   const votersEdit = clusterRecordEdit(cib, VOTERS, voters, `${RECORD_SET}-voters`);
-  return [erasEdit(cib, eras), votersEdit, ...deletions(cib, VOTING_RULES)];
+  return [erasEdit(cib, eras), votersEdit, ...deletions(cib, VOTING_RULES), ...withoutExpectedVotes(cib)];
 }
 
 function deletions(cib: Element, properties: readonly string[]): CibEdit[] {

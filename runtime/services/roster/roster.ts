@@ -5,17 +5,26 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { EventCode } from "../../kernel/event-codes.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";
-import type { ChangeOutcome, ChangeRequest, QuorumState } from "../../kernel/messages.ts";
+import type { ChangeOutcome, ChangeRequest, LogPosition, QuorumState } from "../../kernel/messages.ts";
 import type { QuorumConfig } from "../../kernel/quorum/types.ts";
 import { FEATURES } from "../../kernel/release.ts";
 import { configSection } from "../../model/cib/sections.ts";
 import { entryOf, isSameList, type NodeList } from "../../model/node-list.ts";
 import { keyStateOf, type Roster, replacementOf, rosterOf } from "../../model/records/roster.ts";
 import { nodeName } from "../../model/values/wording.ts";
+import { votersText } from "../controller/voters.ts";
 import type { ClusterEvent, RequestAnswer, RequestOutcome } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
+import {
+  type Announcement,
+  announcementOf,
+  eraOfRoster,
+  isRemovalBinding,
+  mergeAnnouncement,
+  type RosterKnowledge,
+  rankOf,
+} from "./announced.ts";
 import type {
-  Announcement,
   Contact,
   Decision,
   NodeFiles,
@@ -30,7 +39,7 @@ import { automaticChange, commandedChange, type DecisionInput } from "./coordina
 import { keyOrder, LEARN_TIMEOUT_MS } from "./key-changes.ts";
 import { rulesOrder } from "./mode-changes.ts";
 import { isRetired } from "./node-changes.ts";
-import { contactsOf, entriesToWrite, type ListSources, notifiedNodes, ownNodes } from "./own-list.ts";
+import { contactsOf, entriesToWrite, type ListSources, notifiedNodes, ownNodes, viewVotes } from "./own-list.ts";
 
 /** Interval for announcements, and for retries of a failed write or change. */
 export const RETRY_MS = 3_000;
@@ -39,6 +48,8 @@ export interface RosterConfig {
   readonly self: NodeId;
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
   readonly runId: string;
+  /** Of the stored log. */
+  readonly position?: () => LogPosition;
   readonly quorum: (cib: Element) => QuorumConfig;
   /** On the coordinator: the CIB including uncommitted status. */
   readonly workingCib: () => Element | undefined;
@@ -90,6 +101,9 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   /** The roster of the last primary view. */
   #committed: Roster | undefined;
   #announced: Announcement | undefined;
+  #era: RosterKnowledge["era"];
+  /** What the last `use-votes` order was derived from. */
+  #votesSource: string | NodeList | undefined;
   /** The last `use-nodes` order, and its inputs. */
   #used: UsedNodes | undefined;
   /** An order for the files is pending. */
@@ -113,6 +127,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   constructor(config: RosterConfig, cib: Element) {
     this.#config = config;
     this.#cib = cib;
+    this.#era = eraOfRoster(config.position?.());
   }
 
   deadlineMs(): number | undefined {
@@ -144,6 +159,10 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     return rosterOf(this.#cib);
   }
 
+  get #knowledge(): RosterKnowledge {
+    return { roster: this.#roster, era: this.#era, announced: this.#announced };
+  }
+
   #handle(input: RosterInput): void {
     const before = this.#cib;
     if (input.type === "cib") this.#cib = input.cib;
@@ -168,6 +187,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       this.#announceMs = undefined;
     }
     this.#quorumState = quorumState;
+    if (quorumState.established) this.#era = eraOfRoster(this.#config.position?.(), quorumState);
   }
 
   #fromHost(input: RosterHostInput): void {
@@ -185,12 +205,12 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     } else if (this.#isPrimary) {
       // A member of a primary view has the log itself.
     } else if (input.report === "removed") {
-      if (input.version === undefined || !this.#mayBeAddedSince(input.version))
+      if (isRemovalBinding(this.#knowledge, input))
         this.#selfTerminate(
           `${nodeName(this.#config.nodes, input.by)} says that this node was removed from the cluster, or replaced`,
         );
-    } else if (input.announcement.version >= Math.max(this.#roster?.version ?? 0, this.#announced?.version ?? 0)) {
-      this.#announced = input.announcement;
+    } else {
+      this.#announced = mergeAnnouncement(this.#knowledge, input.announcement);
     }
   }
 
@@ -198,13 +218,8 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   #notifyRemoved(node: NodeId): void {
     const roster = this.#roster;
     if (roster === undefined || !(entryOf(this.#used?.removed ?? [], node) ?? replacementOf(roster, node))) return;
-    this.#order({ order: "notify-removed", node, ...(this.#isPrimary ? {} : { version: roster.version }) });
-  }
-
-  /** True if this node may have been re-added after that roster version, or is newly installed. */
-  #mayBeAddedSince(version: number): boolean {
-    const roster = this.#roster;
-    return roster === undefined || Math.max(roster.version, this.#announced?.version ?? 0) > version;
+    const { era, version } = rankOf(this.#knowledge);
+    this.#order({ order: "notify-removed", node, era, ...(this.#isPrimary ? {} : { version }) });
   }
 
   // --- every node ---
@@ -217,8 +232,9 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       this.#announced = undefined;
     }
     const isCommitted = roster !== undefined && roster.version === this.#committed?.version;
-    const sources = { self, file: files.nodes, roster, isCommitted, announced: this.#announced, takesPeers };
+    const sources = { ...this.#knowledge, self, file: files.nodes, isCommitted, takesPeers };
     this.#useNodes(sources);
+    this.#useVotes(files.nodes);
     if (!this.#isPrimary || roster === undefined) return;
     const own = entryOf(files.nodes, self);
     if (own !== undefined && isRetired(roster, own))
@@ -237,13 +253,19 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     this.#order(order);
   }
 
+  #useVotes(file: NodeList): void {
+    const source = votersText(this.#cib) ?? file;
+    if (source !== this.#votesSource) this.#order({ order: "use-votes", votes: viewVotes(this.#cib, file) });
+    this.#votesSource = source;
+  }
+
   #useNodes(sources: ListSources): void {
     const used = this.#used;
-    const keys = ["file", "roster", "isCommitted", "announced"] as const;
+    const keys = ["file", "roster", "era", "isCommitted", "announced"] as const;
     if (used !== undefined && keys.every((key) => used.sources[key] === sources[key])) return;
     const nodes = ownNodes(sources);
-    const removed = notifiedNodes(sources, nodes);
-    const contacts = sources.takesPeers ? contactsOf(sources.roster, sources.self, nodes) : [];
+    const contacts = contactsOf(sources, nodes);
+    const removed = notifiedNodes(sources, nodes, contacts);
     this.#used = { sources, nodes, removed, contacts };
     const hasSameNodes = isSameList(nodes, used?.nodes ?? sources.file);
     const hasSameContacts = JSON.stringify(contacts) === JSON.stringify(used?.contacts ?? []);
@@ -289,15 +311,16 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     const nodes = roster?.nodes ?? this.#used?.nodes ?? [];
     const isLeader = this.#isPrimary && quorumState?.coordinator === this.#config.self;
     const announces = takesPeers && quorumState?.established === true && (roster !== undefined || isLeader);
-    if (!announces || quorumState.view.members.length >= nodes.length) {
+    const members = new Set(quorumState?.view.members.map(({ id }) => id));
+    const to = nodes.map(({ id }) => id).filter((id) => !members.has(id));
+    if (!announces || to.length === 0) {
       this.#announceMs = undefined;
       return;
     }
     this.#announceMs ??= this.#nowMs + RETRY_MS;
     if (this.#nowMs < this.#announceMs) return;
     this.#announceMs = this.#nowMs + RETRY_MS;
-    const to = nodes.map(({ id }) => id).filter((id) => !quorumState.view.members.some((member) => member.id === id));
-    const announcement = { version: roster?.version ?? 0, nodes };
+    const announcement = announcementOf(this.#knowledge, nodes);
     this.#order({ order: "announce", announcement, to });
   }
 

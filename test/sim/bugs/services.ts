@@ -76,7 +76,7 @@ export const SERVICES_PATCHES = {
   "watchdog-ignores-backend-quorum": [
     insert(
       "services/watchdog/own.ts",
-      "return otherPartitionOf(",
+      "const other = otherPartitionOf(",
       "return otherPartitionOf(effectiveQuorum(quorum(this.#cib), undefined), self, undefined);",
     ),
   ],

@@ -32,6 +32,7 @@ function stateProblems(status: ClusterStatus, node: NodeStatus): Problem[] {
 
   // The problem of the quorum names the missing nodes, and nobody here can fence them.
   if (lacksQuorum(status)) return [];
+  if (connection?.lacksKey) return [problem("remote-key-missing", node, waitingFor(status.resources, node.name))];
   if (state === "unclean") return [isGuest ? problem("node-unclean", node, []) : uncleanProblem(status, node)];
   return isDisabledNode(node) || isKnownToRun(status, node) ? [] : offlineProblems(status, node);
 }

@@ -191,6 +191,19 @@ const PROBLEMS = {
     fix: `Invite it, and run the command that this prints on ${node}.`,
     command: commandLine("remote", "invite", node),
   }),
+  "remote-key-missing": (node: NodeStatus, held: Names) => {
+    const { name, state, connection } = node;
+    const isUnclean = state === "unclean";
+    const lastResort = isUnclean && connection?.host === undefined ? ` ${phrases.lastResort(name)}` : "";
+    const waiting = held.length === 0 ? "" : ` ${named(held)} may run there, and cannot start elsewhere.`;
+    return {
+      ...(isUnclean ? critical : warning)(`The cluster lacks the key of ${name}`),
+      cause: `No member can connect to it, and it is not fenced for that.${waiting}`,
+      fix: `Invite it, and run the command that this prints on ${name}. Its services keep running.${lastResort}`,
+      command: commandLine("remote", "invite", name),
+      node: name,
+    };
+  },
   "remote-stopped": (node: string, { host, bundle }: ConnectionStatus) => {
     const row = { ...offline(node), command: commandLine("resource", "why", bundle ?? node) };
     if (host !== undefined) return { ...row, cause: `${host} does not run.` };
@@ -303,6 +316,7 @@ const PROBLEMS = {
     ),
   "node-stopping": () => advice("This node is stopping"),
   "alert-failing": quoting("An alert recipient is not notified"),
+  "eras-conflict": quoting("Nodes were recovered or restored separately"),
   "fencing-impaired": quoting("Fencing needs attention"),
   "priority-missing": quoting("This node lacks priority over other programs"),
   "observer-disabled": (node: string, observer: string, error: string) =>

@@ -43,7 +43,7 @@ function evaluate({ nodes, here, before, running = true, config }: Scene, done: 
     };
   });
   const all = Array.from({ length: nodes }, (_, i) => ({ id: i + 1, name: `n${i + 1}`, votes: 1 }));
-  const plain = { twoNode: false, waitForAll: false, autoTieBreaker: false, fencing: false, acceptLoss: false };
+  const plain = { mode: "majority" as const, fencing: false, acceptLoss: false };
   const word = config?.arbiter === undefined ? undefined : { register: "r", number: 0, text: "It does not answer." };
   return evaluateQuorum({ nodes: all, ...plain, ...config }, view, states, word);
 }
@@ -65,7 +65,7 @@ function follow(scene: Scene, lastFirst: boolean): string[] {
   return assert.fail("no end");
 }
 
-const TWO_NODE = { twoNode: true, waitForAll: true };
+const TWO_NODE = { mode: "fence" as const };
 const SCENES: Readonly<Record<string, Scene>> = {
   "the last of three that run": { nodes: 3, here: [2], before: [1, 2, 3] },
   "the last of three after a start": { nodes: 3, here: [1], before: [1, 2, 3], running: false },

@@ -127,7 +127,7 @@ test("old files do not take a command back, even where all members have them", (
 });
 
 test("a node talks to the nodes of file, roster and announcement, and drops one only by a committed removal", () => {
-  const sources = { self: 1, file: list(...ALL), roster: REMOVED, announced: undefined, takesPeers: true };
+  const sources = { self: 1, file: list(...ALL), roster: REMOVED, era: 0, announced: undefined, takesPeers: true };
   assert.deepEqual(idsOf(ownNodes({ ...sources, isCommitted: false })), ALL);
   assert.deepEqual(entriesToWrite({ ...sources, isCommitted: false }), []);
   assert.deepEqual(idsOf(ownNodes({ ...sources, isCommitted: true })), [1, 2, 3]);
@@ -217,7 +217,7 @@ test("every member announces the list to a node outside of the view, which may n
   service.step({ type: "roster", report: "files", files: { nodes: list(...ALL), key: OLD }, takesPeers: true }, 0);
   service.step({ type: "standing", standing: { ...initialQuorumState(view, 1), established: true } }, 0);
   assert.deepEqual(service.step({ type: "tick" }, RETRY_MS), [
-    { type: "roster", order: "announce", announcement: { version: 1, nodes: FOUR.nodes }, to: [4] },
+    { type: "roster", order: "announce", announcement: { era: 0, version: 1, nodes: FOUR.nodes }, to: [4] },
   ]);
 });
 

@@ -38,7 +38,7 @@ const ends = (effects: readonly { type: string }[]) => effects.some(({ type }) =
 
 test("a node without quorum notifies a removed node, with the version of its roster", () => {
   const effects = withoutQuorum(1, [1, 2, 3], REMOVED)({ report: "removed-node-runs", node: 4 });
-  assert.deepEqual(effects, [{ type: "roster", order: "notify-removed", node: 4, version: 2 }]);
+  assert.deepEqual(effects, [{ type: "roster", order: "notify-removed", node: 4, era: 0, version: 2 }]);
 });
 
 test("it does not while its file lists the node, because the removal may never have been committed", () => {
