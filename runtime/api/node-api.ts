@@ -47,7 +47,6 @@ import { handleAgentRequest } from "./agent-requests.ts";
 import { testAlert } from "./alert-test.ts";
 import { withBoothAsAgent } from "./booth-access.ts";
 import { ChangeCheck } from "./change-check.ts";
-import { runClusterTool } from "./cluster-tool.ts";
 import { fencingBoard } from "./fencing-board.ts";
 import type { Invitations } from "./invitations.ts";
 import type { RemoteInvitations } from "./joining/remote-invitations.ts";
@@ -101,8 +100,10 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
         ),
       ],
     }),
-    "cluster-tool": (query, caller) =>
-      runClusterTool(withBoothAsAgent(query, caller), caller, { ...handlers, ...deps, agentChanges }),
+    "cluster-tool": async (query, caller) => {
+      const { runClusterTool } = await import("./cluster-tool.ts");
+      return runClusterTool(withBoothAsAgent(query, caller), caller, { ...handlers, ...deps, agentChanges });
+    },
     links: async () => ({ transport: config.transport.name, nodes: await collectLinks(host.rpc, config.nodes) }),
     "resource-output": async (query) =>
       (await collectRemoteOutput(host, query)) ?? (await collectOutput(host.rpc, config.nodes, query)),

@@ -4,6 +4,7 @@ import type { Element } from "../kernel/cib/element.ts";
 import { earliest } from "../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
+import { configuredNode } from "../model/cib/sections.ts";
 import { nodeState } from "../model/cib/status-section.ts";
 import { mustExit } from "../model/records/cluster-stop.ts";
 import { transientAttribute } from "./attributes/edits.ts";
@@ -151,8 +152,10 @@ export class Shutdown {
     }
 
     const others = quorumState?.view.members.filter(({ id }) => id !== this.#config.self);
+    // Only a primary view writes <nodes>, and no plan releases a node that is missing there.
+    const isPlanned = isAdmitted && configuredNode(kernel.cib, `${this.#config.self}`) !== undefined;
     const isCountedOn =
-      isAdmitted && others?.every(({ id, incarnation }) => mustExit(kernel.cib, id, incarnation)) !== true;
+      isPlanned && others?.every(({ id, incarnation }) => mustExit(kernel.cib, id, incarnation)) !== true;
     if (quorumState?.primary === false && !isCountedOn && isIdle) {
       const text = `${this.#name} has no quorum, and no other node depends on it, so it stops at once`;
       return { code: 0, text, leavesCleanly: false };

@@ -33,7 +33,7 @@ export async function openNetwork(
     } catch (error) {
       if (!hasCode(error, "address-missing")) throw error;
       if (retry === 0) {
-        const how = `If the address has changed, run "systole member address ${config.self.name} ADDRESS" on another node.`;
+        const how = `If the address has changed, run "systole member address ${config.self.name} ADDRESS" on a node with quorum. If there is none, run it on every node with "--file ${config.file}".`;
         warn(`The node is waiting for its address, and starts as soon as it has one. ${errorText(error)} ${how}`);
         void manager?.notify(["STATUS=waiting for its cluster address"]);
       }
