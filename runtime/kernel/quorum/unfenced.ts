@@ -4,7 +4,7 @@
 import type { View } from "../membership/view.ts";
 import type { QuorumState } from "../messages.ts";
 import { effectiveQuorum } from "./effective.ts";
-import { recoveryOf, START_OVERRIDE_COMMAND } from "./recovery.ts";
+import { type Recovery, recoveryOf, START_OVERRIDE_COMMAND } from "./recovery.ts";
 import type { QuorumConfig } from "./types.ts";
 import type { ArbiterVote, QuorumVerdict, VoterState } from "./verdict.ts";
 import { evaluateQuorum } from "./votes.ts";
@@ -24,12 +24,15 @@ export function evaluateView(
   const verdict = evaluateQuorum(config, view, states, vote);
   if (verdict.primary || config.unfenced !== true) return verdict;
 
-  const areOff = recoveryOf(effectiveQuorum(config, view), view, states)?.unconfirmed.length === 0;
-  return withoutMajority(verdict, config, view, areOff);
+  return withoutMajority(verdict, config, view, recoveryOf(effectiveQuorum(config, view), view, states));
 }
 
-/** `areOff`: all absent voters are confirmed off. */
-function withoutMajority(verdict: QuorumVerdict, { nodes }: QuorumConfig, view: View, areOff: boolean): QuorumVerdict {
+function withoutMajority(
+  verdict: QuorumVerdict,
+  { nodes }: QuorumConfig,
+  view: View,
+  recovery: Recovery | undefined,
+): QuorumVerdict {
   const present = nodes.filter(({ id }) => view.members.some((member) => member.id === id));
   // Such nodes have not been admitted yet, or have been removed.
   if (present.every(({ votes, isRemoved }) => votes === 0 || isRemoved === true)) return verdict;
@@ -37,12 +40,18 @@ function withoutMajority(verdict: QuorumVerdict, { nodes }: QuorumConfig, view: 
   const absent = nodes.filter((node) => node.votes > 0 && !present.includes(node)).map(({ name }) => name);
   const change = view.members.length === 1 ? "changes only with --accept-loss" : "cannot be changed";
   const confirmations = absent.map((name) => `"systole fence confirm ${name}"`).join(", ");
-  const risk = areOff
-    ? `A node that is confirmed off may still have newer changes: start it, or discard them with "${START_OVERRIDE_COMMAND}".`
-    : `A node that is only cut off runs them too. If lost for good, make sure that it is off, and run ${confirmations}.`;
+  const risk =
+    recovery?.unconfirmed.length === 0
+      ? `A node that is confirmed off may still have newer changes: start it, or discard them with "${START_OVERRIDE_COMMAND}".`
+      : `A node that is only cut off runs them too. If lost for good, make sure that it is off, and run ${confirmations}.`;
+  // A majority is here, so no confirmation can be enough.
+  const remedy =
+    recovery === undefined && verdict.advisesRecovery
+      ? ` To change it, start the absent nodes, or discard what only they have with "${START_OVERRIDE_COMMAND}".`
+      : "";
   const reason =
     absent.length === 0
       ? `Unfenced mode: services run, but the configuration cannot be changed. ${verdict.reason}`
-      : `Unfenced mode: services run here without ${absent.join(", ")}. ${risk} Meanwhile the configuration ${change}.`;
+      : `Unfenced mode: services run here without ${absent.join(", ")}. ${risk} Meanwhile the configuration ${change}.${remedy}`;
   return { ...verdict, quorate: true, unfenced: true, reason, advisesRecovery: false };
 }
