@@ -25,6 +25,7 @@ import { EarlyMessages } from "./cib/early-messages.ts";
 import type { Element } from "./cib/element.ts";
 import { Formation, type FormationResult, initialQuorumState } from "./cib/formation.ts";
 import { rivalryOf } from "./cib/founding.ts";
+import { EraListener } from "./cib/later-era.ts";
 import { DurableLog, snapshotOf } from "./cib/log.ts";
 import { PendingChanges, sanitizeRequest } from "./cib/pending-changes.ts";
 import { type Outlet, Replication } from "./cib/replication.ts";
@@ -82,6 +83,7 @@ class NodeKernel implements Kernel {
   readonly #carried: CarriedState;
   readonly #recentStatus = new Map<string, CibVersion>();
   readonly #early = new EarlyMessages();
+  readonly #eraListener = new EraListener();
   readonly #outlet: Outlet;
   /** The view that membership has agreed on. */
   #agreedView: View | undefined;
@@ -176,6 +178,9 @@ class NodeKernel implements Kernel {
         this.#formation?.arbiterOutcome(input.id, input.outcome);
         this.#reconsider();
         break;
+      case "era-heard":
+        this.#eraListener.heard(input.era, this.#nowMs);
+        break;
       case "node-state":
         this.#carried.nodeState = input.element;
         break;
@@ -248,6 +253,7 @@ class NodeKernel implements Kernel {
     const hasSameMembers = membersKey(view) === membersKey(this.#agreedView ?? view);
     if (!hasSameMembers || this.#carried.override?.isLocal !== true) this.#carried.override = undefined;
     this.#agreedView = view;
+    this.#eraListener.start(this.#nowMs);
     this.#form(view, undefined);
     for (const { from, message } of this.#early.take(view.id)) this.#receive(from, message);
   }
@@ -290,6 +296,7 @@ class NodeKernel implements Kernel {
       nowMs: () => this.#nowMs,
       epochMs: () => this.#epochMs(),
       eras: this.#eras,
+      eraListener: this.#eraListener,
       rivalry,
       adopted: (primaryNumber) => this.#adopted(view, primaryNumber),
       established: (result) => this.#established(view, result, rivalry),

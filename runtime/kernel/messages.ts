@@ -219,6 +219,8 @@ export type KernelMessage =
       readonly startOverride: boolean;
       /** Present if the arbiter's vote decides. */
       readonly arbiter?: ArbiterVote;
+      /** The coordinator hears a later era (cib/later-era.ts). From feature level 7. */
+      readonly isSuperseded?: true;
       /** Absent if the receiver is up to date. */
       readonly log?: LogDifference;
       readonly status?: Element;
@@ -321,6 +323,8 @@ export type KernelInput =
   | { readonly type: "fenced"; readonly node: NodeId; readonly incarnation: Incarnation }
   /** The operator accepts data loss (START_OVERRIDE_COMMAND), and prefers the store of this node. */
   | { readonly type: "start-override" }
+  /** A node outside the view has announced its era. */
+  | { readonly type: "era-heard"; readonly era: number }
   | { readonly type: "arbiter-outcome"; readonly id: string; readonly outcome: ArbiterOutcome }
   /** This node's own state, for the next state exchange. */
   | { readonly type: "node-state"; readonly element: Element }

@@ -27,7 +27,7 @@ import type { NodeMachineConfig } from "./node-config.ts";
 import type { GuardedAlerts } from "./observers.ts";
 import { Connections } from "./remote/connections.ts";
 import type { ConnectionsConfig } from "./remote/effects.ts";
-import { ERA_RECORDS } from "./roster/eras.ts";
+import { eraRecords } from "./roster/eras.ts";
 import { RosterService } from "./roster/roster.ts";
 import { RuleClock } from "./rule-clock.ts";
 import { Tickets } from "./tickets/tickets.ts";
@@ -70,7 +70,7 @@ export class Components {
       {
         ...config.kernel,
         self,
-        eras: ERA_RECORDS,
+        eras: eraRecords(() => this.roster.nodes),
         mergeNodeState,
         mergeStatus: (status, nodeStates, nowMs, recorded) =>
           this.tickets.merge(withLocksOf(status, recorded), nodeStates, nowMs),

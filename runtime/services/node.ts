@@ -266,9 +266,7 @@ class ClusterNode implements NodeMachine {
         this.#router.post({ part: "watchdogs", input });
         break;
       case "roster":
-        this.#router.post({ part: "roster", input });
-        // The node list may have changed.
-        this.#router.post({ part: "controller", input: { type: "tick" } });
+        this.#rosterReport(input);
         break;
       case "wall-clock":
         this.#setClock(input.epochMs, input.stalledMs);
@@ -301,6 +299,15 @@ class ClusterNode implements NodeMachine {
         this.#router.post({ part: "fencer", input });
         break;
     }
+  }
+
+  #rosterReport(input: Extract<NodeInput, { type: "roster" }>): void {
+    const era = input.report === "announcement" ? input.announcement.era : undefined;
+    if (era !== undefined) this.#router.post({ part: "kernel", input: { type: "era-heard", era } });
+
+    this.#router.post({ part: "roster", input });
+    // The node list may have changed.
+    this.#router.post({ part: "controller", input: { type: "tick" } });
   }
 
   #change(request: ChangeRequest): void {

@@ -20,6 +20,7 @@ import { versionOf, withVersion } from "./version.ts";
 export interface Founding {
   /** The eras that the new one succeeds, and last its own id. */
   readonly eras: readonly string[];
+  readonly members: readonly NodeId[];
   /** If present, only these nodes keep their votes. */
   readonly survivors?: readonly NodeId[];
   /** The arbiter's register names this view. Otherwise it knows nothing of the era, and loses its vote. */

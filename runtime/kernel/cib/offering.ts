@@ -15,6 +15,7 @@ import { Arbitration } from "./arbitration.ts";
 import type { CarriedState } from "./carried.ts";
 import type { Element } from "./element.ts";
 import { type EraRecords, foundingEntry, foundsEra, precedingEras } from "./founding.ts";
+import { type EraListener, isPartialStart } from "./later-era.ts";
 import { catchUpFor, type DurableLog, extendLog, type LogState } from "./log.ts";
 import type { Outlet } from "./replication.ts";
 import {
@@ -59,6 +60,7 @@ export interface OfferingDeps {
   readonly epochMs: () => number;
   /** Undefined if a member cannot read the messages about eras. */
   readonly eras: EraRecords | undefined;
+  readonly eraListener: EraListener;
   readonly rivalry: Rivalry | undefined;
 }
 
@@ -76,6 +78,8 @@ export class Offering {
   #offered: { readonly primaryNumber: number; readonly synced: Set<NodeId>; readonly adopted: Set<NodeId> } | undefined;
   /** The offer is complete, but briefly held for the arbiter's response. */
   #waiting = false;
+  /** A partial start holds its offer while it listens. Once superseded, only a new view can have quorum. */
+  #start: "listening" | "superseded" | "renewing" | undefined;
   #statesRequested = false;
   #answerDeadlineMs: number | undefined;
 
@@ -152,6 +156,46 @@ export class Offering {
     const nodeStates = [...this.#states].sort(([a], [b]) => a - b).flatMap(([, { nodeState }]) => nodeState ?? []);
     candidate.status =
       this.#deps.mergeStatus?.(candidate.status, nodeStates, this.#deps.nowMs(), recorded) ?? candidate.status;
+
+    if (this.#mustListen(candidate)) {
+      this.#start = "listening";
+      this.#advanceStart(candidate);
+    } else this.#offerAfterVote(candidate);
+  }
+
+  #mustListen(candidate: Candidate): boolean {
+    const { eras, rivalry, quorum, view } = this.#deps;
+    if (eras === undefined || rivalry !== undefined) return false;
+    if (!isPartialStart(quorum(candidate.log.document), view)) return false;
+
+    const { quorate, arbiter } = this.#evaluateQuorum(candidate);
+    return quorate || arbiter === "wanted";
+  }
+
+  get #startDeadlineMs(): number | undefined {
+    const { eraListener } = this.#deps;
+    if (this.#start === "listening") return eraListener.listensUntilMs;
+    return this.#start === "superseded" ? eraListener.supersededUntilMs(this.#states) : undefined;
+  }
+
+  #advanceStart(candidate: Candidate): void {
+    const { eraListener, nowMs, outlet, self } = this.#deps;
+    if (nowMs() < (this.#startDeadlineMs ?? Number.POSITIVE_INFINITY)) return;
+
+    if (this.#start === "listening") {
+      this.#start = nowMs() < eraListener.supersededUntilMs(this.#states) ? "superseded" : undefined;
+      this.#offerAfterVote(candidate);
+    } else {
+      this.#start = "renewing";
+      outlet.emit({ type: "exclude", node: self });
+    }
+  }
+
+  get #supersession(): Pick<Offer, "isSuperseded"> {
+    return this.#start === "superseded" || this.#start === "renewing" ? { isSuperseded: true } : {};
+  }
+
+  #offerAfterVote(candidate: Candidate): void {
     if (this.#evaluateQuorum(candidate).arbiter === "wanted") this.#requestVote(candidate);
     this.#waiting = this.#arbitration.worthWaiting;
     if (!this.#waiting) this.#offerToAll(candidate);
@@ -200,6 +244,7 @@ export class Offering {
     const id = eraId({ promisedPrimary: primaryNumber, promisedMembers: view.members });
     const founded = eras.found(candidate.log.document, {
       eras: [...precedingEras(this.#states), id],
+      members: view.members.map((member) => member.id),
       ...given({ survivors: verdict.survivors }),
       isRegistered: verdict.arbiter === "granted",
     });
@@ -226,6 +271,7 @@ export class Offering {
       fenced: carried.fenced,
       startOverride: carried.override !== undefined,
       ...given({ arbiter: this.#arbitration.vote }),
+      ...this.#supersession,
       version,
       digest: digestOf(document),
     };
@@ -235,7 +281,7 @@ export class Offering {
     const { carried, quorum, view, rivalry } = this.#deps;
     const { fenced, override } = carried;
     const learned = { fenced, startOverride: override !== undefined, arbiter: this.#arbitration.vote };
-    return evaluateStates(quorum(log.document), view, this.#states, learned, rivalry);
+    return evaluateStates(quorum(log.document), view, this.#states, { ...learned, ...this.#supersession }, rivalry);
   }
 
   #requestVote(candidate: Candidate): void {
@@ -248,10 +294,11 @@ export class Offering {
   }
 
   get deadlineMs(): number | undefined {
-    return earliest(this.#arbitration.deadlineMs, this.#answerDeadlineMs);
+    return earliest(this.#arbitration.deadlineMs, this.#answerDeadlineMs, this.#startDeadlineMs);
   }
 
   tick(): void {
+    if (this.#candidate !== undefined) this.#advanceStart(this.#candidate);
     this.#arbitration.tick();
     this.#offerIfReady();
     if (this.#answerDeadlineMs !== undefined && this.#answerDeadlineMs <= this.#deps.nowMs()) this.#evictUnanswered();

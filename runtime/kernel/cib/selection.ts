@@ -34,6 +34,10 @@ export interface Rivalry {
   readonly waits: boolean;
 }
 
+const SUPERSEDED_TEXT =
+  "The cluster was recovered or restored without this node, which starts nothing until it has joined the nodes that have gone on. " +
+  "If this lasts, check the network between all nodes.";
+
 /** The position of an empty log, which fetches everything. */
 export const EMPTY_POSITION: LogPosition = {
   primaryNumber: 0,
@@ -168,6 +172,7 @@ export function evaluateStates(
     readonly fenced: readonly NodeIncarnation[];
     readonly startOverride: boolean;
     readonly arbiter?: ArbiterVote | undefined;
+    readonly isSuperseded?: true;
   },
   rivalry?: Rivalry,
 ): QuorumVerdict {
@@ -181,16 +186,18 @@ export function evaluateStates(
     return { id, incarnation, promisedPrimary, promisedMembers, intact, empty, restored, fenced, startOverride };
   });
 
+  const rivalText = rivalry?.waits ? rivalry.text : undefined;
+  const otherEraText = learned.isSuperseded ? SUPERSEDED_TEXT : rivalText;
   // The cluster may have left the unfenced mode since the backup.
-  const mayRunUnfenced = !startsFromBackup(states) && rivalry?.waits !== true;
+  const mayRunUnfenced = !startsFromBackup(states) && otherEraText === undefined;
   const verdict = evaluateView(
     mayRunUnfenced ? config : { ...config, unfenced: false },
     view,
     members,
     learned.arbiter,
   );
-  if (rivalry?.waits) {
-    const reason = `No quorum. ${rivalry.text}`;
+  if (otherEraText !== undefined) {
+    const reason = `No quorum. ${otherEraText}`;
     return { ...verdict, quorate: false, primary: false, arbiter: "none", reason, advisesRecovery: false };
   }
 

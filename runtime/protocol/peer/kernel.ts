@@ -240,6 +240,7 @@ export const kernelMessageSchemas = [
     fenced: nodeIncarnations,
     startOverride: Type.Boolean(),
     arbiter: Type.Optional(closed({ register: id, number: count, text, advisesOverride: onlyTrue })),
+    isSuperseded: onlyTrue,
     log: Type.Optional(differenceSchema),
     status: Type.Optional(elementSchema),
     founding: Type.Optional(logEntrySchema),

@@ -53,6 +53,10 @@ export function newerAnnouncement(known: RosterKnowledge): Announcement | undefi
   return announced && era !== "restored" && compareRanks(announced, rankOf(known)) > 0 ? announced : undefined;
 }
 
+export function isOfLaterEra(known: RosterKnowledge, announcement: Announcement | undefined): boolean {
+  return (announcement?.era ?? 0) > rankOf(known).era;
+}
+
 export function announcementOf(known: RosterKnowledge, nodes: NodeList): Announcement {
   const { pendingLinks = [], replaced = [] } = known.roster ?? {};
   return {
@@ -66,7 +70,7 @@ export function announcementOf(known: RosterKnowledge, nodes: NodeList): Announc
 /** Only a higher rank takes an address away, so a replayed announcement cannot. */
 export function mergeAnnouncement(known: RosterKnowledge, received: Announcement): Announcement | undefined {
   const { announced } = known;
-  if (compareRanks(received, rankOf(known)) < 0) return announced;
+  if (compareRanks(received, rankOf(known)) < 0) return withRivalNodes(known, received);
   if (announced === undefined) return received;
 
   const order = known.era === "restored" ? 0 : compareRanks(received, announced);
@@ -84,6 +88,13 @@ export function mergeAnnouncement(known: RosterKnowledge, received: Announcement
     otherLinks: [...(announced.otherLinks ?? []), ...added].slice(0, MAX_NODES),
     generations: [...(announced.generations ?? []), ...generations].slice(0, MAX_NODES),
   };
+}
+
+/** An era with a lower number may be a rival, not an ancestor. Only a view with all its nodes can find that out. */
+function withRivalNodes(known: RosterKnowledge, { era = 0, nodes }: Announcement): Announcement | undefined {
+  const unknown = nodes.filter(({ id }) => id > (known.roster?.lastId ?? 0));
+  if (era === 0 || unknown.length === 0) return known.announced;
+  return mergeAnnouncement(known, { ...rankOf(known), nodes: unknown });
 }
 
 export function addressesIn({ nodes, otherLinks = [] }: Pick<Announcement, "nodes" | "otherLinks">): NodeLinks[] {

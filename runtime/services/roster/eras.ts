@@ -10,25 +10,46 @@ import type { CibEdit, QuorumState } from "../../kernel/messages.ts";
 import { eraId } from "../../kernel/quorum/era.ts";
 import { CRM_CONFIG, configSection, RECORD_SET } from "../../model/cib/sections.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
-import { entryOf } from "../../model/node-list.ts";
+import { entryOf, mergeLists, type NodeList } from "../../model/node-list.ts";
 import { erasEdit, erasOf } from "../../model/records/eras.ts";
 import { withoutExpectedVotes } from "../../model/records/quorum.ts";
-import { rosterOf } from "../../model/records/roster.ts";
+import { type Roster, rosterEdit, rosterOf } from "../../model/records/roster.ts";
 import { clusterRecordEdit } from "../../model/records/safety-state.ts";
 import { isDown } from "../controller/status/node-states.ts";
 import { ARBITER, committedVoters, formatVoters, hasMajority, VOTERS } from "../controller/voters.ts";
+import { commanded } from "./node-changes.ts";
 
 /** The properties that were set for the former voters. */
 const VOTING_RULES = [ARBITER, "systole-pair", "systole-expected-votes"];
 
-export const ERA_RECORDS: EraRecords = {
-  read: erasOf,
-  found(document, founding) {
-    const edited = applyEdits(document, foundingEdits(document, founding));
-    assert(edited.ok, "the records of an era do not fit the configuration");
-    return edited.cib;
-  },
-};
+/** `knownNodes` has an entry for every node that this one talks to. */
+export function eraRecords(knownNodes: () => NodeList): EraRecords {
+  return {
+    read: erasOf,
+    found(document, founding) {
+      const founders = knownNodes().filter(({ id }) => founding.members.includes(id));
+      const edited = applyEdits(document, [...foundingEdits(document, founding), ...founderEdits(document, founders)]);
+      assert(edited.ok, "the records of an era do not fit the configuration");
+      return edited.cib;
+    },
+  };
+}
+
+/** The winning log may be older than the addition of a member. That one may run services, so it is not `unstarted`. */
+function founderEdits(cib: Element, founders: NodeList): CibEdit[] {
+  const roster = rosterOf(cib);
+  if (roster === undefined) return [];
+
+  const nodes = mergeLists(
+    roster.nodes,
+    founders.filter(({ id }) => entryOf(roster.removed, id) === undefined),
+  );
+  const added = nodes.map(({ id }) => id).filter((id) => entryOf(roster.nodes, id) === undefined);
+  if (added.length === 0) return [];
+
+  const grown = { ...roster, version: roster.version + 1, nodes, lastId: Math.max(roster.lastId, ...added) };
+  return [rosterEdit(added.reduce<Roster>(commanded, grown))];
+}
 
 /**
  * A half that has won the tie cannot change the voters step by step. So once the operator has removed a node of the
@@ -52,7 +73,7 @@ export function survivingHalfEdits(cib: Element, { view, primaryNumber }: Quorum
   return foundingEdits(cib, { eras: [...erasOf(cib), id], survivors, isRegistered: false });
 }
 
-function foundingEdits(cib: Element, { eras, survivors, isRegistered }: Founding): CibEdit[] {
+function foundingEdits(cib: Element, { eras, survivors, isRegistered }: Omit<Founding, "members">): CibEdit[] {
   if (survivors === undefined) return [erasEdit(cib, eras), ...deletions(cib, isRegistered ? [] : [ARBITER])];
 
   const kept = [...(committedVoters(cib) ?? [])].filter(([id, votes]) => votes > 0 && survivors.includes(id));

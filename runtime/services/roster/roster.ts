@@ -2,6 +2,7 @@
 // changes the roster. Every step follows from committed state, so an interrupted change resumes by itself.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { ERA_ANNOUNCEMENT_MS } from "../../kernel/cib/later-era.ts";
 import type { EventCode } from "../../kernel/event-codes.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";
@@ -19,6 +20,7 @@ import {
   type Announcement,
   announcementOf,
   eraOfRoster,
+  isOfLaterEra,
   isRemovalBinding,
   mergeAnnouncement,
   type RosterKnowledge,
@@ -41,7 +43,7 @@ import { rulesOrder } from "./mode-changes.ts";
 import { isRetired } from "./node-changes.ts";
 import { contactsOf, entriesToWrite, type ListSources, notifiedNodes, ownNodes, viewVotes } from "./own-list.ts";
 
-/** Interval for announcements, and for retries of a failed write or change. */
+/** Interval for announcements in the first era, and for retries of a failed write or change. */
 export const RETRY_MS = 3_000;
 
 export interface RosterConfig {
@@ -151,6 +153,11 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     return this.#effects;
   }
 
+  /** The nodes that this one talks to, including itself. */
+  get nodes(): NodeList {
+    return this.#used?.nodes ?? [];
+  }
+
   get #isPrimary(): boolean {
     return this.#quorumState?.established === true && this.#quorumState.primary;
   }
@@ -202,14 +209,13 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       this.#routes = input.routes;
     } else if (input.report === "removed-node-runs") {
       this.#notifyRemoved(input.node);
-    } else if (this.#isPrimary) {
-      // A member of a primary view has the log itself.
     } else if (input.report === "removed") {
-      if (isRemovalBinding(this.#knowledge, input))
+      if (!this.#isPrimary && isRemovalBinding(this.#knowledge, input))
         this.#selfTerminate(
           `${nodeName(this.#config.nodes, input.by)} says that this node was removed from the cluster, or replaced`,
         );
-    } else {
+    } else if (!this.#isPrimary || isOfLaterEra(this.#knowledge, input.announcement)) {
+      // A member of a primary view has the log of its own era.
       this.#announced = mergeAnnouncement(this.#knowledge, input.announcement);
     }
   }
@@ -228,8 +234,9 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     const { self } = this.#config;
     const roster = this.#roster;
     if (this.#isPrimary && roster !== undefined) {
+      const isChanged = roster.version !== this.#committed?.version;
+      if (isChanged || !isOfLaterEra(this.#knowledge, this.#announced)) this.#announced = undefined;
       this.#committed = roster;
-      this.#announced = undefined;
     }
     const isCommitted = roster !== undefined && roster.version === this.#committed?.version;
     const sources = { ...this.#knowledge, self, file: files.nodes, isCommitted, takesPeers };
@@ -317,9 +324,11 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       this.#announceMs = undefined;
       return;
     }
-    this.#announceMs ??= this.#nowMs + RETRY_MS;
+
+    const intervalMs = rankOf(this.#knowledge).era > 0 ? ERA_ANNOUNCEMENT_MS : RETRY_MS;
+    this.#announceMs ??= this.#nowMs + intervalMs;
     if (this.#nowMs < this.#announceMs) return;
-    this.#announceMs = this.#nowMs + RETRY_MS;
+    this.#announceMs = this.#nowMs + intervalMs;
     const announcement = announcementOf(this.#knowledge, nodes);
     this.#order({ order: "announce", announcement, to });
   }

@@ -25,6 +25,11 @@ export const KNOWN_SEQUENCES: readonly Sequence[] = [
   "2/fence/healthy/add-cut:2,add-cut:2",
   "3/majority/healthy/odd-file:3",
   "2/unfenced/healthy/mode:fence",
+  "3/majority/recovered/add,start",
+  "2/lowest-id/recovered/start:1",
+  "3/majority/recovered/rebuild:1+2",
+  "3/unfenced/restored/partition:3,reboot:2,restore:2@1033",
+  "3/arbiter/recovered/rebuild:1+2,add,restore:1+3+4",
 ].map(parseSequence);
 
 /** Without the empty and the whole set. */

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { snapshotOf } from "../../../runtime/kernel/cib/log.ts";
 import { chooseEra, type MemberStore } from "../../../runtime/kernel/quorum/era-choice.ts";
 import { restoredSnapshot } from "../../../runtime/model/restore.ts";
-import { ERA_RECORDS } from "../../../runtime/services/roster/eras.ts";
+import { eraRecords } from "../../../runtime/services/roster/eras.ts";
 import { Cluster, type ClusterOptions, EMPTY, property } from "./cluster.ts";
 
 function store(id: number, adoptedPrimary: number, report: Partial<MemberStore> = {}): MemberStore {
@@ -38,7 +38,7 @@ test("of two eras that have both just started, neither continues", () => {
 });
 
 function running(options: Partial<ClusterOptions> = {}): Cluster {
-  const cluster = new Cluster({ nodes: 3, config: { eras: ERA_RECORDS }, ...options });
+  const cluster = new Cluster({ nodes: 3, config: { eras: eraRecords(() => []) }, ...options });
   cluster.view([1, 2, 3]);
   cluster.run(20);
   cluster.ask(1, { id: "a", edits: [property("x")] });
@@ -104,4 +104,52 @@ test("a member of the previous release that never accepts the offer is evicted",
   cluster.nowMs += 30_000;
   cluster.run(20);
   assert.deepEqual(evicted, [3]);
+});
+
+/** Nodes 1 and 2 restart without node 3. */
+function partialStart(): Cluster {
+  const cluster = running();
+  for (const id of [1, 2]) cluster.start(id);
+  cluster.view([1, 2]);
+  cluster.run(20);
+  return cluster;
+}
+
+function quorateAfter(cluster: Cluster, durationMs: number): number[] {
+  cluster.nowMs += durationMs;
+  cluster.run(20);
+  return [1, 2].filter((id) => cluster.node(id).kernel.standing?.quorate);
+}
+
+test("a partial start listens for a second, and ignores its own era", () => {
+  const cluster = partialStart();
+  cluster.node(1).kernel.step({ type: "era-heard", era: 0 }, cluster.nowMs);
+
+  assert.deepEqual(quorateAfter(cluster, 500), []);
+  assert.deepEqual(quorateAfter(cluster, 500), [1, 2]);
+});
+
+test("a partial start has no quorum until a later era has fallen silent", () => {
+  const cluster = partialStart();
+  const renewals: number[] = [];
+  cluster.onEffect = (_, effect) => effect.type === "exclude" && renewals.push(effect.node);
+
+  for (let round = 0; round < 3; round += 1) {
+    cluster.node(1).kernel.step({ type: "era-heard", era: 102 }, cluster.nowMs);
+    assert.deepEqual([quorateAfter(cluster, 6_000), renewals], [[], []]);
+  }
+  assert.equal(cluster.node(2).kernel.standing?.established, true);
+  assert.doesNotMatch(cluster.node(2).notes.join(), /verdict-differs/);
+
+  assert.deepEqual([quorateAfter(cluster, 6_000), renewals], [[], [1]]);
+  cluster.view([1, 2]);
+  assert.deepEqual(quorateAfter(cluster, 0), [1, 2]);
+});
+
+test("a later era does not delay a failover", () => {
+  const cluster = running();
+  cluster.node(1).kernel.step({ type: "era-heard", era: 102 }, cluster.nowMs);
+  cluster.view([1, 2]);
+
+  assert.deepEqual(quorateAfter(cluster, 0), [1, 2]);
 });

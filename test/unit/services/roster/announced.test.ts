@@ -91,3 +91,10 @@ test("restored nodes find each other, redirect no other node, and are stopped on
   assert.equal(isRemovalBinding(RESTORED, { era: 4, version: 9 }), false);
   assert.equal(isRemovalBinding(RESTORED, { era: 0 }), true);
 });
+
+test("a possible rival with a lower number only adds its new nodes", () => {
+  const announcement = { version: 9, nodes: list(1, 12, 3) };
+
+  assert.deepEqual(portsOf(after(NODE, { ...announcement, era: 2 })), ["1", "2", "3"]);
+  assert.deepEqual(portsOf(after(NODE, { ...announcement, era: 0 })), ["1", "2"]);
+});

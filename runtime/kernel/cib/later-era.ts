@@ -1,0 +1,45 @@
+// Keeps nodes that have missed a recovery or a restore from acting in their old era. A view that would start the
+// cluster without some node first listens for a later era, and has no quorum while it hears one.
+
+import type { View } from "../membership/view.ts";
+import { hasRunningMember } from "../quorum/effective.ts";
+import { eraOf } from "../quorum/era.ts";
+import type { QuorumConfig } from "../quorum/types.ts";
+import type { MemberStates } from "./selection.ts";
+
+/** The nodes of every era but the first announce it to the absent ones this often. */
+export const ERA_ANNOUNCEMENT_MS = 400;
+/** From a node's first view. One announcement may be lost. */
+const LISTEN_MS = 2.5 * ERA_ANNOUNCEMENT_MS;
+/** An era counts as gone after this silence. Its nodes do not announce it while they form a view. */
+const SILENCE_MS = 10_000;
+
+export function isPartialStart({ nodes }: QuorumConfig, view: View): boolean {
+  const lacksNode = nodes.some(({ id, isRemoved }) => !isRemoved && !view.members.some((member) => member.id === id));
+  return lacksNode && !hasRunningMember(view);
+}
+
+export class EraListener {
+  #listensUntilMs: number | undefined;
+  /** By era. */
+  readonly #lastHeardMs = new Map<number, number>();
+
+  start(nowMs: number): void {
+    this.#listensUntilMs ??= nowMs + LISTEN_MS;
+  }
+
+  heard(era: number, nowMs: number): void {
+    this.#lastHeardMs.set(era, nowMs);
+  }
+
+  get listensUntilMs(): number {
+    return this.#listensUntilMs ?? Number.NEGATIVE_INFINITY;
+  }
+
+  /** Until when an era counts as running that is later than those of all members. */
+  supersededUntilMs(states: MemberStates): number {
+    const numbers = [...states.values()].map(({ position, displaced }) => (displaced ?? position).adoptedPrimary);
+    const later = [...this.#lastHeardMs].filter(([era]) => era > eraOf(Math.max(...numbers)));
+    return Math.max(...later.map(([, heardMs]) => heardMs)) + SILENCE_MS;
+  }
+}
