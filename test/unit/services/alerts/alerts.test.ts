@@ -207,7 +207,7 @@ test("a node that starts alone causes no alert before it joins a cluster that ma
     harness.cluster.start(id);
     harness.cluster.view([id]);
   }
-  harness.cluster.run(500);
+  harness.cluster.run(1_000);
   assert.deepEqual(harness.words("node"), []);
   harness.cluster.view([1, 2]);
   harness.cluster.run(500);
