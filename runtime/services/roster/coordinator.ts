@@ -26,6 +26,8 @@ export interface DecisionInput {
   readonly voting: ModeFacts;
   readonly takesPeers: boolean;
   readonly isKeyOverdue: boolean;
+  /** Describes a conflict with the nodes of another era. */
+  readonly rivalry?: string | undefined;
   readonly isFencing: (node: string) => boolean;
 }
 
@@ -153,7 +155,9 @@ function addressDecision(before: Roster, next: Roster): Decision {
   return { edits, why: moved.map((node) => `${node.name} has ${endpointsOf(node).join(" and ")} now`).join(", ") };
 }
 
-function refuseListChange({ takesPeers }: DecisionInput): Refusal | undefined {
+function refuseListChange({ takesPeers, rivalry }: DecisionInput): Refusal | undefined {
+  // The other side would miss the change, lose contact, and then act on its own quorum.
+  if (rivalry !== undefined) return { refused: `The nodes cannot be changed during a conflict of eras. ${rivalry}` };
   if (takesPeers) return undefined;
   const how = `Add or remove the node there, then change "nodes" in the configuration files and restart the nodes one after the other`;
   return { refused: `The backend of this cluster has its own list of nodes. ${how}.` };

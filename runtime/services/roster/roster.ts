@@ -389,6 +389,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       voting,
       takesPeers,
       isKeyOverdue: this.#nowMs >= (this.#learnUntilMs ?? Number.POSITIVE_INFINITY),
+      rivalry: this.#quorumState?.rivalry,
       isFencing,
     };
   }

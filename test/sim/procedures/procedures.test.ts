@@ -21,6 +21,14 @@ async function assertPasses(sequences: readonly Sequence[]): Promise<void> {
 
 test("the sequences that have exposed faults end in a sound cluster", () => assertPasses(KNOWN_SEQUENCES));
 
+test("a node of a rival era cannot be removed while it runs", async () => {
+  const sequence = parseSequence("3/arbiter/recovered/files:fence,rebuild:1+2,start,backup,remove:3@7090");
+  const results = await exploreInPool([[sequence]], { workers: 1, isShort: true, needsRelease: false });
+
+  assert.deepEqual(results.findings, []);
+  assert.equal(Object.keys(results.counts).filter((key) => /refused/.test(key)).length, 1);
+});
+
 test("an upgrade keeps the mode", { skip: releaseMissing(LATEST_RELEASE) }, () =>
   assertPasses(["2/fence/healthy/upgrade:2,reboot:1", "2/arbiter/healthy/upgrade"].map(parseSequence)),
 );
