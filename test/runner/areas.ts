@@ -28,7 +28,7 @@ export const AREAS = {
   },
   restarts: {
     paths: /restart|blackout|cluster-stop|shutdown|backup|restore|store|recovery|power-cuts|late-start|coordinator/,
-    gate: ["process/restart", "process/blackout", "process/cluster-stop", "process/backup"],
+    gate: ["process/restart", "process/blackout", "process/cluster-stop", "process/backup", "process/recovery"],
   },
   upgrade: { paths: /upgrade|older|release|compatib|dormant/, gate: ["process/upgrade"] },
   backends: {

@@ -3,8 +3,10 @@
 
 import { compareViewIds, type NodeId, type View } from "../membership/view.ts";
 import type { KernelMessage, LogPosition, NodeIncarnation } from "../messages.ts";
+import { effectiveQuorum } from "../quorum/effective.ts";
 import { isRestored } from "../quorum/era.ts";
 import type { EraChoice } from "../quorum/era-choice.ts";
+import { formatStoreChoice, recoveryOf } from "../quorum/recovery.ts";
 import type { QuorumConfig } from "../quorum/types.ts";
 import { evaluateView } from "../quorum/unfenced.ts";
 import type { ArbiterVote, QuorumVerdict } from "../quorum/verdict.ts";
@@ -203,6 +205,13 @@ export function evaluateStates(
 
   const waiting = members.filter(({ restored, intact }) => restored && !intact).map(({ id }) => nameOf(config, id));
   if (verdict.quorate || waiting.length === 0) return verdict;
+
+  const intact = intactMembers(states).intact.map((id) => nameOf(config, id));
+  if (intact.length > 0 && verdict.advisesRecovery) {
+    const recovery = recoveryOf(effectiveQuorum(config, view), view, members);
+    return { ...verdict, reason: formatStoreChoice(intact.join(", "), waiting.join(", "), recovery) };
+  }
+
   const restore =
     `The restore on ${waiting.join(", ")} takes effect when a majority has the same backup and no member runs an earlier release, ` +
     `or by a recovery on a restored node.`;

@@ -55,7 +55,8 @@ export function chooseEra(members: readonly MemberStore[]): EraChoice | EraConfl
   if (chosen !== undefined) return preferring(sideOf(chosen, [...ranked, ...backups]), []);
 
   const majority = backups.find((side) => shareOfVotes(side, members) > 0.5);
-  if (majority !== undefined && quorate.length === 0) return preferring(majority, majority.stores);
+  const knowsAllEras = intact.every((store) => majority?.stores.some((founder) => knowsEraOf(founder, store)));
+  if (majority !== undefined && quorate.length === 0 && knowsAllEras) return preferring(majority, majority.stores);
 
   if (eras.length > 1) {
     const parts = ranked.map((side) => idsOf(members.filter((member) => sideOf(member, ranked) === side)));
@@ -69,9 +70,13 @@ export function chooseEra(members: readonly MemberStore[]): EraChoice | EraConfl
 }
 
 /** A store without an era is of the first one, from which all others descend. */
-function succeeds(head: MemberStore, store: MemberStore): boolean {
+function knowsEraOf({ eras }: MemberStore, store: MemberStore): boolean {
   const era = store.eras.at(-1);
-  return compareLogs(head.position, store.position) >= 0 && (era === undefined || head.eras.includes(era));
+  return era === undefined || eras.includes(era);
+}
+
+function succeeds(head: MemberStore, store: MemberStore): boolean {
+  return compareLogs(head.position, store.position) >= 0 && knowsEraOf(head, store);
 }
 
 /** The best log first. A store of a common ancestor is on several sides. */

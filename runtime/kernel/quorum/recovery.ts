@@ -65,6 +65,17 @@ export function formatRecoverySteps(recovery: Recovery | undefined): string {
     : ` If lost for good: 1. ${confirm}. 2. ${accept.charAt(0).toUpperCase()}${accept.slice(1)}.`;
 }
 
+/** For a view in which the result of a recovery depends on the node on which it is run. */
+export function formatStoreChoice(intact: string, restored: string, recovery: Recovery | undefined): string {
+  const commands = recovery?.unconfirmed.map(({ name }) => `"systole fence confirm ${name}"`).join(", ");
+  const confirm = commands ? `make sure that the absent nodes are off, confirm it with ${commands}, and ` : "";
+  return (
+    `No quorum: the cluster's configuration is on ${intact}, and only a backup on ${restored}. Start any other node that has it. ` +
+    `If there is none, ${confirm}run "${START_OVERRIDE_COMMAND}" on ${intact}. ` +
+    `On ${restored}, that command goes back to the backup instead, and discards all later changes.`
+  );
+}
+
 /** Why a view is not primary. */
 export type QuorumReason = Pick<QuorumVerdict, "reason" | "advisesRecovery">;
 

@@ -87,9 +87,12 @@ const RULES: readonly AdviceRule[] = [
   { pattern: /systole member remove (n\d+)/g, action: onAbsent(remove) },
   { pattern: /systole member replace (n\d+)/g, action: onAbsent(replace) },
   {
-    pattern: /systole cib recover --accept-loss/g,
-    // A node that runs is not lost.
-    action: (site, node) => (site.sideOf(node).length < site.running.length ? undefined : () => acceptLoss(site, node)),
+    pattern: /systole cib recover --accept-loss(?:" on (n\d+))?/g,
+    action: (site, via, name) => {
+      const node = site.running.find((named) => named.name === name) ?? via;
+      // A node that runs is not lost.
+      return site.sideOf(node).length < site.running.length ? undefined : () => acceptLoss(site, node);
+    },
   },
 ];
 

@@ -30,6 +30,7 @@ export const KNOWN_SEQUENCES: readonly Sequence[] = [
   "3/majority/recovered/rebuild:1+2",
   "3/unfenced/restored/partition:3,reboot:2,restore:2@1033",
   "3/arbiter/recovered/rebuild:1+2,add,restore:1+3+4",
+  "3/majority/healthy/power-loss:3,lose-disk,stop:2",
 ].map(parseSequence);
 
 /** Without the empty and the whole set. */

@@ -25,6 +25,15 @@ test("a restored majority loses against a node that has quorum by its own voters
   assert.deepEqual(chooseEra([store(1, 9, aloneIn("x", 1)), ...restored]), { displaced: [2, 3], founders: [] });
 });
 
+test("a restored majority replaces only an era that it knows", () => {
+  const stores = (eras: string[]) => [
+    store(1, 9, { eras: ["x"] }),
+    ...[2, 3].map((id) => store(id, 5, { backup: "b", eras })),
+  ];
+  assert.deepEqual(chooseEra(stores([])), { displaced: [2, 3], founders: [] });
+  assert.deepEqual(chooseEra(stores(["x"])), { displaced: [1], founders: [2, 3] });
+});
+
 test("a higher number does not win against an era that it does not know", () => {
   const current = [store(1, 5, { eras: ["x"] }), store(2, 5, { eras: ["x"] })];
   for (const eras of [[], ["y"]])
@@ -68,6 +77,15 @@ test("beside the previous release a restore is dropped, and no message has a new
 
   assert.equal(cluster.node(1).kernel.standing?.primaryNumber, 2);
   assert.match(cluster.node(1).notes.join(), /^restore-dropped/);
+});
+
+test("a restored node advises the recovery on the node that has the configuration", () => {
+  const cluster = running();
+  restore(cluster, 1);
+  cluster.view([1, 2]);
+  cluster.run(20);
+
+  assert.match(cluster.node(1).kernel.standing?.reason ?? "", /--accept-loss" on \D+2\./);
 });
 
 test("a restored node runs nothing alone in the unfenced mode", () => {

@@ -111,9 +111,9 @@ export async function recover(io: CliIo, options: SessionOptions & { readonly ac
   }
   const quorumState = await withClient(io, options, acceptLoss);
   const text =
-    quorumState?.primary === false || quorumState?.rivalry !== undefined
-      ? `Accepted, but that alone is not enough yet. It lapses in 10 minutes, or when a node joins or leaves. ${quorumState.rivalry ?? quorumState.reason}`
-      : "The cluster may start from the stores that are here. See what it does with systole status.";
+    quorumState?.primary !== true || quorumState.rivalry !== undefined
+      ? `Accepted, but that alone is not enough yet. It lapses in 10 minutes, or when a node joins or leaves. ${quorumState?.rivalry ?? quorumState?.reason ?? "The node is still starting."}`
+      : "The cluster has quorum. See what it does with systole status.";
   printResult(io, options, { accepted: true }, text);
 }
 
