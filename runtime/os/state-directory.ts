@@ -131,7 +131,7 @@ function takeLock(path: string): string {
 function alreadyRunning(path: string, holder: ProcessIdentity): SystoleError {
   return new SystoleError(
     "already-running",
-    `A node runs already in ${path}: process ${holder.pid}, started ${startedWhen(holder)}. Stop it first ("systole stop" or "kill ${holder.pid}"), or give this one its own "stateDirectory".`,
+    `A node runs already in ${path}: process ${holder.pid}, started ${startedWhen(holder)}. Stop it first ("systole stop" or "kill ${holder.pid}"). A second node needs its own "stateDirectory".`,
   );
 }
 

@@ -23,7 +23,7 @@ export function existingTarget(path: string, node: string | undefined): Target {
   const target = parse(readConfigText(path), path);
   if (node === undefined || node === target.content.node) return { ...target, omitted: [] };
 
-  const text = `${path} is the file of ${target.content.node}, not of ${node}, so nothing was restored. Check that this is the right machine.`;
+  const text = `${path} is the file of ${target.content.node}, not of ${node}, so nothing was restored. Check that this is the right machine. If so, move that file away, and add --overwrite.`;
   throw refused("file-exists", text);
 }
 

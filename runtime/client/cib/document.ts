@@ -26,8 +26,8 @@ import { watch } from "../watch.ts";
 import { uncarriedProblems } from "./carried-state.ts";
 import { readUndisturbedBase } from "./history.ts";
 
-/** The view is judged again within moments. If it takes longer, something else is missing. */
-const RECOVERY_TIMEOUT_MS = 2_000;
+/** A new view forms, and may wait for a lost arbiter. If it takes longer, something else is missing. */
+const RECOVERY_TIMEOUT_MS = 8_000;
 
 /** The running CIB, or one section of it. */
 export async function querySection(connection: Connection, section?: string) {

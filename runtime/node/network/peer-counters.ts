@@ -117,7 +117,7 @@ export class PeerCounters {
 
   #formatDrop(cause: DropCause, where: string, head: Uint8Array): string {
     const texts: Partial<Record<DropCause, string>> = {
-      "wrong-key": `The node at ${where} uses another cluster key, so it cannot join. Copy the key file of this cluster to it and restart it.`,
+      "wrong-key": `The node at ${where} uses another cluster key, so the two cannot meet. Copy the key file from a node with quorum to the node without, and restart that one.`,
       "foreign-cluster": `The node at ${where} belongs to another cluster than "${this.#cluster}", so it cannot join. Give one of the two clusters other ports, or both nodes the same cluster name.`,
       "too-new": `The node at ${where} uses wire version ${head[1]}, and this release supports ${WIRE_VERSION} at most, so it cannot join. Upgrade this node, or run this node's release there.`,
       "too-old": `The node at ${where} uses wire version ${head[1]}, which this release (${WIRE_VERSION}) no longer supports, so it cannot join. Upgrade it.`,

@@ -68,7 +68,9 @@ export function followRules(facts: ModeFacts, roster: Roster, files: FileRules):
 
   if (proposed === undefined || request.wanted === undefined)
     return { edits, why: "the cluster keeps its own records", isRoutine: true };
-  return { edits, why: `the quorum settings change (mode ${proposed.mode}), as the files of all members say` };
+
+  const effect = isUnfenced(cib) ? "the unfenced mode stays" : `mode ${proposed.mode}`;
+  return { edits, why: `the quorum settings change (${effect}), as the files of all members say` };
 }
 
 /** The first rules are those by which most members count already. Later ones need the files of all members. */
