@@ -1,18 +1,24 @@
-// Switches the backend while services keep running, as in docs/backends.md. The new backend is `udp` with addresses and
-// ports that cannot reach the old ones. test/interop/change-backend.test.ts switches between different backends.
+// Switches the backend while services keep running, as in docs/backends.md. The new backend is `udp` with other
+// addresses. Nodes would still meet at those of the roster, so it also has another key.
+// test/interop/change-backend.test.ts switches between different backends.
 
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { Cluster, type ClusterNode } from "../lab/cluster.ts";
 import { begin, fences, mustRun, services } from "./change-backend.ts";
 
 /** Networks that the test cluster does not otherwise use. */
 const NEW_NETWORKS = ["127.50.0.", "127.60.0."];
+const NEW_KEY = randomBytes(32).toString("hex");
 
 /** The node's configuration for the new backend. */
 function configureNew(cluster: Cluster, node: ClusterNode): void {
   const links = (id: number) => NEW_NETWORKS.map((network) => ({ address: `${network}${id}`, port: cluster.port }));
-  cluster.configure(node, { nodes: cluster.nodes.map(({ id, name }) => ({ id, name, links: links(id) })) });
+  const keyFile = `${node.directory}/new.key`;
+  writeFileSync(keyFile, `${NEW_KEY}\n`, { mode: 0o600 });
+  cluster.configure(node, { keyFile, nodes: cluster.nodes.map(({ id, name }) => ({ id, name, links: links(id) })) });
 }
 
 /** Waits until the node reports that it is alone and has no quorum. */
