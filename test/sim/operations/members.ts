@@ -1,5 +1,6 @@
 // Changes of the list of nodes, by command and by editing the files, and of the cluster key.
 
+import { given } from "../../../runtime/kernel/objects.ts";
 import { entryOf, isSameLinks, mergeLists, transportAddress } from "../../../runtime/model/node-list.ts";
 import { isUnderWay, keyStateOf, linksIn, replacementOf } from "../../../runtime/model/records/roster.ts";
 import { committedVoters } from "../../../runtime/services/controller/voters.ts";
@@ -39,12 +40,14 @@ function spareMember({ members, dials }: World, random: Random): Computer | unde
 /** Gives the members that have no files those of the cluster, and starts them. */
 export function installNewMembers(world: World): void {
   const { roster, members } = world;
-  const { key, rules } = members.find(isPrimary)?.settings ?? {};
+  const { key, rules, file = [] } = members.find(isPrimary)?.settings ?? {};
   if (roster === undefined || key === undefined || rules === undefined) return;
 
-  // The operator who has taken a node out of the other files does so in the new ones too.
+  // The operator who has changed votes in the other files, or taken a node out, does so in the new ones too.
   const staying = members.filter(({ isRetired }) => !isRetired);
-  const list = roster.nodes.filter(({ id }) => staying.some((node) => node.id === id));
+  const list = roster.nodes
+    .filter(({ id }) => staying.some((node) => node.id === id))
+    .map((node) => ({ ...node, ...given({ votes: file.find(({ id }) => id === node.id)?.votes }) }));
   for (const node of staying) {
     const generation = replacementOf(roster, node.id)?.generation ?? 0;
     if (node.settings.addresses.generation < generation) node.wipe();
