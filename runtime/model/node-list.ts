@@ -47,8 +47,12 @@ export function transportAddress({ address, port }: Link): string {
   return `${address.includes(":") ? `[${address}]` : address}:${port}`;
 }
 
+function isSameLink(a: Link, b: Link | undefined): boolean {
+  return a.port === b?.port && a.address === b.address;
+}
+
 export function isSameLinks(a: Readonly<Links>, b: Readonly<Links>): boolean {
-  return `${endpointsOf({ links: a })}` === `${endpointsOf({ links: b })}`;
+  return a.length === b.length && a.every((link, index) => isSameLink(link, b[index]));
 }
 
 /** Two absent entries are the same, too. */
@@ -64,7 +68,7 @@ export function isSameList(a: readonly NodeEntry[], b: readonly NodeEntry[]): bo
 /** True if two entries share the id, the name or an endpoint. */
 export function collide(a: NodeEntry, b: NodeEntry): boolean {
   if (a.id === b.id || a.name === b.name) return true;
-  return a.links.some((one) => b.links.some((other) => one.port === other.port && one.address === other.address));
+  return a.links.some((link) => b.links.some((other) => isSameLink(link, other)));
 }
 
 type NamedNode = Pick<NodeEntry, "id" | "name">;

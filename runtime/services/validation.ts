@@ -38,9 +38,7 @@ export interface VoteSettings extends QuorumRules {
 
 /** All that enters a vote count. The file stands in only for what the CIB has not recorded yet. */
 export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastWritten(cib)): QuorumConfig {
-  const committed = expectedVotesText(cib);
-  // A malformed value can only come from an old store, and is ignored.
-  const expected = committed !== undefined && /^\d{1,5}$/.test(committed) ? { expectedVotes: Number(committed) } : {};
+  const expected = given({ expectedVotes: overriddenVotes(cib) });
   const votingRules = given({ arbiter: committedArbiter(cib), pair: committedPair(cib) });
   const nodes = votersUnder(cib, settings);
   const fencing = hasFencing(cib, moment);
@@ -55,6 +53,12 @@ export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastW
     ...votingRules,
     ...spared,
   };
+}
+
+/** A malformed value can only come from an old store, and is ignored. */
+function overriddenVotes(cib: Element): number | undefined {
+  const text = expectedVotesText(cib);
+  return text !== undefined && /^\d{1,5}$/.test(text) ? Number(text) : undefined;
 }
 
 function rulesUnder(cib: Element, settings: VoteSettings): QuorumRules & Pick<QuorumConfig, "loneRules"> {
@@ -111,7 +115,7 @@ export function wantedVoters(settings: VoteSettings, arbiter?: WantedVoters["arb
     get votes() {
       return wantedVotes(settings);
     },
-    expectedVotes: (cib) => quorumUnder(cib, settings).expectedVotes,
+    expectedVotes: (cib) => overriddenVotes(cib) ?? rulesUnder(cib, settings).expectedVotes,
     get mode() {
       return settings.mode;
     },
@@ -148,7 +152,7 @@ function votersUnder(cib: Element, settings: VoteSettings): readonly QuorumNode[
 function impossibleVotes(cib: Element, settings: VoteSettings): string | undefined {
   const wanted = expectedVotesText(cib);
   if (wanted === undefined) return undefined;
-  if (!/^\d{1,5}$/.test(wanted)) return `${EXPECTED_VOTES} is "${wanted}". Use a whole number of at least 1.`;
+  if (overriddenVotes(cib) === undefined) return `${EXPECTED_VOTES} is "${wanted}". Use a whole number of at least 1.`;
   return refuseImpossible(quorumUnder(cib, settings));
 }
 

@@ -15,9 +15,18 @@ export function momentAt(epochMs: number, zoneMinutes: ZoneOffset = 0): Moment {
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 const LAST_WRITTEN = /^\w{3} (\w{3}) +(\d{1,2}) (\d\d:\d\d:\d\d) (\d{4})$/;
 
+/** Every step of a node asks for the same time. */
+let lastParsed: { readonly text: string; readonly moment: Moment } | undefined;
+
 /** The time of the last configuration change, for callers without a clock. */
 export function lastWritten(cib: Element): Moment {
-  const [, month = "", day = "", time, year] = LAST_WRITTEN.exec(cib.attributes["cib-last-written"] ?? "") ?? [];
+  const text = cib.attributes["cib-last-written"] ?? "";
+  if (lastParsed?.text !== text) lastParsed = { text, moment: parseLastWritten(text) };
+  return lastParsed.moment;
+}
+
+function parseLastWritten(text: string): Moment {
+  const [, month = "", day = "", time, year] = LAST_WRITTEN.exec(text) ?? [];
   const date = [year, `${MONTHS.indexOf(month) + 1}`.padStart(2, "0"), day.padStart(2, "0")].join("-");
   return { nowEpochSeconds: time === undefined ? 0 : (parseInstant(`${date}T${time}Z`) ?? 0), zoneMinutes: 0 };
 }

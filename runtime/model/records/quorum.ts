@@ -55,14 +55,24 @@ export function quorumRequestEdit(request: QuorumRequest): CibEdit {
   return recordEdit(REQUEST_PROPERTY, request);
 }
 
+/** Undefined where the value only repeats the default. */
+function waitForAllOf({ mode, waitForAll }: QuorumRules): boolean | undefined {
+  return waitForAll === false && mode !== "fence" ? undefined : waitForAll;
+}
+
 /** The rules alone, in one form for each meaning. */
-export function rulesOf({ mode, waitForAll, expectedVotes, acceptLoss }: QuorumRules): RecordedRules {
-  const isDefault = waitForAll === false && mode !== "fence";
-  return { mode, ...given({ waitForAll: isDefault ? undefined : waitForAll, expectedVotes }), acceptLoss };
+export function rulesOf(rules: QuorumRules): RecordedRules {
+  const { mode, expectedVotes, acceptLoss } = rules;
+  return { mode, ...given({ waitForAll: waitForAllOf(rules), expectedVotes }), acceptLoss };
 }
 
 export function isSameRules(left: QuorumRules, right: QuorumRules | undefined): boolean {
-  return right !== undefined && JSON.stringify(rulesOf(left)) === JSON.stringify(rulesOf(right));
+  return (
+    left.mode === right?.mode &&
+    left.expectedVotes === right.expectedVotes &&
+    left.acceptLoss === right.acceptLoss &&
+    waitForAllOf(left) === waitForAllOf(right)
+  );
 }
 
 /** True from the request for a mode until that is in effect. */

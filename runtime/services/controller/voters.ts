@@ -51,21 +51,22 @@ export function formatVoters(votes: Votes): string {
   return entries.map(([id, count]) => `${id}:${count}`).join(" ");
 }
 
-interface Texts {
+interface Voting {
   readonly voters: string | undefined;
+  readonly votes: Votes | undefined;
   readonly arbiter: string | undefined;
   readonly pair: string | undefined;
 }
 
 /** Cached per <crm_config>, because it is read in every step. */
-const textsIn = memoize((config: Element): Texts => {
+const votingIn = memoize((config: Element): Voting => {
   const [voters, arbiter, pair] = [VOTERS, ARBITER, PAIR].map((name) => readPair(config, name)?.value);
-  return { voters, arbiter, pair };
+  return { voters, votes: voters === undefined ? undefined : parseVoters(voters), arbiter, pair };
 });
 
-function textsOf(cib: Element): Texts | undefined {
+function votingOf(cib: Element): Voting | undefined {
   const config = configSection(cib, "crm_config");
-  return config && textsIn(config);
+  return config && votingIn(config);
 }
 
 function readPair(config: Element, name: string): { readonly path: CibPath; readonly value: string } | undefined {
@@ -80,18 +81,18 @@ function readPair(config: Element, name: string): { readonly path: CibPath; read
 }
 
 export function votersText(cib: Element): string | undefined {
-  return textsOf(cib)?.voters;
+  return votingOf(cib)?.voters;
 }
 
 /** The register of the arbiter that has a vote, if any. */
 export function committedArbiter(cib: Element): string | undefined {
-  const text = textsOf(cib)?.arbiter;
+  const text = votingOf(cib)?.arbiter;
   return text === "" ? undefined : text;
 }
 
 /** The nodes that may still count by the two-node rule; undefined outside the joint state. */
 export function committedPair(cib: Element): NodeId[] | undefined {
-  return textsOf(cib)?.pair?.split(" ").map(Number);
+  return votingOf(cib)?.pair?.split(" ").map(Number);
 }
 
 /** Grants the arbiter's vote, or revokes it if `register` is undefined. */
@@ -104,8 +105,7 @@ export function arbiterEdit(cib: Element, register: string | undefined): CibEdit
 
 /** Undefined if the CIB has no valid list; the configuration files count then. */
 export function committedVoters(cib: Element): Votes | undefined {
-  const text = votersText(cib);
-  return text === undefined ? undefined : parseVoters(text);
+  return votingOf(cib)?.votes;
 }
 
 export function votesBetween(one: Votes, other: Votes): number {
@@ -165,7 +165,7 @@ export function nextStep(cib: Element, file: WantedVoters, present: readonly Nod
 
   const rules = recordedRules(cib);
   const mode = tieModeOf({ mode: (rules ?? file).mode, unfenced: isUnfenced(cib) });
-  const pair = textsOf(cib)?.pair;
+  const pair = votingOf(cib)?.pair;
   const next = nextVoters(committed, wanted, present, file.expectedVotes(cib));
   const step = stepTowards(committed, next, pair, mode === "fence");
 
@@ -206,7 +206,7 @@ export function reconcileVoters(
   context: ControllerContext,
 ): void {
   const { working } = context.writer;
-  const stateOf = (cib: Element) => JSON.stringify([textsOf(cib), recordedRules(cib)]);
+  const stateOf = (cib: Element) => JSON.stringify([votingOf(cib), recordedRules(cib)]);
   if (config.voters === undefined || committedArbiter(working) !== undefined) return;
 
   const present = quorumState.view.members.map((member) => member.id);
