@@ -63,8 +63,17 @@ export function chooseEra(members: readonly MemberStore[]): EraChoice | EraConfl
     return { parts, firstContinues: continuing !== undefined };
   }
 
-  // A founder that has failed between promise and adoption has forgotten nothing of the era.
+  // A backup from an era that the intact stores have missed shows that the cluster has gone on without them.
   const [era] = eras;
+  const witnesses = restored.filter(
+    (store) => era !== undefined && primaryForMs(era) < 0 && !knowsEraOf(era.head, store),
+  );
+  if (witnesses.length > 0) {
+    const others = members.filter((member) => !witnesses.includes(member));
+    return { parts: [idsOf(others), idsOf(witnesses)], firstContinues: false };
+  }
+
+  // A founder that has failed between promise and adoption has forgotten nothing of the era.
   const interrupted = restored.filter(({ position }) => eraId(position) === era?.head.eras.at(-1));
   return preferring(era ?? backups[0], interrupted);
 }

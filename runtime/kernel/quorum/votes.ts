@@ -214,12 +214,14 @@ function voteObstacle(config: EffectiveQuorum, view: View, count: VoteCount): st
   if (count.votes + count.device >= count.quorumVotes && count.votes > 0) return undefined;
   const holdsTieBreaker = view.members.some(({ id }) => id === config.tieBreaker);
   if (holdsTieBreaker && count.votes * 2 === count.expectedVotes) return undefined;
+
+  const lacksVoter = view.members.reduce((sum, { id }) => sum + votesOf(config, id), 0) < count.expectedVotes;
   const damaged =
     count.damaged.length > 0 ? ` (${names(config, idsOf(count.damaged))} cannot vote until resynchronized)` : "";
   return (
     `No quorum: ${count.votes} of ${count.expectedVotes} expected votes are here${damaged} and ${count.quorumVotes} are needed. ` +
     `${view.backendQuorate === true ? `The transport's cluster engine reports a quorum, but both have to agree. ` : ""}` +
-    `Start the missing nodes. Until then, no-quorum-policy decides what keeps running.`
+    `${lacksVoter ? "Start the missing nodes. Until then" : "Meanwhile"}, no-quorum-policy decides what keeps running.`
   );
 }
 

@@ -7,14 +7,21 @@ import { configuredNode, NODES } from "../../model/cib/sections.ts";
 import { nodeState, nodeStatePath } from "../../model/cib/status-section.ts";
 import { entryOf } from "../../model/node-list.ts";
 import { isVacant, type Roster, rosterOf } from "../../model/records/roster.ts";
-import { type ConfiguredNode, downEdits, missingNodes } from "../controller/status/node-states.ts";
+import { type ConfiguredNode, downEdits, isDown, missingNodes } from "../controller/status/node-states.ts";
 import { committedVoters } from "../controller/voters.ts";
 
-/** The nodes that may run resources. A new node waits until its first start is committed. */
+/** The nodes whose states follow the view. A new node stays down until it reports a state or its start is committed. */
 export function admittedNodes(cib: Element, nodes: readonly ConfiguredNode[]): readonly ConfiguredNode[] {
   const roster = rosterOf(cib);
   if (roster === undefined) return nodes;
-  return nodes.filter(({ id }) => entryOf(roster.nodes, id) !== undefined && !isUnstarted(cib, roster, id));
+
+  const hasAppeared = (id: NodeId) => {
+    const state = nodeState(cib, `${id}`);
+    return state !== undefined && !isDown(state);
+  };
+  return nodes.filter(
+    ({ id }) => entryOf(roster.nodes, id) !== undefined && (!isUnstarted(cib, roster, id) || hasAppeared(id)),
+  );
 }
 
 /** Reconciles <nodes> and the node states with the roster. Nothing is planned for a removed node, not even a fence. */

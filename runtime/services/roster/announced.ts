@@ -90,10 +90,11 @@ export function mergeAnnouncement(known: RosterKnowledge, received: Announcement
   };
 }
 
-/** An era with a lower number may be a rival, not an ancestor. Only a view with all its nodes can find that out. */
-function withRivalNodes(known: RosterKnowledge, { era = 0, nodes }: Announcement): Announcement | undefined {
+/** A restored roster or an era with a lower number may be a rival. Only a view with all its nodes can find that out. */
+function withRivalNodes(known: RosterKnowledge, { era = 0, version, nodes }: Announcement): Announcement | undefined {
   const unknown = nodes.filter(({ id }) => id > (known.roster?.lastId ?? 0));
-  if (era === 0 || unknown.length === 0) return known.announced;
+  const isOfFirstEra = era === 0 && version > 0;
+  if (isOfFirstEra || unknown.length === 0) return known.announced;
   return mergeAnnouncement(known, { ...rankOf(known), nodes: unknown });
 }
 

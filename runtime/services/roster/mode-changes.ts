@@ -90,7 +90,11 @@ function proposedRules(request: QuorumRequest, roster: Roster, files: FileRules)
     return undefined;
   if (members.some((id) => request.outdated.includes(id))) return undefined;
 
-  const isOverride = rules.acceptLoss && !members.some((id) => request.differing.includes(id));
+  // Files that agree only because the others have gone offline would change the rules in the middle of a failover.
+  const hasDiffered = (id: NodeId) => request.differing.includes(id);
+  if (members.every(hasDiffered) && members.length < votes.size) return undefined;
+
+  const isOverride = rules.acceptLoss && !members.some(hasDiffered);
   return isOverride || hasMajority(votes, members) ? rules : undefined;
 }
 

@@ -10,6 +10,7 @@ import { problemsOf } from "../../../runtime/model/status/problems/problems.ts";
 import { quorumUnder, recountVotes } from "../../../runtime/services/validation.ts";
 import type { Computer } from "../computer.ts";
 import { acceptLoss, confirmOff, remove, replace, setMode } from "./commands.ts";
+import { changesOn } from "./machines.ts";
 import type { Site } from "./site.ts";
 
 /** What a healthy host adds to the report of a node that has run for long. */
@@ -90,8 +91,10 @@ const RULES: readonly AdviceRule[] = [
     pattern: /systole cib recover --accept-loss(?:" on (n\d+))?/g,
     action: (site, via, name) => {
       const node = site.running.find((named) => named.name === name) ?? via;
-      // A node that runs is not lost.
-      return site.sideOf(node).length < site.running.length ? undefined : () => acceptLoss(site, node);
+      // A node that runs is not lost. One that has never joined, and is unknown here, has nothing to contribute.
+      const outsiders = site.running.filter((other) => !site.sideOf(node).includes(other));
+      const isAwaited = (other: Computer) => node.settings.knows(other.id) || changesOn(other).length > 0;
+      return outsiders.some(isAwaited) ? undefined : () => acceptLoss(site, node);
     },
   },
 ];

@@ -31,6 +31,10 @@ export const KNOWN_SEQUENCES: readonly Sequence[] = [
   "3/unfenced/restored/partition:3,reboot:2,restore:2@1033",
   "3/arbiter/recovered/rebuild:1+2,add,restore:1+3+4",
   "3/majority/healthy/power-loss:3,lose-disk,stop:2",
+  "2/majority/healthy/add-cut:1,stop:1",
+  "3/unfenced/recovered/backup,restore:3",
+  "3/unfenced/restored/odd-file:3,odd-file:1",
+  "2/lowest-id/healthy/partition:1,add,rebuild:1+3",
 ].map(parseSequence);
 
 /** Without the empty and the whole set. */

@@ -30,8 +30,20 @@ export function stop(site: Site, nodes: readonly Computer[]): void {
   for (const node of nodes) node.staysStopped = true;
   for (const process of processes) process.input({ type: "shutdown" });
 
-  if (!site.wait(PATIENCE_MS, () => processes.every(({ ended }) => ended)))
-    throw new Violation("stop-hangs", `${names(nodes.filter(({ life }) => life !== undefined))} does not stop`);
+  if (site.wait(PATIENCE_MS, () => processes.every(({ ended }) => ended))) return;
+
+  const hung = nodes.filter(({ life }) => life !== undefined);
+  if (!hung.every((node) => isStuckInLastRelease(site, node)))
+    throw new Violation("stop-hangs", `${names(hung)} does not stop`);
+  unplug(hung);
+}
+
+/** Between two nodes of that release whose files disagree, a view never forms. The operator cuts the power. */
+function isStuckInLastRelease(site: Site, { life, settings }: Computer): boolean {
+  const standing = life?.standing;
+  return (
+    settings.isLastRelease && standing?.established === false && site.node(standing.coordinator).settings.isLastRelease
+  );
 }
 
 /** One after the other. A node that is not running only gets the change. */
@@ -62,7 +74,12 @@ export function heal(site: Site): void {
 export function mayStart(site: Site, node: Computer): boolean {
   const isCurrent = (other: Computer) => !site.superseded.has(other);
   const isReached = (other: Computer) => site.network.reaches(node.id, other.id);
-  return isCurrent(node) || site.running.some((other) => isCurrent(other) && isReached(other));
+  if (isCurrent(node)) return true;
+
+  // A node with an empty store knows of no era. It will do only if no store does.
+  const current = site.installed.filter(isCurrent);
+  const holders = current.filter((other) => changesOn(other).length > 0);
+  return (holders.length > 0 ? holders : current).some((other) => other.life !== undefined && isReached(other));
 }
 
 export function storeOf({ disk }: Computer): KernelInitial {

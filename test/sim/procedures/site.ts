@@ -273,6 +273,9 @@ export class Site extends World {
     const cib = this.machineOf(node)?.cib ?? emptyCib();
     const isOldSide = view.members.every(({ id }) => this.superseded.has(this.node(id)));
     if (isOldSide && this.ledger.missingFrom(changesIn(cib)).length > 0) {
+      // The last release does not listen for a later era. It must still lose when it meets one.
+      if (this.sideOf(node).some(({ settings }) => settings.isLastRelease)) return;
+
       this.stalePrimary ??= new Violation(
         "stale-primary",
         `${node.name} takes changes in an earlier era before it rejoins`,
