@@ -264,6 +264,7 @@ class NodeKernel implements Kernel {
     const part = conflict.parts.find((ids) => ids.includes(self));
     const rivalry = rivalryOf(conflict, self, quorum(this.#log.document));
     this.#emit({ type: "note", code: "eras-conflict", text: rivalry.text });
+    this.#carried.awaitsChoice = rivalry.waits;
 
     this.#form({ ...view, members: view.members.filter(({ id }) => part?.includes(id)) }, rivalry);
     for (const [from, state] of early) this.#receive(from, state);
@@ -381,6 +382,7 @@ class NodeKernel implements Kernel {
     replication.establish(primaryNumber, verdict, next);
     if (primaryNumber > 0) {
       this.#carried.fenced = [];
+      this.#carried.awaitsChoice = false;
       this.#carried.override = undefined;
     }
 

@@ -179,6 +179,8 @@ export interface EraReport {
   readonly primaryForMs?: number;
   /** The time since the operator has accepted a loss on this very node. */
   readonly chosenAgoMs?: number;
+  /** It has waited in a conflict of eras, and has not been primary since. */
+  readonly awaitsChoice?: boolean;
 }
 
 /** Each message names its view. Those of older views are dropped, and those of newer views are buffered. */

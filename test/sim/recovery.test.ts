@@ -184,22 +184,39 @@ test("a node that is only behind a recovery loses nothing", async () => {
   assert.deepEqual([site.registers, site.discards], [[3, 3], []]);
 });
 
+/** Both nodes were recovered. n2 runs, and n1 has just returned. */
+async function rivalPair(): Promise<Site> {
+  const { site } = await cluster(2);
+  await site.power("off", 1, 2);
+  await site.power("on", 1);
+  await site.recover(1, [2]);
+  await site.write(1, 3);
+  await site.power("off", 1);
+  await site.power("on", 2);
+  await site.recover(2, [1]);
+  await site.write(2, 4);
+
+  await site.power("on", 1);
+  return site;
+}
+
+test("the waiting side of a conflict keeps waiting when it loses contact, until the operator chooses it", async () => {
+  const site = await rivalPair();
+
+  await site.power("off", 2);
+  await site.scenario.pass(SETTLE_MS);
+  assert.deepEqual([site.primaries, site.node(1).active()], [[], []]);
+
+  await site.recover(1, [2]);
+  assert.deepEqual(site.primaries, [1]);
+});
+
 for (const [chosen, value, discard] of [
   [1, 3, "n2: value-4"],
   [2, 4, "n1: value-3"],
 ] as const) {
   test(`if both nodes were recovered, the running one goes on until the operator chooses: n${chosen}`, async () => {
-    const { site } = await cluster(2);
-    await site.power("off", 1, 2);
-    await site.power("on", 1);
-    await site.recover(1, [2]);
-    await site.write(1, 3);
-    await site.power("off", 1);
-    await site.power("on", 2);
-    await site.recover(2, [1]);
-    await site.write(2, 4);
-
-    await site.power("on", 1);
+    const site = await rivalPair();
     assert.deepEqual([site.registers, site.primaries, site.node(1).active()], [[3, 4], [2], []]);
     assert.ok(site.scenario.runsAllOn([site.node(2)]));
     for (const id of [1, 2]) assert.match(site.node(id).life?.standing?.rivalry ?? "", /cib recover --accept-loss/);

@@ -24,6 +24,8 @@ export interface CarriedState {
   override?: Override | undefined;
   /** Since when all established views have been primary. */
   primarySinceMs?: number | undefined;
+  /** A view has waited in a conflict of eras, and none has been primary since. */
+  awaitsChoice?: boolean;
   nodeState: Element | undefined;
 }
 

@@ -39,9 +39,10 @@ interface FormingView {
   readonly carried: CarriedState;
   readonly quorum: (cib: Element) => QuorumConfig;
   readonly nowMs: () => number;
+  readonly rivalry: Rivalry | undefined;
 }
 
-export function eraReport(records: EraRecords, { view, log, carried, quorum, nowMs }: FormingView): EraReport {
+export function eraReport(records: EraRecords, { view, log, carried, quorum, nowMs, rivalry }: FormingView): EraReport {
   const config = quorum(log.document);
   const elapsedMs = (sinceMs: number | undefined) =>
     sinceMs === undefined ? undefined : Math.max(0, Math.floor(nowMs() - sinceMs));
@@ -54,6 +55,8 @@ export function eraReport(records: EraRecords, { view, log, carried, quorum, now
       primaryForMs: elapsedMs(carried.primarySinceMs),
       chosenAgoMs: elapsedMs(carried.override?.chosenMs),
     }),
+    // A part of a divided view is not divided again for this.
+    ...(carried.awaitsChoice && rivalry === undefined && { awaitsChoice: true }),
   };
 }
 
@@ -87,8 +90,9 @@ export function foundingEntry(
 
 export function rivalryOf({ parts, firstContinues }: EraConflict, self: NodeId, config: QuorumConfig): Rivalry {
   const names = parts.map((part) => part.map((id) => nameOf(config, id)).join(", "));
+  const sides = names.length > 1 ? names : [...names, "nodes that have been here before"];
   const text =
-    `The configurations on ${names.join(" and on ")} were recovered or restored separately, and each may have changes that the other lacks. ` +
+    `The configurations on ${sides.join(" and on ")} were recovered or restored separately, and each may have changes that the other lacks. ` +
     `${firstContinues ? `Only the one on ${names[0]} is in use` : "Nothing is started"} until you choose. ` +
     `Run "${START_OVERRIDE_COMMAND}" on a node whose configuration is to stay. The others keep a copy of theirs, and rejoin.`;
   return { text, waits: !firstContinues || parts[0]?.includes(self) !== true };

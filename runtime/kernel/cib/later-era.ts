@@ -3,7 +3,7 @@
 
 import type { View } from "../membership/view.ts";
 import { hasRunningMember } from "../quorum/effective.ts";
-import { eraOf } from "../quorum/era.ts";
+import { eraOf, eraOfId, FIRST_RECORDED_NUMBER } from "../quorum/era.ts";
 import type { QuorumConfig } from "../quorum/types.ts";
 import type { MemberStates } from "./selection.ts";
 
@@ -36,10 +36,14 @@ export class EraListener {
     return this.#listensUntilMs ?? Number.NEGATIVE_INFINITY;
   }
 
-  /** Until when an era counts as running that is later than those of all members. */
+  /** Until when an era counts as running that is later than those of all members, or that none of them succeeds. */
   supersededUntilMs(states: MemberStates): number {
     const numbers = [...states.values()].map(({ position, displaced }) => (displaced ?? position).adoptedPrimary);
-    const later = [...this.#lastHeardMs].filter(([era]) => era > eraOf(Math.max(...numbers)));
+    const recorded = [...states.values()].flatMap(({ era }) => era?.eras ?? []);
+    const known = [...numbers.map(eraOf), ...recorded.map(eraOfId)];
+    const isRival = (era: number) => era >= eraOf(FIRST_RECORDED_NUMBER) && !known.includes(era);
+
+    const later = [...this.#lastHeardMs].filter(([era]) => era > eraOf(Math.max(...numbers)) || isRival(era));
     return Math.max(...later.map(([, heardMs]) => heardMs)) + SILENCE_MS;
   }
 }

@@ -63,19 +63,24 @@ export function chooseEra(members: readonly MemberStore[]): EraChoice | EraConfl
     return { parts, firstContinues: continuing !== undefined };
   }
 
-  // A backup from an era that the intact stores have missed shows that the cluster has gone on without them.
   const [era] = eras;
-  const witnesses = restored.filter(
-    (store) => era !== undefined && primaryForMs(era) < 0 && !knowsEraOf(era.head, store),
-  );
-  if (witnesses.length > 0) {
-    const others = members.filter((member) => !witnesses.includes(member));
-    return { parts: [idsOf(others), idsOf(witnesses)], firstContinues: false };
-  }
+  const conflict = era && conflictWithAbsentEra(era, members);
+  if (conflict !== undefined) return conflict;
 
   // A founder that has failed between promise and adoption has forgotten nothing of the era.
   const interrupted = restored.filter(({ position }) => eraId(position) === era?.head.eras.at(-1));
   return preferring(era ?? backups[0], interrupted);
+}
+
+/** The only era that is present does not start if a member knows that the cluster has gone on in another. */
+function conflictWithAbsentEra(era: Side, members: readonly MemberStore[]): EraConflict | undefined {
+  if (primaryForMs(era) >= 0) return undefined;
+
+  const witnesses = members.filter((store) => isRestored(store.position) && !knowsEraOf(era.head, store));
+  if (witnesses.length === 0 && !currentStores(era).some(({ awaitsChoice }) => awaitsChoice)) return undefined;
+
+  const others = members.filter((member) => !witnesses.includes(member));
+  return { parts: [others, witnesses].filter(({ length }) => length > 0).map(idsOf), firstContinues: false };
 }
 
 /** A store without an era is of the first one, from which all others descend. */
@@ -114,10 +119,14 @@ function shareOfVotes({ head, stores }: Side, members: readonly MemberStore[]): 
   return stores.reduce((sum, store) => sum + (head.votes[members.indexOf(store)] ?? 0), 0) / head.allVotes;
 }
 
+/** Without those of earlier eras. */
+function currentStores({ head, stores }: Side): MemberStore[] {
+  return stores.filter(({ eras }) => eras.at(-1) === head.eras.at(-1));
+}
+
 /** Negative if the side was not primary before this view. */
-function primaryForMs({ head, stores }: Side): number {
-  const current = stores.filter(({ eras }) => eras.at(-1) === head.eras.at(-1));
-  return Math.max(...current.map((store) => store.primaryForMs ?? -1));
+function primaryForMs(side: Side): number {
+  return Math.max(...currentStores(side).map((store) => store.primaryForMs ?? -1));
 }
 
 function continuingSide(quorate: readonly Side[]): Side | undefined {

@@ -31,6 +31,10 @@ export function eraId(promise: Pick<LogPosition, "promisedPrimary" | "promisedMe
   return `${promise.promisedPrimary}-${first?.id}-${first?.incarnation}`;
 }
 
+export function eraOfId(id: string): number {
+  return eraOf(Number.parseInt(id, 10));
+}
+
 /** The store holds a backup, and no primary view has adopted it yet. To an earlier release it is a damaged store. */
 export function isRestored({ intact, index }: Pick<LogPosition, "intact" | "index">): boolean {
   return !intact && index > 0;

@@ -37,6 +37,8 @@ const rosterSchema = Type.Object({
    * Nodes that have not been members since they were added. They run nothing, so they count as down without a fence.
    */
   unstarted: Type.Array(nodeId),
+  /** Nodes that have not been members since the present era began. Their stores may give them a quorum of their own. */
+  missedEra: Type.Optional(Type.Array(nodeId)),
   /** Entries that `node` has yet to write to its configuration file. */
   outdated: Type.Array(Type.Object({ node: nodeId, entries: Type.Array(nodeId) })),
   /** New addresses that are used beside those in `nodes`, until all members have verified them. */

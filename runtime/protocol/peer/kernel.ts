@@ -205,6 +205,7 @@ const eraReport = closed({
   backup: Type.Optional(id),
   primaryForMs: Type.Optional(count),
   chosenAgoMs: Type.Optional(count),
+  awaitsChoice: Type.Optional(Type.Boolean()),
 });
 
 const ofPrimary = { view: viewId, primaryNumber: count } as const;

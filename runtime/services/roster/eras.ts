@@ -35,20 +35,25 @@ export function eraRecords(knownNodes: () => NodeList): EraRecords {
   };
 }
 
-/** The winning log may be older than the addition of a member. That one may run services, so it is not `unstarted`. */
 function founderEdits(cib: Element, founders: NodeList): CibEdit[] {
   const roster = rosterOf(cib);
   if (roster === undefined) return [];
 
+  const missedEra = roster.nodes.map(({ id }) => id).filter((id) => entryOf(founders, id) === undefined);
+  return [rosterEdit({ ...withFounders(roster, founders), missedEra })];
+}
+
+/** The winning log may be older than the addition of a member. That one may run services, so it is not `unstarted`. */
+function withFounders(roster: Roster, founders: NodeList): Roster {
   const nodes = mergeLists(
     roster.nodes,
     founders.filter(({ id }) => entryOf(roster.removed, id) === undefined),
   );
   const added = nodes.map(({ id }) => id).filter((id) => entryOf(roster.nodes, id) === undefined);
-  if (added.length === 0) return [];
+  if (added.length === 0) return roster;
 
   const grown = { ...roster, version: roster.version + 1, nodes, lastId: Math.max(roster.lastId, ...added) };
-  return [rosterEdit(added.reduce<Roster>(commanded, grown))];
+  return added.reduce<Roster>(commanded, grown);
 }
 
 /**

@@ -112,9 +112,17 @@ export function followFiles(roster: Roster, facts: ClusterFacts): Roster {
     const entries = one.entries.filter((id) => !isSameEntry(entryOf(file, id), entryOf(roster.nodes, id)));
     return entries.length === one.entries.length ? [one] : entries.length === 0 ? [] : [{ ...one, entries }];
   });
-  const unstarted = roster.unstarted.filter((id) => !facts.members.includes(id));
-  const isSame = unstarted.length === roster.unstarted.length && isSameItems(outdated, roster.outdated);
-  if (!isSame) return { ...roster, outdated, unstarted };
+
+  const isAbsent = (id: NodeId) => !facts.members.includes(id);
+  const { unstarted, missedEra } = roster;
+  if (![...unstarted, ...(missedEra ?? [])].every(isAbsent) || !isSameItems(outdated, roster.outdated))
+    return {
+      ...roster,
+      outdated,
+      unstarted: unstarted.filter(isAbsent),
+      ...given({ missedEra: missedEra?.filter(isAbsent) }),
+    };
+
   const nodes = agreedNodes(roster, facts);
   return isSameList(nodes, roster.nodes) || !hasVotes(nodes) ? roster : withNodes(roster, nodes, facts.cib);
 }
@@ -165,6 +173,7 @@ function withNodes(roster: Roster, nodes: NodeList, cib: Element): Roster {
     unstarted: [...roster.unstarted.filter(has), ...unused],
     outdated: roster.outdated.filter(stays),
     ...given({
+      missedEra: roster.missedEra?.filter(has),
       pendingLinks: roster.pendingLinks?.filter(stays),
       formerLinks: roster.formerLinks?.filter(stays),
       replaced: roster.replaced?.filter(stays),

@@ -319,13 +319,15 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     const isLeader = this.#isPrimary && quorumState?.coordinator === this.#config.self;
     const announces = takesPeers && quorumState?.established === true && (roster !== undefined || isLeader);
     const members = new Set(quorumState?.view.members.map(({ id }) => id));
-    const to = nodes.map(({ id }) => id).filter((id) => !members.has(id));
+    // A restore may have lost the addition of a node, which must still hear of the era.
+    const hasEra = rankOf(this.#knowledge).era > 0;
+    const to = (hasEra ? this.nodes : nodes).map(({ id }) => id).filter((id) => !members.has(id));
     if (!announces || to.length === 0) {
       this.#announceMs = undefined;
       return;
     }
 
-    const intervalMs = rankOf(this.#knowledge).era > 0 ? ERA_ANNOUNCEMENT_MS : RETRY_MS;
+    const intervalMs = hasEra ? ERA_ANNOUNCEMENT_MS : RETRY_MS;
     this.#announceMs ??= this.#nowMs + intervalMs;
     if (this.#nowMs < this.#announceMs) return;
     this.#announceMs = this.#nowMs + intervalMs;

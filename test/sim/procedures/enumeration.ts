@@ -35,6 +35,8 @@ export const KNOWN_SEQUENCES: readonly Sequence[] = [
   "3/unfenced/recovered/backup,restore:3",
   "3/unfenced/restored/odd-file:3,odd-file:1",
   "2/lowest-id/healthy/partition:1,add,rebuild:1+3",
+  "3/arbiter/recovered/add,rebuild:1+2+3",
+  "3/majority/recovered/partition:3,restore:1+2",
 ].map(parseSequence);
 
 /** Without the empty and the whole set. */

@@ -34,6 +34,8 @@ export function repair(site: Site, ending: Ending): void {
   site.log(`ENDING ${ending} ${names(gone)}`);
 
   unplug(gone);
+  // The last copies of what the other era has acknowledged are gone with its machines.
+  if (site.mayRunTwoEras) for (const { id } of gone) site.ledger.storeReplaced(id, available.flatMap(changesOn));
   heal(site);
   const current = available.filter((node) => !site.superseded.has(node));
   const holders = changesIn(site.cib).length === 0 ? current : available;

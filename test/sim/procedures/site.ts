@@ -86,6 +86,8 @@ export class Site extends World {
   /** By change: `modes` when it was made. */
   readonly #modesAt = new Map<string, readonly Mode[]>();
   #changes = 0;
+  /** A restored majority has founded an era while a node that it cannot reach was running. */
+  #isRestoredApart = false;
 
   constructor(sequence: Sequence, options: SiteOptions) {
     const layer = { ...allLayers, makeCheckers: () => [] };
@@ -204,7 +206,8 @@ export class Site extends World {
       writers.push(node);
     }
 
-    if (writers.filter(isPrimary).length > 1) throw new Violation("two-sides", `${names(writers)} acknowledge changes`);
+    if (writers.filter(isPrimary).length > 1 && !this.mayRunTwoEras)
+      throw new Violation("two-sides", `${names(writers)} acknowledge changes`);
     return writers.length > 0;
   }
 
@@ -268,7 +271,10 @@ export class Site extends World {
   }
 
   #primaryFormed(node: Computer, { view }: QuorumState): void {
-    if (this.ledger.primaryFormed(view.members.map(({ id }) => id))) this.supersedeAbsent();
+    if (this.ledger.primaryFormed(view.members.map(({ id }) => id))) {
+      this.supersedeAbsent();
+      this.#isRestoredApart = view.members.length < this.running.length;
+    }
 
     const cib = this.machineOf(node)?.cib ?? emptyCib();
     const isOldSide = view.members.every(({ id }) => this.superseded.has(this.node(id)));
@@ -287,11 +293,16 @@ export class Site extends World {
     this.#checkChanges(node);
   }
 
+  /** Only a fence could end the other era. Both must keep their changes until the operator has chosen. */
+  get mayRunTwoEras(): boolean {
+    return this.#isRestoredApart && this.cuts.length > 0 && this.modes.includes("unfenced");
+  }
+
   #checkChanges(node: Computer): void {
     const changes = changesIn(this.machineOf(node)?.cib ?? emptyCib());
     const missing = this.ledger.missingFrom(changes);
     // While a view is divided, the other part has kept its changes. The repair must end the division.
-    const isDivided = node.life?.standing?.rivalry !== undefined;
+    const isDivided = node.life?.standing?.rivalry !== undefined || this.mayRunTwoEras;
     if (missing.length > 0 && !isDivided)
       this.violation("change-lost", `${node.name} is primary without ${missing.join(", ")}`);
 

@@ -5,6 +5,7 @@ import { baseId } from "../../../model/cib/resources.ts";
 import { nodeState } from "../../../model/cib/status-section.ts";
 import { isLastFailure } from "../../../model/history/entries.ts";
 import { oneLine } from "../../../model/one-line.ts";
+import { rosterOf } from "../../../model/records/roster.ts";
 import { withoutOutput } from "../../../model/secrets.ts";
 import { LOST } from "../../fencer/causes.ts";
 import type { FenceAction, FenceOrder } from "../../fencer/types.ts";
@@ -24,8 +25,14 @@ export function fenceActionOf(action: GraphAction): FenceAction {
   return meta === "off" || meta === "on" ? meta : "reboot";
 }
 
+/** After a reboot, a node of another era that is cut off would act again, and fence this side in turn. */
+function safeActionOf(action: GraphAction, cib: Element): FenceAction {
+  const planned = fenceActionOf(action);
+  return planned === "reboot" && rosterOf(cib)?.missedEra?.includes(Number(action.nodeId)) ? "off" : planned;
+}
+
 export function fenceOrderOf(action: GraphAction, timeoutMs: number, cib: Element): FenceOrder {
-  const wanted = fenceActionOf(action);
+  const wanted = safeActionOf(action, cib);
   const { code, text } = causeOf(action, cib);
   const incarnation = Number(nodeState(cib, action.nodeId ?? "")?.attributes[INCARNATION] ?? 0);
   return {
