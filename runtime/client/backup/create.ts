@@ -21,6 +21,10 @@ const MIN_PASSPHRASE_CHARACTERS = 12;
 /** Half of what a backup may have, so that plugins never prevent one. */
 const MAX_BUNDLE_CHARACTERS = 128 * 1024 * 1024;
 
+export interface BackupSession extends Pick<Session, "who" | "call"> {
+  readonly hello: Pick<Session["hello"], "node" | "version">;
+}
+
 export interface BackupOptions {
   readonly overwrite?: boolean;
   /** Includes the cluster key, the secrets and the keys of remote nodes, encrypted with it. Needs root. */
@@ -46,7 +50,7 @@ export interface BackupResult extends BackupSummary {
 }
 
 export async function backup(
-  session: Session,
+  session: BackupSession,
   file: string,
   { overwrite = false, passphrase }: BackupOptions = {},
 ): Promise<BackupResult> {
@@ -92,7 +96,7 @@ function ignoreOlderNode(error: unknown): undefined {
 }
 
 /** By digest. The versions for a rollback come last, in case not all fit. */
-async function fetchBundles(session: Session, cib: Element): Promise<ReadonlyMap<string, string>> {
+async function fetchBundles(session: BackupSession, cib: Element): Promise<ReadonlyMap<string, string>> {
   const { digestOf } = await import("../../plugin-host/bundling.ts");
   const { plugins } = readPluginLock(cib);
   const versions = [...plugins.map(({ current }) => current), ...plugins.flatMap(({ previous }) => previous ?? [])];
@@ -110,7 +114,7 @@ async function fetchBundles(session: Session, cib: Element): Promise<ReadonlyMap
   return bundles;
 }
 
-async function fetchKeys(session: Session, cib: Element): Promise<BackupKeys> {
+async function fetchKeys(session: BackupSession, cib: Element): Promise<BackupKeys> {
   const remaining = [...storedRecords(cib).values()].map(({ revision }) => revision);
   const fetchPage = () =>
     session.call("backup-keys", { who: session.who, revisions: remaining.splice(0, SECRETS_PER_EXPORT) }, TIMEOUT);

@@ -16,7 +16,7 @@ import { type BackupKeys, decryptKeys } from "./encryption.ts";
 import { type Backup, readBackup } from "./file.ts";
 import { findMissing, type Missing } from "./missing.ts";
 import { type BackupSummary, summarize } from "./summary.ts";
-import { existingTarget, newTarget } from "./target.ts";
+import { existingTarget, missingAddresses, newTarget } from "./target.ts";
 
 export interface RestoreOptions {
   /** Move existing state aside instead of refusing. */
@@ -39,8 +39,10 @@ export interface RestoreSummary extends BackupSummary {
   readonly written: readonly string[];
   /** The files that differ from the backup's, and were left as they are. */
   readonly kept: readonly string[];
-  /** All that this node still lacks. */
+  /** The files, settings, secrets and plugins that this node still lacks. */
   readonly missing: readonly Missing[];
+  /** The node's addresses that this machine does not have. */
+  readonly missingAddresses: readonly string[];
   /** The cluster's secrets whose values this node lacks. */
   readonly missingSecrets: readonly string[];
   /** The added plugins whose code this node lacks. */
@@ -90,6 +92,7 @@ export async function restore(file: string, configFile: string, options: Restore
     written,
     kept,
     missing,
+    missingAddresses: missingAddresses(config.self),
     missingSecrets: namesOf("secret"),
     missingPlugins: namesOf("plugin"),
   };

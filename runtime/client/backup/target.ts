@@ -6,6 +6,7 @@ import { type NodeConfig, parseConfig, parseConfigFile, readConfigText } from ".
 import { formatNodeFile } from "../../node/config/node-file.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import type { ConfigFile } from "../../protocol/config-schema.ts";
+import { isLocalAddress } from "../cluster/local-addresses.ts";
 import { inherit } from "../cluster/settings.ts";
 import { pathsOf } from "../cluster/setup.ts";
 import type { BackupKeys } from "./encryption.ts";
@@ -46,7 +47,25 @@ export function newTarget(path: string, node: string, backup: Backup, keys: Back
   const paths = isSamePlace ? { keyFile, stateDirectory, socket } : pathsOf({ directory: dirname(path) });
   const devices = node === original.node ? [{ path: ["watchdog"], value: watchdog }] : [];
   const { content, omitted } = inherit({ ...original, node, nodes }, paths, devices);
-  return { ...parse(formatNodeFile(content), path), omitted };
+  const target = parse(formatNodeFile(content), path);
+
+  refuseOtherMachine(target.config);
+  return { ...target, omitted };
+}
+
+/** The node's addresses that this machine lacks. All of 127.0.0.0/8 is local, although no interface lists it. */
+export function missingAddresses({ links }: NodeConfig["self"]): string[] {
+  return links.flatMap(({ address }) => (address.startsWith("127.") || isLocalAddress(address) ? [] : address));
+}
+
+/** A machine without any node's address passes, because its network may be configured later. */
+function refuseOtherMachine({ self, nodes, file }: NodeConfig): void {
+  const isHere = (node: NodeConfig["self"]) => missingAddresses(node).length < node.links.length;
+  const owner = nodes.find(isHere)?.name;
+  if (owner === undefined || isHere(self)) return;
+
+  const text = `This machine has an address of ${owner} and none of ${self.name}, so nothing was restored. Use --node ${owner}. If the nodes have new addresses, write ${file} first: see docs/backup.md.`;
+  throw new SystoleError("address-missing", text);
 }
 
 /** The keys of plugin signatures are not read, because they may be among what is missing. */

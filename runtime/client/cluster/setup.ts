@@ -1,8 +1,7 @@
 // Creates a cluster on this machine, or joins one: writes the node's key and configuration file.
 
 import { accessSync, constants, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
-import { BlockList, isIPv6 } from "node:net";
-import { hostname, networkInterfaces } from "node:os";
+import { hostname } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { NAME } from "../../model/node-list.ts";
 import { type NodeConfig, parseConfig, parseConfigFile } from "../../node/config/config.ts";
@@ -15,6 +14,7 @@ import { errorText, refused, SystoleError } from "../../os/errors.ts";
 import { DEFAULT_DIRECTORY } from "../../os/paths.ts";
 import { readToken } from "../../protocol/joining.ts";
 import { requestJoin } from "./join-request.ts";
+import { isLocalAddress, localAddresses } from "./local-addresses.ts";
 import { inherit, refuseClusterWide, type Setting, withSettings } from "./settings.ts";
 
 interface Link {
@@ -79,25 +79,19 @@ function newConfigPath(options: MachineOptions): string {
  * Rejects another machine's address now: otherwise the node would fail to start after the cluster has registered it.
  */
 function checkedLinks({ links = [] }: MachineOptions): Link[] {
-  const own = new BlockList();
-  const all = Object.values(networkInterfaces()).flatMap((entries) => entries ?? []);
-  for (const each of all) own.addAddress(each.address, familyOf(each.address));
-  const foreign = links.find((link) => !own.check(link.address, familyOf(link.address)));
+  const foreign = links.find((link) => !isLocalAddress(link.address));
   if (foreign === undefined) return [...links];
-  const has = all.filter(({ internal }) => !internal).map((each) => each.address);
+
+  const has = localAddresses().flatMap(({ internal, address }) => (internal ? [] : address));
   const text = `${foreign.address} is not an address of this machine, so nothing was changed. It has ${has.join(", ")}.`;
   throw new SystoleError("usage", text);
-}
-
-function familyOf(address: string): "ipv4" | "ipv6" {
-  return isIPv6(address) ? "ipv6" : "ipv4";
 }
 
 /** The given addresses, or else this machine's only IPv4 address. */
 function ownLinks(options: MachineOptions): Required<Link>[] {
   const links = checkedLinks(options);
   if (links.length > 0) return links.map((link) => ({ port: DEFAULT_PORT, ...link }));
-  const all = Object.values(networkInterfaces()).flatMap((entries) => entries ?? []);
+  const all = localAddresses();
   const found = all.filter(({ internal, family }) => !internal && family === "IPv4").map((entry) => entry.address);
   const [only] = found;
   if (only !== undefined && found.length === 1) return [{ address: only, port: DEFAULT_PORT }];

@@ -18,11 +18,10 @@ import { after, test } from "node:test";
 import fc from "fast-check";
 import { OWNER } from "../../../runtime/api/access.ts";
 import { type BackupDeps, exportKeys, exportPlugin, exportSettings } from "../../../runtime/api/backup.ts";
-import { backup } from "../../../runtime/client/backup/create.ts";
+import { type BackupSession, backup } from "../../../runtime/client/backup/create.ts";
 import { encryptKeys } from "../../../runtime/client/backup/encryption.ts";
 import { readBackup, writeBackup } from "../../../runtime/client/backup/file.ts";
 import { restore } from "../../../runtime/client/backup/restore.ts";
-import type { Session } from "../../../runtime/client/session.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { snapshotOf } from "../../../runtime/kernel/cib/log.ts";
 import { emptyCib } from "../../../runtime/kernel/cib/version.ts";
@@ -37,6 +36,7 @@ import { readGeneration } from "../../../runtime/node/config/generation.ts";
 import { createKeyFile, writeKeyFile } from "../../../runtime/node/config/key.ts";
 import { SystoleError } from "../../../runtime/os/errors.ts";
 import { digestOf } from "../../../runtime/plugin-host/bundling.ts";
+import type { ApiMethod, ApiParams, ApiResult } from "../../../runtime/protocol/control/schema.ts";
 import { runs } from "../../runs.ts";
 import { grow, newLog } from "../kernel/cib/log-harness.ts";
 import { pairs, R1, resource } from "../model/status/remote-cibs.ts";
@@ -47,7 +47,7 @@ after(() => rmSync(root, { recursive: true, force: true }));
 const passphrase = "correct horse battery";
 const KEY = "ab".repeat(32);
 const CODE = Buffer.from("export default {};");
-const linksOf = (host: number) => [{ address: `192.0.2.${host}`, port: 7405 }];
+const linksOf = (host: number) => [{ address: `203.0.113.${host}`, port: 7405 }];
 const NODES = [1, 2].map((id) => ({ id, name: `n${id}`, links: linksOf(id) }));
 const NODE_FILE = { cluster: "shop", node: "n1", nodes: NODES, keyFile: "cluster.key", stateDirectory: "state" };
 const CREDENTIALS = {
@@ -86,6 +86,8 @@ function machine(settings?: object) {
   return { directory, file, keyFile: join(directory, "cluster.key") };
 }
 
+type Handlers = { [Method in ApiMethod]?: (params: ApiParams<Method>) => Promise<ApiResult<Method>> };
+
 /** A node with the real handlers. Only a peer has the plugin. */
 function source({ settings = {}, edits = EDITS, code = CODE, isOlder = false } = {}) {
   const config = machine({ ...CREDENTIALS, ...settings });
@@ -99,13 +101,19 @@ function source({ settings = {}, edits = EDITS, code = CODE, isOlder = false } =
     replica: { values: async (revisions) => SECRETS.filter(({ revision }) => revisions.includes(revision)) },
   };
 
-  const call = async (method: string, params: { sha512: string; who: string; revisions: string[] }) => {
-    if (method === "backup") return { cluster: "shop", primary: true, snapshot };
-    if (isOlder) throw new SystoleError("node-too-old", method);
-    if (method === "backup-settings") return exportSettings(deps);
-    return method === "backup-plugin" ? exportPlugin(deps, params.sha512) : exportKeys(deps, params, OWNER);
+  const handlers: Handlers = {
+    backup: async () => ({ cluster: "shop", primary: true, snapshot }),
+    ...(!isOlder && {
+      "backup-settings": async () => exportSettings(deps),
+      "backup-plugin": ({ sha512 }) => exportPlugin(deps, sha512),
+      "backup-keys": (params) => exportKeys(deps, params, OWNER),
+    }),
   };
-  const session = { who: "test", hello: { node: "n1", version: "1" }, call } as unknown as Session;
+  const session: BackupSession = {
+    who: "test",
+    hello: { node: "n1", version: "1" },
+    call: (method, params) => handlers[method]?.(params) ?? Promise.reject(new SystoleError("node-too-old", method)),
+  };
   return { session, deps, events, file: join(config.directory, "backup") };
 }
 
@@ -228,6 +236,20 @@ test("a refused restore writes nothing, and a failed one leaves nothing", async 
   await assert.rejects(restore(file, used.file, { passphrase, node: "n2" }), { code: "file-exists" });
   await assert.rejects(restore(file, used.file, { passphrase, overwrite: true }), { code: "file-unwritable" });
   assert.deepEqual(filesIn(used.directory), before);
+});
+
+test("a blank machine with the address of one node is not restored as another", async () => {
+  const nodes = [NODES[0], { ...NODES[1], links: [{ address: "127.0.0.1", port: 7405 }] }];
+  const { session, file } = source({ settings: { nodes }, edits: [put(R1)] });
+  await backup(session, file);
+
+  const blank = machine();
+  await assert.rejects(restore(file, blank.file, { node: "n1" }), { code: "address-missing", message: /--node n2/ });
+  assert.deepEqual(readdirSync(blank.directory), []);
+  assert.deepEqual((await restore(file, blank.file, { node: "n2" })).missingAddresses, []);
+
+  // The operator's file is taken as it is.
+  assert.deepEqual((await restore(file, machine({ nodes }).file, { node: "n1" })).missingAddresses, ["203.0.113.1"]);
 });
 
 test("a newer key and a newer generation are kept and named", async () => {

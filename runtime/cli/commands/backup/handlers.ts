@@ -56,7 +56,7 @@ export interface RestoreFlags extends Omit<RestoreOptions, "passphrase"> {
 
 export async function runRestore(io: CliIo, options: RestoreFlags, file: string, configFile: string): Promise<void> {
   const { restoredNode, ...result } = await restoreWithPassphrase(io, options, file, configFile);
-  const { cluster, version, changes, aside, written, kept, missing } = result;
+  const { cluster, version, changes, aside, written, kept, missing, missingAddresses } = result;
   const when = formatInstant(Math.floor(result.takenEpochMs / 1000));
 
   const lines = [
@@ -65,6 +65,10 @@ export async function runRestore(io: CliIo, options: RestoreFlags, file: string,
     ...(written.length === 0 ? [] : [`Created ${counted(written.length, "missing file")} from the backup.`]),
     ...kept.map(
       (path) => `${path} differs from the backup, and was kept. To use the backup's, move it away and restore again.`,
+    ),
+    ...missingAddresses.map(
+      (address) =>
+        `This machine does not have the address ${address}. Check that it is ${restoredNode}, and configure its network.`,
     ),
     ...formatMissing(missing, "before-start", `Supply this before you start ${restoredNode}:`),
     ...formatMissing(missing, "after-start", "Supply this when the cluster runs, unless another node has it:"),
