@@ -5,6 +5,7 @@ import { after, before, describe, test } from "node:test";
 import { formatXml } from "../../../runtime/formats/xml.ts";
 import type { Action, Outcome, PreviewResponse } from "../../../runtime/web/actions/contract.ts";
 import { eventually } from "../../eventually.ts";
+import { operatorChanges } from "../../lab/history.ts";
 import { chromiumMissing, show, violations } from "./browser.ts";
 import { type Console, startConsole } from "./harness.ts";
 import { logIn, send } from "./http-client.ts";
@@ -57,7 +58,7 @@ describe("changes through the console", { skip: chromiumMissing }, () => {
 
   const configuration = async () =>
     formatXml((await running.client.connection.call("cib-query", {})).element.children[0]!);
-  const lastChange = async () => (await running.client.cib.history(1))[0]!;
+  const lastChange = async () => (await operatorChanges(running.client)).at(-1)!;
   const changeElsewhere = (value: string) => running.client.options.setProperty("batch-limit", value).apply();
 
   test("a preview is applied once, by its holder alone, who is named in the history", LIMIT, async () => {
@@ -75,7 +76,7 @@ describe("changes through the console", { skip: chromiumMissing }, () => {
       ["done", "done"],
     );
     const last = await lastChange();
-    assert.equal(last.number, number + 1);
+    assert.equal((await operatorChanges(running.client)).at(-2)?.number, number);
     assert.match(`${last.who} ${last.why}`, /alice.*ticket 7/);
   });
 

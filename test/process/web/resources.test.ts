@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { Page } from "playwright-core";
 import { eventually } from "../../eventually.ts";
+import { operatorChanges } from "../../lab/history.ts";
 import { chromiumMissing, PHONE, show, WAIT_TIMEOUT_MS } from "./browser.ts";
 import { type Console, startConsole } from "./harness.ts";
 import { addHostileResources, LONG_ID, MARKUP, PASSWORDS } from "./hostile.ts";
@@ -68,7 +69,7 @@ describe("resources, changes and plugins in the console", { skip: chromiumMissin
   test("hostile text stays text in every view, and a reader receives no password", limit, async () => {
     const { page, errors } = await web.open("reader", { viewport: PHONE });
     const received = await recordTraffic(page);
-    const history = await web.client.cib.history();
+    const history = await operatorChanges(web.client);
     const [created, updated] = history.slice(-5).map(({ number }) => `changes/${number}`);
     const withMarkup = ["", "resources/talker", `resources/${LONG_ID}`, "changes", created, "timeline"];
     withMarkup.push("plugins", "plugins/hostile", `resources/${encodeURIComponent(MARKUP)}`);
