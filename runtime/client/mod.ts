@@ -9,6 +9,7 @@ import { thisUser } from "./caller.ts";
 import { documentOperations } from "./cib/document.ts";
 import { historyOperations } from "./cib/history.ts";
 import { undoChange } from "./cib/undo.ts";
+import { quorumOperations } from "./cluster/quorum-mode.ts";
 import { secretOperations } from "./cluster/secrets.ts";
 import { startCluster } from "./cluster/start.ts";
 import { stopCluster } from "./cluster/stop.ts";
@@ -50,6 +51,7 @@ import { whatIf } from "./what-if/what-if.ts";
 
 export type { ServiceAvailability } from "../model/availability/totals.ts";
 export type { Incident } from "../model/incidents/types.ts";
+export type { QuorumMode } from "../model/records/quorum.ts";
 export type { ClusterStatus } from "../model/status/schema.ts";
 export { type ErrorCode, hasCode, SystoleError } from "../os/errors.ts";
 export type { Pairs, Selector } from "./arguments.ts";
@@ -57,6 +59,7 @@ export { restore } from "./backup/restore.ts";
 export type { Change } from "./change/change.ts";
 export type { Applied, ApplyOptions, Impact, Preview, PreviewOptions, Progress, WaitOptions } from "./change/types.ts";
 export { verifyCib } from "./cib/verify.ts";
+export type { ModeChange, ModeOptions, ModeOutlook } from "./cluster/quorum-mode.ts";
 export { initCluster, joinCluster } from "./cluster/setup.ts";
 export type { ConfigurationChange } from "./config/change.ts";
 export type { Connection } from "./connection.ts";
@@ -147,6 +150,7 @@ function bindOperations(session: Session) {
       ),
     },
     members: memberOperations(binder),
+    quorum: quorumOperations(binder),
     remotes: remoteOperations(binder),
     fencing: fencingOperations(binder),
     plugins: {

@@ -7,9 +7,11 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import type { Progress } from "systole/client";
+import { recordedRules } from "../../runtime/model/records/quorum.ts";
 import { allPages, ROOT } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster } from "../lab/cluster.ts";
+import { operatorChanges } from "../lab/history.ts";
 
 const { connect, hasCode }: typeof import("systole/client") = await import(join(ROOT, "dist/client.mjs"));
 const run = promisify(execFile);
@@ -57,7 +59,16 @@ test("a program manages resources through the library alone", async (t) => {
   t.after(() => cluster.close());
   const resourceIds = async () => (await cluster.status()).resources.map(({ id }) => id);
   await cluster.options.setProperty("stonith-enabled", "false").apply({ reason: "a test" });
-  assert.match(JSON.stringify((await cluster.cib.history()).at(-1)), /for robot.*a test/);
+  assert.match(JSON.stringify((await operatorChanges(cluster)).at(-1)), /for robot.*a test/);
+
+  await t.test("the quorum mode is previewed and changed", async () => {
+    await eventually(async () => recordedRules((await cluster.cib.query()).element), "the mode is recorded");
+    const plan = await cluster.quorum.set("lowest-id", { plan: true });
+    assert.deepEqual([plan.mode, (await cluster.quorum.get()).mode], ["lowest-id", "majority"]);
+
+    const { previous } = await cluster.quorum.set("lowest-id");
+    assert.deepEqual([previous, (await cluster.quorum.get()).mode], ["majority", "lowest-id"]);
+  });
 
   await t.test("the example of the manual creates, previews, moves and deletes", async () => {
     const [example, output] = allPages().find(({ path }) => path.endsWith("/client.md"))?.blocks ?? [];
@@ -72,12 +83,12 @@ test("a program manages resources through the library alone", async (t) => {
     assert.ok((await create.preview()).actions.some(({ verb, subject }) => verb === "Start" && subject === "mail"));
     assert.deepEqual(await resourceIds(), []);
     await (await create.apply()).settled();
-    const { version } = await cluster.cib.query();
+    const changes = await operatorChanges(cluster);
     const declined = cluster.resources.stop("mail").apply({ confirm: () => false });
     await assert.rejects(declined, (error) => hasCode(error, "not-confirmed"));
     const typo = await cluster.resources.update("mail", { parameters: { dealy: "1s" } });
     await assert.rejects(typo.apply(), (error) => hasCode(error, "unknown-parameter"));
-    assert.equal((await cluster.cib.query()).version.epoch, version.epoch);
+    assert.deepEqual(await operatorChanges(cluster), changes);
     await (await cluster.resources.delete("mail")).apply();
   });
 

@@ -1,6 +1,7 @@
 // The schemas from which the library's operations compose their signatures. They get them from a `Binder`.
 
 import * as Type from "typebox";
+import { quorumModeSchema } from "../../model/records/quorum.ts";
 
 export const optional = Type.Optional;
 export const text = Type.String();
@@ -57,6 +58,9 @@ export const update = closed({
 });
 export const deletion = options({ force: flag, stopFirst: flag });
 export const force = options({ force: flag });
+export const quorumMode = quorumModeSchema;
+const arbiter = closed({ plugin: text, parameters: record }, ["plugin", "parameters"]);
+export const modeOptions = options({ arbiter, force: flag, plan: flag });
 export const previewing = { onProgress: callback, forceSwitchover: flag };
 export const applying = {
   ...previewing,

@@ -5,13 +5,15 @@ import { given } from "../../kernel/objects.ts";
 import { configuredVotes, effectiveQuorum, modeOf } from "../../kernel/quorum/effective.ts";
 import { FEATURES } from "../../kernel/release.ts";
 import { momentAt } from "../../model/cib/moment.ts";
-import { isModeChanging, quorumRequestOf } from "../../model/records/quorum.ts";
+import { isModeChanging, type QuorumMode, quorumRequestOf } from "../../model/records/quorum.ts";
 import { refused } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { ApiParams } from "../../protocol/control/schema.ts";
 import { arbiterEdit } from "../../services/controller/voters.ts";
 import { cibInMode } from "../../services/roster/mode-changes.ts";
+import type { Binder } from "../binding/binder.ts";
 import { disruptions } from "../change/plan.ts";
+import { usage } from "../errors.ts";
 import { queryReport, type Session } from "../session.ts";
 import { fenceProspect } from "../what-if/fencing.ts";
 import { membersOf, type QuorumInput, quorumConfigOf, survivorsOf } from "../what-if/survivors.ts";
@@ -19,7 +21,8 @@ import { membersOf, type QuorumInput, quorumConfigOf, survivorsOf } from "../wha
 /** Covers the node's own timeouts for all stages, and for a return to the previous mode. */
 const CHANGE_TIMEOUT_MS = 150_000;
 
-export type ModeRequest = Omit<ApiParams<"quorum-mode">, "who">;
+type ModeRequest = Omit<ApiParams<"quorum-mode">, "who">;
+export type ModeOptions = Omit<ModeRequest, "mode">;
 
 export interface ModeOutlook {
   readonly mode: ReturnType<typeof modeOf>;
@@ -35,6 +38,13 @@ export interface ModeChange extends ModeOutlook {
   readonly absent: readonly string[];
 }
 
+export function quorumOperations({ bind, checked, quorumMode, modeOptions }: Binder) {
+  return {
+    get: bind(readQuorumMode),
+    set: checked(changeQuorumMode, "set(mode, options)", quorumMode, modeOptions),
+  };
+}
+
 export async function readQuorumMode(session: Session): Promise<ModeOutlook> {
   const input = await queryInput(session);
   const { cib } = input.report;
@@ -42,18 +52,24 @@ export async function readQuorumMode(session: Session): Promise<ModeOutlook> {
   return { ...outlookOf(input), ...given({ wanted }) };
 }
 
-/** With `plan`, it makes all checks and changes nothing. */
-export async function changeQuorumMode(session: Session, request: ModeRequest): Promise<ModeChange> {
+/** Resolves when the mode is in effect. With `plan`, it makes all checks and changes nothing. */
+export async function changeQuorumMode(
+  session: Session,
+  mode: QuorumMode,
+  options: ModeOptions = {},
+): Promise<ModeChange> {
+  checkModeOptions(mode, options);
   if ((session.hello.featureLevel ?? 0) < FEATURES.recordedQuorum)
     throw refused(
       "node-too-old",
       "This node runs an older release, which counts by its file. Upgrade all nodes first.",
     );
 
+  const request = { ...options, mode };
   const before = await queryInput(session);
   const predicted = inMode(before, request);
   const previous = outlookOf(before).mode;
-  if ((previous === "unfenced") !== (request.mode === "unfenced")) refuseDisruption(before, predicted, request);
+  if ((previous === "unfenced") !== (mode === "unfenced")) refuseDisruption(before, predicted, request);
 
   const { absent } = await session.call(
     "quorum-mode",
@@ -61,6 +77,12 @@ export async function changeQuorumMode(session: Session, request: ModeRequest): 
     { timeoutMs: CHANGE_TIMEOUT_MS },
   );
   return { ...outlookOf(request.plan ? predicted : await queryInput(session)), previous, absent };
+}
+
+/** @throws SystoleError `usage` for an option that the mode would ignore */
+export function checkModeOptions(mode: QuorumMode | undefined, { arbiter, force }: ModeOptions): void {
+  if (arbiter !== undefined && mode !== "arbiter") throw usage('--arbiter is only for the mode "arbiter".');
+  if (force && mode !== "unfenced") throw usage('--force is only for the mode "unfenced".');
 }
 
 /** Switching fencing can restart services, as those that need unfencing. */

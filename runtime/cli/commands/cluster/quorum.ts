@@ -1,6 +1,11 @@
 // Arguments and output of `systole cluster quorum`.
 
-import { changeQuorumMode, type ModeOutlook, readQuorumMode } from "../../../client/cluster/quorum-mode.ts";
+import {
+  changeQuorumMode,
+  checkModeOptions,
+  type ModeOutlook,
+  readQuorumMode,
+} from "../../../client/cluster/quorum-mode.ts";
 import { usage } from "../../../client/errors.ts";
 import { given } from "../../../kernel/objects.ts";
 import { quorumModeSchema } from "../../../model/records/quorum.ts";
@@ -29,9 +34,8 @@ export async function runQuorum(io: CliIo, flags: QuorumFlags, name: string | un
 
   const { plan, force, arbiterTokenFile } = flags;
   const token = arbiterTokenFile === undefined ? undefined : await readTokenFile(io, arbiterTokenFile);
-  const arbiter = arbiterOf(flags, token?.trim());
-  if (arbiter !== undefined && mode !== "arbiter") throw usage('--arbiter is only for the mode "arbiter".');
-  if (force && mode !== "unfenced") throw usage('--force is only for the mode "unfenced".');
+  const options = given({ plan, force, arbiter: arbiterOf(flags, token?.trim()) });
+  checkModeOptions(mode, options);
 
   if (mode === undefined) {
     const outlook = await withClient(io, flags, readQuorumMode);
@@ -39,8 +43,7 @@ export async function runQuorum(io: CliIo, flags: QuorumFlags, name: string | un
     return printResult(io, flags, outlook, [...outlookLines("is", outlook), ...pending].join("\n"));
   }
 
-  const request = { mode, ...given({ plan, force, arbiter }) };
-  const change = await withClient(io, flags, (session) => changeQuorumMode(session, request));
+  const change = await withClient(io, flags, (session) => changeQuorumMode(session, mode, options));
   const notes = plan ? ["Nothing was changed."] : change.absent.map((node) => `${node} follows when it returns.`);
   printResult(io, flags, change, [...outlookLines(plan ? "would be" : "is now", change), ...notes].join("\n"));
 }
