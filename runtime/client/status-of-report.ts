@@ -60,7 +60,7 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
     plugins: pluginsOf(report),
     problems: [
       ...daemonProblems(report),
-      ...quorumRuleProblems(report.cib, isPairStuck(report, moment)),
+      ...quorumRuleProblems(report.cib, isPairStuck(report, moment), report.standing?.view.backendVotes),
       ...report.transport.peers.flatMap((peer) => peerProblems(report, peer)),
       ...sharedPlugs(report.cib, moment, names).map((text) => problem("plug-shared", text)),
       ...sharedAddresses(configurationAt(report.cib, moment)).map((text) => problem("address-shared", text)),

@@ -29,7 +29,12 @@ export interface ModeOutlook {
   /** The mode that the cluster is changing to. */
   readonly wanted?: string;
   /** For each online node: whether the others may take over, by quorum and the configured fencing. */
-  readonly losses: readonly { readonly node: string; readonly failsOver: boolean; readonly text: string }[];
+  readonly losses: readonly {
+    readonly node: string;
+    readonly failsOver: boolean;
+    readonly isUnknown?: boolean;
+    readonly text: string;
+  }[];
 }
 
 export interface ModeChange extends ModeOutlook {
@@ -122,11 +127,13 @@ function outlookOf(input: QuorumInput): ModeOutlook {
   const { report, moment } = input;
   const losses = membersOf(report).map((lost) => {
     const survivors = survivorsOf(input, lost);
-    if (survivors.outlook.code !== "kept") return { node: lost.name, failsOver: false, text: survivors.outlook.text };
+    const { code, text } = survivors.outlook;
+    if (code !== "kept")
+      return { node: lost.name, failsOver: false, text, ...(code === "unknown" && { isUnknown: true }) };
 
     const fencing = fenceProspect(input, lost, survivors).outlook;
     const failsOver = fencing.code === "ready" || (fencing.code === "disabled" && !survivors.needsFence);
-    return { node: lost.name, failsOver, text: `${survivors.outlook.text} ${fencing.text}` };
+    return { node: lost.name, failsOver, text: `${text} ${fencing.text}` };
   });
 
   return { mode: modeOf(effectiveQuorum(quorumConfigOf(report, moment), report.standing.view)), losses };

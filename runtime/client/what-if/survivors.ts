@@ -2,6 +2,7 @@
 
 import { coordinatorOf, type NodeId, type ViewMember } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
+import { engineRemedy, lacksEngineQuorum } from "../../kernel/quorum/backend-votes.ts";
 import { effectiveQuorum, holdsQuorumAlone } from "../../kernel/quorum/effective.ts";
 import type { QuorumConfig } from "../../kernel/quorum/types.ts";
 import { evaluateView, runsServices } from "../../kernel/quorum/unfenced.ts";
@@ -10,6 +11,7 @@ import type { Moment } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import type { RemoteNode } from "../../model/cib/remote-nodes.ts";
 import { isUnfenced } from "../../model/cib/unfenced-mode.ts";
+import { recordedRules } from "../../model/records/quorum.ts";
 import { TWO_NODE_REMEDY, UNFENCED_REMEDY } from "../../model/two-nodes.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { Observation } from "../../protocol/peer/readiness.ts";
@@ -71,13 +73,14 @@ export function survivorsOf(input: QuorumInput, lost: LostNode, alsoGone: readon
   const isUnverified = reachesArbiter === undefined || (observed === undefined && asker !== report.node.name);
   const doubt = { code: "arbiter-unasked", text: `It is unknown whether ${asker} reaches the arbiter.` };
 
-  const quorate = verdict.quorate && before.quorate;
+  const objection = before.quorate ? engineObjection(report, moment, verdict) : undefined;
+  const quorate = verdict.quorate && before.quorate && objection?.code !== "lost";
   const { votes, expectedVotes } = verdict;
   return {
     nodes,
     standing: { ...before, view, coordinator, quorate, primary: quorate && verdict.primary, votes, missing: [] },
     needsFence: lost.remote === undefined && !runsServices(verdict),
-    outlook: { ...describe(report, moment, verdict, nodes), votes, expectedVotes },
+    outlook: { ...(objection ?? describe(report, moment, verdict, nodes)), votes, expectedVotes },
     doubts: verdict.arbiter === "granted" && isUnverified ? [doubt] : [],
   };
 }
@@ -141,6 +144,22 @@ function dependsOnUnreportedRule({ quorum, nodes, standing }: JoinedReport, verd
   return (verdict.votes + deviceVotes) * 2 >= verdict.expectedVotes;
 }
 
+/** The cluster engine must see a quorum too. */
+function engineObjection(
+  report: JoinedReport,
+  moment: Moment,
+  { quorate, unfenced, votes, expectedVotes }: QuorumVerdict,
+): Pick<QuorumOutlook, "code" | "text"> | undefined {
+  const engine = report.standing.view.backendVotes;
+  if (!quorate || unfenced || !lacksEngineQuorum(engine, votes)) return undefined;
+
+  const count = `${votes} of ${expectedVotes} votes remain`;
+  const fix = engineRemedy(quorumConfigOf(report, moment).mode, engine);
+  return fix === undefined
+    ? { code: "unknown", text: `${count}. That is a quorum only if corosync.conf has "auto_tie_breaker: 1" too.` }
+    : { code: "lost", text: `Quorum is lost: ${count}, and Corosync gives no quorum to a half. ${fix}` };
+}
+
 function describe(
   report: JoinedReport,
   moment: Moment,
@@ -177,6 +196,8 @@ function remedy(report: JoinedReport, arbiter: QuorumVerdict["arbiter"]): string
   const members = membersOf(report);
   const offline = report.nodes.filter((node) => node.votes > 0 && !members.includes(node));
   if (offline.length > 0) return `Start ${offline.map(({ name }) => name).join(", ")}.`;
+  if (recordedRules(report.cib)?.mode === "arbiter" && report.nodes.length === 2)
+    return 'The arbiter has no vote. "systole status" says why.';
   return report.nodes.length === 2
     ? `${TWO_NODE_REMEDY} ${UNFENCED_REMEDY}`
     : "Add a node, or distribute the votes evenly.";

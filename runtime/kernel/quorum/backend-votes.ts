@@ -1,4 +1,4 @@
-// Combines the vote counts reported by the members' cluster engines (Corosync: votequorum), for effective.ts.
+// The vote counts that the members' cluster engines report (Corosync: votequorum), and the modes that they allow.
 
 import type { BackendVotes } from "../membership/view.ts";
 
@@ -19,4 +19,18 @@ export function combineVotes(reports: readonly (BackendVotes | undefined)[]): Ba
 
 export function sameVotes(a: BackendVotes | undefined, b: BackendVotes | undefined): boolean {
   return a?.expected === b?.expected && a?.twoNode === b?.twoNode && a?.device === b?.device;
+}
+
+/** The engine gives these votes no quorum, unless it has a tie breaker, which it does not report. */
+export function lacksEngineQuorum(engine: BackendVotes | undefined, votes: number): boolean {
+  return engine !== undefined && !engine.twoNode && (votes + (engine.device ?? 0)) * 2 <= engine.expected;
+}
+
+/** What to do if the engine refuses quorum to a half that this mode lets continue. */
+export function engineRemedy(mode: string, engine: BackendVotes | undefined): string | undefined {
+  if (engine === undefined || engine.twoNode || engine.device !== undefined || engine.expected % 2 === 1)
+    return undefined;
+  if (engine.expected === 2 && (mode === "fence" || mode === "arbiter"))
+    return 'Set "two_node: 1" in corosync.conf, and reload it.';
+  return mode === "arbiter" ? "Use its quorum device instead of an arbiter." : undefined;
 }

@@ -41,6 +41,8 @@ const rosterSchema = Type.Object({
   missedEra: Type.Optional(Type.Array(nodeId)),
   /** Entries that `node` has yet to write to its configuration file. */
   outdated: Type.Array(Type.Object({ node: nodeId, entries: Type.Array(nodeId) })),
+  /** Nodes whose files had other nodes or votes, apart from those entries, when they were last online. */
+  differingLists: Type.Optional(Type.Array(nodeId)),
   /** New addresses that are used beside those in `nodes`, until all members have verified them. */
   pendingLinks: Type.Optional(Type.Array(nodeLinksSchema)),
   /** Old addresses that are used beside those in `nodes`, until no file has them. */

@@ -14,7 +14,15 @@ import { followRoutes, formatPending, requestAddresses } from "./address-changes
 import type { Decision, NodeFiles, Refusal, RosterCommand } from "./contract.ts";
 import { beginKeyChange, dropKeyChange, keyChangeUnderWay, nextPhase } from "./key-changes.ts";
 import { followRules, type ModeFacts, requestMode } from "./mode-changes.ts";
-import { addNode, type ClusterFacts, firstRoster, followFiles, hasVotes, removeNode } from "./node-changes.ts";
+import {
+  addNode,
+  type ClusterFacts,
+  firstRoster,
+  followFiles,
+  hasVotes,
+  markDifferingLists,
+  removeNode,
+} from "./node-changes.ts";
 import { replaceNode } from "./replacement.ts";
 
 /** The inputs of a decision. The records are the committed ones. */
@@ -59,7 +67,13 @@ function rosterOrKeyChange(situation: DecisionInput): Decision | undefined {
   }
   const next = followFiles(roster, facts);
   if (next.version !== roster.version) return { edits: [rosterEdit(next)], why: describeFollowing(roster, next) };
-  if (next !== roster) return { edits: [rosterEdit(next)], why: "the cluster keeps its own records", isRoutine: true };
+
+  // A coordinator of an earlier release, which reports no rules, would never clear a mark.
+  const mayMark = [...files.values()].every(({ quorum }) => quorum !== undefined);
+  const marked = next === roster && mayMark ? markDifferingLists(roster, facts.files) : next;
+  if (marked !== roster)
+    return { edits: [rosterEdit(marked)], why: "the cluster keeps its own records", isRoutine: true };
+
   const moved = followRoutes(roster, files);
   if (moved !== roster) return addressDecision(roster, moved);
   const { change } = keys;

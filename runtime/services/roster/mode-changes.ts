@@ -6,6 +6,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
+import { engineRemedy } from "../../kernel/quorum/backend-votes.ts";
 import { configuredVotes } from "../../kernel/quorum/effective.ts";
 import { refuseImpossible } from "../../kernel/quorum/settings-check.ts";
 import type { QuorumConfig, QuorumRules } from "../../kernel/quorum/types.ts";
@@ -14,6 +15,7 @@ import { lastWritten } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { votesOf } from "../../model/node-list.ts";
 import {
+  isModeChanging,
   isSameRules,
   type QuorumMode,
   type QuorumRequest,
@@ -186,7 +188,8 @@ export function modeObstacle(choice: ModeChoice, facts: ModeFacts): string | und
 
   // This only rewrites files, or withdraws a change.
   const isInEffect = mode === (isUnfenced(cib) ? "unfenced" : recordedRules(cib)?.mode);
-  if (isInEffect && mode !== "arbiter") return undefined;
+  const hasWork = request.differing.length > 0 || isModeChanging(cib);
+  if (isInEffect && mode !== "arbiter") return hasWork ? undefined : engineObstacle(mode, view);
 
   const absent = absentVoters(facts);
   const isMajority = configuredVotes({ nodes: absent }) * 2 < configuredVotes({ nodes: quorum.nodes });
@@ -208,9 +211,13 @@ export function modeObstacle(choice: ModeChoice, facts: ModeFacts): string | und
 
 /** Corosync must see a quorum too, and its two_node holds here. */
 function engineObstacle(mode: QuorumMode, { backendVotes }: View): string | undefined {
-  const needsTwoNode = mode === "fence" || mode === "arbiter";
-  if (backendVotes?.expected !== 2 || backendVotes.twoNode === needsTwoNode) return undefined;
-  return `Corosync decides whether one of two nodes has quorum. Set "two_node: ${Number(needsTwoNode)}" in corosync.conf first.`;
+  const remedy = engineRemedy(mode, backendVotes);
+  if (remedy !== undefined) return `Corosync gives no quorum to half of the votes. ${remedy}`;
+
+  const isOverruled = backendVotes?.twoNode === true && (mode === "majority" || mode === "lowest-id");
+  return isOverruled
+    ? 'Corosync gives quorum to each of the two nodes. Set "two_node: 0" in corosync.conf, and reload it.'
+    : undefined;
 }
 
 /** Why one of two nodes could not fence the other. */

@@ -127,6 +127,23 @@ export function followFiles(roster: Roster, facts: ClusterFacts): Roster {
   return isSameList(nodes, roster.nodes) || !hasVotes(nodes) ? roster : withNodes(roster, nodes, facts.cib);
 }
 
+/** Addresses may differ, because a node uses those of all sources. Returns the same object if nothing changes. */
+export function markDifferingLists(roster: Roster, files: ClusterFacts["files"]): Roster {
+  const { nodes, differingLists: before = [] } = roster;
+  const differs = (id: NodeId) => {
+    const file = files.get(id);
+    if (file === undefined) return before.includes(id);
+
+    const outdated = outdatedEntries(roster, id);
+    const summary = (list: NodeList) =>
+      list.flatMap((node) => (outdated.includes(node.id) ? [] : `${node.id}:${votesOf(node)}`)).sort();
+    return !isSameItems(summary(file), summary(nodes));
+  };
+
+  const differingLists = nodes.map(({ id }) => id).filter(differs);
+  return isSameItems(differingLists, before) ? roster : { ...roster, differingLists };
+}
+
 /** A list without votes could never have quorum, and no node would start with it in its file. */
 export function hasVotes(nodes: NodeList): boolean {
   return nodes.some((node) => votesOf(node) > 0);

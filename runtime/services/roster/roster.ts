@@ -285,7 +285,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     this.#event(
       "nodes-changed",
       "warning",
-      `The list of nodes has changed while this node was outside the cluster. It now uses: ${names}.`,
+      `The cluster has other nodes, addresses or votes than this node had. It now uses: ${names}.`,
     );
   }
 

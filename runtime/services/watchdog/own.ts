@@ -114,7 +114,7 @@ export class OwnWatchdog {
     if (deviceVotes !== undefined)
       return "The quorum device of Corosync could give quorum to any other partition. Use a fence device instead of the watchdog.";
     if (twoNode && this.#use?.disk === undefined)
-      return "In a network partition, both nodes would be reset. Use an arbiter, a shared disk, or a fence device.";
+      return "With armed watchdogs, a network partition would reset both nodes. Use an arbiter, a shared disk, or a fence device.";
     if (acceptLoss) return "With acceptLoss in a configuration file, two partitions could be active at once.";
     return this.#tooShort();
   }

@@ -62,7 +62,7 @@ async function obstacle(ctx: Ctx, reading: Reading, primary: Peer): Promise<stri
   const advice = `To replace it, and keep a copy: systole resource reinit ${resourceId(ctx)} --node ${ctx.node}`;
   if (own?.database === (record?.database ?? UNNAMED)) {
     if (record?.primary === primary.node && isOutside(own.history, record.history))
-      return `Its data has writes that ${primary.node} lacks, as after "REPLICAOF NO ONE" by hand. ${advice}`;
+      return `Its data has writes that ${primary.node} lacks, as after "REPLICAOF NO ONE" by hand or a restore of the cluster. ${advice}`;
     if (!predatesManualPromotion(record, own)) return undefined;
     return `Its data may have writes that ${primary.node} lacks, because a server was promoted by hand. ${advice}`;
   }

@@ -51,9 +51,9 @@ export async function runQuorum(io: CliIo, flags: QuorumFlags, name: string | un
 function outlookLines(verb: string, { mode, losses }: ModeOutlook): string[] {
   return [
     `The quorum mode ${verb} ${mode}: ${MEANINGS[mode]}.`,
-    ...losses.map(
-      ({ node, failsOver, text }) =>
-        `  If ${node} is lost, ${failsOver ? "services fail" : "nothing fails"} over. ${text}`,
-    ),
+    ...losses.map(({ node, failsOver, isUnknown, text }) => {
+      const outcome = failsOver ? "services fail over" : "nothing fails over";
+      return `  If ${node} is lost, ${isUnknown ? "the outcome is unknown" : outcome}. ${text}`;
+    }),
   ];
 }

@@ -94,6 +94,15 @@ const PROBLEMS = {
     const fix = `Make "quorum" the same in all files and restart those nodes, or let the cluster rewrite them${mode ? "" : " for a mode of your choice"}: ${command}`;
     return { ...advice(title, fix), command };
   },
+  "node-lists-differ": (nodes: Names) => ({
+    ...advice(
+      `The nodes or votes in the configuration of ${named(nodes)} differ from those in effect`,
+      'Make "nodes" the same in all files, and restart the nodes whose files you have changed.',
+    ),
+    command: commandLine("member", "list"),
+  }),
+  "engine-refuses-half": (fix: string) =>
+    advice("Corosync gives no quorum to half of the votes, so the quorum mode has no effect", fix),
   "loss-accepted": () => ({ ...advice("acceptLoss is set: acknowledged changes may be lost"), isBenign: true }),
   override: () => ({ ...advice("Maintenance mode: nothing is started, stopped or monitored"), isBenign: true }),
   "no-fence-device": () => ({

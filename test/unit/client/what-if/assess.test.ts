@@ -165,6 +165,20 @@ test("a quorum device counts only while it votes", OPTIONS, () => {
   assert.equal(withDevice(0), "fails fails quorum-device");
 });
 
+test("a half continues only if the cluster engine gives it quorum too", OPTIONS, () => {
+  const snapshot = observedSnapshot(settledCluster({ ...WEB, count: 2 }));
+  const withEngine = (twoNode: boolean, rules: object) => {
+    const { standing } = snapshot.report;
+    const view = { ...standing.view, backendVotes: { expected: 2, twoNode } };
+    const report = { ...snapshot.report, quorum: { ...WITHOUT_RULES, ...rules }, standing: { ...standing, view } };
+    return outcome({ ...snapshot, report });
+  };
+
+  assert.equal(withEngine(true, { twoNode: true }), "survives survives");
+  assert.equal(withEngine(false, { twoNode: true }), "fails fails");
+  assert.equal(withEngine(false, { autoTieBreaker: true }), "fails unknown");
+});
+
 test("what only another member knows counts: a device that it distrusts, and its clock", OPTIONS, () => {
   const snapshot = observedSnapshot(settledCluster(WEB));
   const seen = (fencingProblems: readonly string[], clockAheadMs: number) =>

@@ -15,7 +15,13 @@ import { admissionEdits, admittedNodes } from "../../../../runtime/services/rost
 import type { Refusal, RosterCommand } from "../../../../runtime/services/roster/contract.ts";
 import { commandedChange } from "../../../../runtime/services/roster/coordinator.ts";
 import { beginKeyChange, keyOrder, nextPhase } from "../../../../runtime/services/roster/key-changes.ts";
-import { addNode, firstRoster, followFiles, removeNode } from "../../../../runtime/services/roster/node-changes.ts";
+import {
+  addNode,
+  firstRoster,
+  followFiles,
+  markDifferingLists,
+  removeNode,
+} from "../../../../runtime/services/roster/node-changes.ts";
 import { entriesToWrite, ownNodes } from "../../../../runtime/services/roster/own-list.ts";
 import { RETRY_MS, RosterService } from "../../../../runtime/services/roster/roster.ts";
 
@@ -110,6 +116,15 @@ test("a node that has never started is removed even if the CIB has no state for 
   const roster = { ...FOUR, nodes: [...FOUR.nodes, node(5, "N2")], unstarted: [5] };
   assert.deepEqual(idsOf(accepted(removeNode(roster, "N2", factsOf(cibOf(ALL), { 1: ALL, 2: ALL }))).nodes), ALL);
   assert.ok("refused" in removeNode(roster, "N2", factsOf(cibOf(ALL, { 5: LOST }), { 1: ALL, 2: ALL })));
+});
+
+test("a file with other nodes or votes is marked until it agrees, unless a command has outdated it", () => {
+  const files = [list(...ALL), list(1, 2, 3), [...list(1, 2, 3), { ...node(4), votes: 3 }]];
+  const marked = markDifferingLists(FOUR, new Map(files.map((file, index) => [index + 1, file])));
+
+  assert.deepEqual(marked.differingLists, [2, 3]);
+  assert.deepEqual(markDifferingLists(marked, new Map([[2, list(...ALL)]])).differingLists, [3]);
+  assert.equal(markDifferingLists(REMOVED, new Map([[1, list(...ALL)]])), REMOVED);
 });
 
 test("files change the roster only when all members agree", () => {

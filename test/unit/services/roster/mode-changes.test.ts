@@ -235,6 +235,15 @@ test("a command is refused without a device, a majority, or certainty about ever
   assert.ok(isRefused(reported(cibOf([1, 2, 3]), MAJORITY, MAJORITY), "lowest-id", viewOf([1, 2])));
 });
 
+test("a mode that the cluster engine overrules is refused, or reported if it is in effect", () => {
+  const engine = (twoNode: boolean) => ({ expected: 2, twoNode });
+  const codes = (twoNode: boolean) =>
+    quorumRuleProblems(cibOf([1, 2], { ...MAJORITY, mode: "fence" }), false, engine(twoNode)).map(({ code }) => code);
+
+  assert.ok(isRefused(cibOf([1, 2], MAJORITY), "majority", { ...viewOf([1, 2]), backendVotes: engine(true) }));
+  assert.deepEqual([codes(true), codes(false)], [[], ["engine-refuses-half"]]);
+});
+
 test("a pair that leaves the unfenced mode keeps its failover, or is refused", () => {
   const outcome = (cib: Element) => {
     const previous = withUnfenced(cib, true);
