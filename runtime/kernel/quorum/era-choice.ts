@@ -129,9 +129,11 @@ function primaryForMs(side: Side): number {
   return Math.max(...currentStores(side).map((store) => store.primaryForMs ?? -1));
 }
 
+/** A side that runs is not stopped, but none is started. */
 function continuingSide(quorate: readonly Side[]): Side | undefined {
   const [senior] = quorate.toSorted((a, b) => primaryForMs(b) - primaryForMs(a));
-  return senior !== undefined && (quorate.length === 1 || primaryForMs(senior) >= SETTLED_MS) ? senior : undefined;
+  const neededMs = quorate.length === 1 ? 0 : SETTLED_MS;
+  return senior !== undefined && primaryForMs(senior) >= neededMs ? senior : undefined;
 }
 
 function idsOf(stores: readonly MemberStore[]): NodeId[] {

@@ -92,10 +92,15 @@ export function mergeAnnouncement(known: RosterKnowledge, received: Announcement
 
 /** A restored roster or an era with a lower number may be a rival. Only a view with all its nodes can find that out. */
 function withRivalNodes(known: RosterKnowledge, { era = 0, version, nodes }: Announcement): Announcement | undefined {
-  const unknown = nodes.filter(({ id }) => id > (known.roster?.lastId ?? 0));
-  const isOfFirstEra = era === 0 && version > 0;
-  if (isOfFirstEra || unknown.length === 0) return known.announced;
-  return mergeAnnouncement(known, { ...rankOf(known), nodes: unknown });
+  if (era === 0 && version > 0) return known.announced;
+
+  // Another era may also have changed addresses.
+  const { lastId = 0, nodes: listed = [] } = known.roster ?? {};
+  const isOtherEra = era > 0 && era !== known.era;
+  const news = nodes.filter(
+    ({ id, links }) => id > lastId || (isOtherEra && !isSameLinks(links, entryOf(listed, id)?.links ?? links)),
+  );
+  return news.length === 0 ? known.announced : mergeAnnouncement(known, { ...rankOf(known), nodes: news });
 }
 
 export function addressesIn({ nodes, otherLinks = [] }: Pick<Announcement, "nodes" | "otherLinks">): NodeLinks[] {

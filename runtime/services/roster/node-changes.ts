@@ -124,7 +124,21 @@ export function followFiles(roster: Roster, facts: ClusterFacts): Roster {
     };
 
   const nodes = agreedNodes(roster, facts);
-  return isSameList(nodes, roster.nodes) || !hasVotes(nodes) ? roster : withNodes(roster, nodes, facts.cib);
+  if (isSameList(nodes, roster.nodes) || !hasVotes(nodes) || isAgreedByAbsence(roster, nodes, facts)) return roster;
+  return withNodes(roster, nodes, facts.cib);
+}
+
+/** The files agree on a new node or other votes only because a node that stays, and disagrees, has gone offline. */
+function isAgreedByAbsence(
+  { nodes, differingLists = [] }: Roster,
+  agreed: NodeList,
+  { members }: ClusterFacts,
+): boolean {
+  const hasDiffered = (id: NodeId) => differingLists.includes(id);
+  const isListedAlike = (node: NodeEntry) =>
+    nodes.some((listed) => listed.id === node.id && votesOf(listed) === votesOf(node));
+  const hasDissenter = nodes.some(({ id }) => !hasDiffered(id) && entryOf(agreed, id) !== undefined);
+  return members.every(hasDiffered) && hasDissenter && !agreed.every(isListedAlike);
 }
 
 /** Addresses may differ, because a node uses those of all sources. Returns the same object if nothing changes. */

@@ -317,7 +317,9 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     const roster = this.#roster;
     const nodes = roster?.nodes ?? this.#used?.nodes ?? [];
     const isLeader = this.#isPrimary && quorumState?.coordinator === this.#config.self;
-    const announces = takesPeers && quorumState?.established === true && (roster !== undefined || isLeader);
+    // Empty stores answer a roster that they have heard, because its holder may not know all of them.
+    const knowsCluster = roster !== undefined || (this.#announced?.version ?? 0) > 0;
+    const announces = takesPeers && quorumState?.established === true && (knowsCluster || isLeader);
     const members = new Set(quorumState?.view.members.map(({ id }) => id));
     // A restore may have lost the addition of a node, which must still hear of the era.
     const hasEra = rankOf(this.#knowledge).era > 0;

@@ -10,7 +10,7 @@ import { problemsOf } from "../../../runtime/model/status/problems/problems.ts";
 import { quorumUnder, recountVotes } from "../../../runtime/services/validation.ts";
 import type { Computer } from "../computer.ts";
 import { acceptLoss, confirmOff, remove, replace, setMode } from "./commands.ts";
-import { changesOn } from "./machines.ts";
+import { changesOn, start } from "./machines.ts";
 import type { Site } from "./site.ts";
 
 /** What a healthy host adds to the report of a node that has run for long. */
@@ -79,8 +79,20 @@ function onAbsent(act: (site: Site, absent: Computer, via: Computer) => void): A
   };
 }
 
-/** The least dangerous first. Advice to start a node is missing, because all that can run have been started. */
+/** The least dangerous first. All machines that can run have been started, but a fence may have switched one off. */
 const RULES: readonly AdviceRule[] = [
+  {
+    pattern: /Power (n\d+) on/g,
+    action(site, _via, name) {
+      const nodes = site.switchedOff.filter((node) => node.name === name);
+      if (nodes.length === 0) return undefined;
+
+      return () => {
+        start(nodes);
+        site.settle();
+      };
+    },
+  },
   {
     pattern: /systole fence confirm (n\d+)/g,
     action: onAbsent((site, absent, via) => confirmOff(site, via, absent)),

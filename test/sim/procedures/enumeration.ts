@@ -37,6 +37,10 @@ export const KNOWN_SEQUENCES: readonly Sequence[] = [
   "2/lowest-id/healthy/partition:1,add,rebuild:1+3",
   "3/arbiter/recovered/add,rebuild:1+2+3",
   "3/majority/recovered/partition:3,restore:1+2",
+  "3/arbiter/recovered/remove:2,restore",
+  "2/unfenced/recovered/add-cut:2,lose-disk:2",
+  "3/fence/recovered/rebuild:1+2,readdress:1",
+  "3/fence/recovered/rebuild:1+2,lose-disk:2",
 ].map(parseSequence);
 
 /** Without the empty and the whole set. */

@@ -116,7 +116,11 @@ function followAdvice(site: Site): void {
   const triesOf = ({ name }: { readonly name: string }) => tries.get(name) ?? 0;
   let hasWaited = false;
 
-  for (uninstallStrangers(site); !site.isWhole || !site.write(); uninstallStrangers(site)) {
+  for (
+    uninstallStrangers(site);
+    !site.isWhole || site.switchedOff.length > 0 || !site.write();
+    uninstallStrangers(site)
+  ) {
     const [advice] = adviceOf(site).sort((a, b) => triesOf(a) - triesOf(b));
     if (advice !== undefined && triesOf(advice) < MAX_TRIES) {
       tries.set(advice.name, triesOf(advice) + 1);

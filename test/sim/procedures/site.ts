@@ -105,6 +105,11 @@ export class Site extends World {
     return this.nodes.filter(({ life }) => life !== undefined);
   }
 
+  /** By a fence. */
+  get switchedOff(): Computer[] {
+    return this.installed.filter(({ power, isUnplugged }) => power === "off" && !isUnplugged);
+  }
+
   get serving(): Computer[] {
     return this.nodes.filter((node) => node.power === "on" && node.state(SERVICE) !== "stopped");
   }
