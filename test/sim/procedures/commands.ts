@@ -58,7 +58,8 @@ export function confirmOff(site: Site, via: Computer | undefined, node: Computer
 export function acceptLoss(site: Site, node: Computer): void {
   site.log(`${node.name}: cib recover --accept-loss`);
   if (!site.sideOf(node).every(isPrimary)) {
-    site.ledger.lossAccepted(node.id, new Map(site.sideOf(node).map((member) => [member.id, changesOn(member)])));
+    const stores = new Map(site.sideOf(node).map((member) => [member.id, changesOn(member)]));
+    site.ledger.lossAccepted(node.id, stores, node.life?.standing?.rivalry !== undefined);
     site.supersedeAbsent();
   }
 

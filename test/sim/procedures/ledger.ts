@@ -47,12 +47,12 @@ export class Ledger {
     this.#keepOnly(remaining);
   }
 
-  /** `side`: the changes on each disk of the view in which `node` has got the command. */
-  lossAccepted(node: number, side: ReadonlyMap<number, readonly string[]>): void {
+  /** `side`: the changes on each disk of the view in which `node` has got the command. `isConflict`: the status asks for a choice. */
+  lossAccepted(node: number, side: ReadonlyMap<number, readonly string[]>, isConflict = false): void {
     const stores = [...side.values()];
     const newest = stores.find((store) => stores.flat().every((change) => store.includes(change)));
     // The command chooses its node's store if that was restored, or if the stores have diverged.
-    const isChoice = newest === undefined || this.#restored.has(node);
+    const isChoice = isConflict || newest === undefined || this.#restored.has(node);
     this.#keepOnly(isChoice ? (side.get(node) ?? []) : newest);
   }
 

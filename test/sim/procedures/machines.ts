@@ -75,11 +75,21 @@ export function mayStart(site: Site, node: Computer): boolean {
   const isCurrent = (other: Computer) => !site.superseded.has(other);
   const isReached = (other: Computer) => site.network.reaches(node.id, other.id);
   if (isCurrent(node)) return true;
+  if (needsUpgradeToReturn(site, node)) return false;
 
   // A node with an empty store knows of no era. It will do only if no store does.
   const current = site.installed.filter(isCurrent);
   const holders = current.filter((other) => changesOn(other).length > 0);
   return (holders.length > 0 ? holders : current).some((other) => other.life !== undefined && isReached(other));
+}
+
+/**
+ * The manual demands this release on all nodes before one returns. The operator obeys only if that node does not know
+ * all members: the last release neither announces an era nor listens for one, so it could not join.
+ */
+export function needsUpgradeToReturn(site: Site, { settings: { file = [] } }: Computer): boolean {
+  const knowsAll = site.members.every(({ id }) => file.some((entry) => entry.id === id));
+  return !knowsAll && site.installed.some(({ settings }) => settings.isLastRelease);
 }
 
 export function storeOf({ disk }: Computer): KernelInitial {
