@@ -67,6 +67,8 @@ export async function exploreInPool(batches: Iterable<readonly Sequence[]>, opti
   const total: Results = { findings: [], counts: {} };
   const add = ({ findings, counts }: Results) => {
     total.findings.push(...findings);
+    for (const { check, sequence } of isShort ? [] : findings)
+      process.stderr.write(`${check}: ${formatSequence(sequence)}\n`);
     for (const [key, count] of Object.entries(counts)) total.counts[key] = (total.counts[key] ?? 0) + count;
   };
 
