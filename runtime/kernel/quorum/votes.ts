@@ -10,7 +10,7 @@
 // committed changes with the arbiter.
 
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
-import { type EffectiveQuorum, effectiveQuorum, hasRunningMember } from "./effective.ts";
+import { configuredVotes, type EffectiveQuorum, effectiveQuorum, hasRunningMember } from "./effective.ts";
 import { hasLastSurvivor, type Resumption, resumptionOf } from "./last-survivor.ts";
 import {
   formatRecoveredReason,
@@ -215,14 +215,23 @@ function voteObstacle(config: EffectiveQuorum, view: View, count: VoteCount): st
   const holdsTieBreaker = view.members.some(({ id }) => id === config.tieBreaker);
   if (holdsTieBreaker && count.votes * 2 === count.expectedVotes) return undefined;
 
-  const lacksVoter = view.members.reduce((sum, { id }) => sum + votesOf(config, id), 0) < count.expectedVotes;
+  const remedy = voteRemedy(config, view);
   const damaged =
     count.damaged.length > 0 ? ` (${names(config, idsOf(count.damaged))} cannot vote until resynchronized)` : "";
   return (
     `No quorum: ${count.votes} of ${count.expectedVotes} expected votes are here${damaged} and ${count.quorumVotes} are needed. ` +
     `${view.backendQuorate === true ? `The transport's cluster engine reports a quorum, but both have to agree. ` : ""}` +
-    `${lacksVoter ? "Start the missing nodes. Until then" : "Meanwhile"}, no-quorum-policy decides what keeps running.`
+    `${remedy ? `${remedy} Until then` : "Meanwhile"}, no-quorum-policy decides what keeps running.`
   );
+}
+
+function voteRemedy(config: EffectiveQuorum, view: View): string | undefined {
+  const present = view.members.reduce((sum, { id }) => sum + votesOf(config, id), 0);
+  if (present >= config.expectedVotes) return undefined;
+
+  const listed = configuredVotes({ nodes: config.nodes });
+  if (present < listed || listed === config.nodeVotes) return "Start the missing nodes.";
+  return 'All voters are here: check "quorum.expectedVotes" in the files, and restart a node whose file is wrong.';
 }
 
 /** The arbiter decides only with exactly half of both the node votes and the expected votes. */

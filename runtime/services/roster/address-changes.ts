@@ -29,7 +29,14 @@ export function requestAddresses(
     const others = pending.filter((one) => one.node !== node.id);
     const obstacle = whyUnusable({ ...roster, pendingLinks: others }, { node: node.id, links });
     if (obstacle !== undefined) return { refused: obstacle };
-    if (isBetweenAddresses(roster, node.id, reports))
+
+    // A file has the wanted addresses already if a recovery or a restore has lost their change.
+    const isRepeated = (file: NodeList) =>
+      linksIn(roster.formerLinks, node.id) === undefined &&
+      isSameLinks(entryOf(file, node.id)?.links ?? [], links) &&
+      !isSameLinks(links, node.links);
+    const affected = new Map([...reports].filter(([, report]) => !isRepeated(report.nodes)));
+    if (isBetweenAddresses(roster, node.id, affected))
       return { refused: `The last change of the address of ${name} has to complete first. See "systole status".` };
     pending = isSameLinks(links, node.links) ? others : [...others, { node: node.id, links }];
   }

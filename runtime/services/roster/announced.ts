@@ -4,7 +4,7 @@
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { LogPosition, QuorumState } from "../../kernel/messages.ts";
 import { eraOf, isRestored } from "../../kernel/quorum/era.ts";
-import { entryOf, isSameLinks, MAX_NODES, mergeLists, type NodeList } from "../../model/node-list.ts";
+import { entryOf, isSameLinks, MAX_NODES, mergeLists, type NodeList, transportAddress } from "../../model/node-list.ts";
 import type { NodeLinks, Roster } from "../../model/records/roster.ts";
 
 export interface RosterRank {
@@ -91,7 +91,8 @@ export function mergeAnnouncement(known: RosterKnowledge, received: Announcement
 }
 
 /** A restored roster or an era with a lower number may be a rival. Only a view with all its nodes can find that out. */
-function withRivalNodes(known: RosterKnowledge, { era = 0, version, nodes }: Announcement): Announcement | undefined {
+function withRivalNodes(known: RosterKnowledge, received: Announcement): Announcement | undefined {
+  const { era = 0, version, nodes } = received;
   if (era === 0 && version > 0) return known.announced;
 
   // Another era may also have changed addresses.
@@ -100,7 +101,20 @@ function withRivalNodes(known: RosterKnowledge, { era = 0, version, nodes }: Ann
   const news = nodes.filter(
     ({ id, links }) => id > lastId || (isOtherEra && !isSameLinks(links, entryOf(listed, id)?.links ?? links)),
   );
-  return news.length === 0 ? known.announced : mergeAnnouncement(known, { ...rankOf(known), nodes: news });
+  const otherLinks = (isOtherEra && received.otherLinks) || [];
+  if (news.length + otherLinks.length === 0) return known.announced;
+  return mergeAnnouncement(known, { ...rankOf(known), nodes: news, otherLinks });
+}
+
+/** A recovery or a restore may have lost the new address of an absent node, which then cannot join. */
+export function lostAddressWarnings(roster: Roster | undefined, { nodes }: Announcement): string[] {
+  return nodes.flatMap(({ id, name, links }) => {
+    const listed = roster?.missedEra?.includes(id) ? entryOf(roster.nodes, id) : undefined;
+    if (listed === undefined || isSameLinks(listed.links, links)) return [];
+
+    const command = `systole member address ${name} ${links.map(transportAddress).join(" ")}`;
+    return `A node that has missed a recovery or a restore knows ${name} by another address. If that one is right, run "${command}".`;
+  });
 }
 
 export function addressesIn({ nodes, otherLinks = [] }: Pick<Announcement, "nodes" | "otherLinks">): NodeLinks[] {

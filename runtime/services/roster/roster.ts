@@ -22,6 +22,7 @@ import {
   eraOfRoster,
   isOfLaterEra,
   isRemovalBinding,
+  lostAddressWarnings,
   mergeAnnouncement,
   type RosterKnowledge,
   rankOf,
@@ -115,6 +116,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   #routes: Route[] = [];
   #reportedIn: { readonly view: View; readonly files: NodeFiles; readonly routes: Route[] } | undefined;
   #announceMs: number | undefined;
+  readonly #warnings = new Set<string>();
 
   // Coordinator state, from here on.
   readonly #files = new Map<NodeId, NodeFiles>();
@@ -217,7 +219,14 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     } else if (!this.#isPrimary || isOfLaterEra(this.#knowledge, input.announcement)) {
       // A member of a primary view has the log of its own era.
       this.#announced = mergeAnnouncement(this.#knowledge, input.announcement);
+    } else {
+      for (const text of lostAddressWarnings(this.#roster, input.announcement)) this.#warnOnce(text);
     }
+  }
+
+  #warnOnce(text: string): void {
+    if (!this.#warnings.has(text)) this.#event("nodes-changed", "warning", text);
+    this.#warnings.add(text);
   }
 
   /** Also without quorum: the removed node may hold the voters that this node needs in a view of its own. */
@@ -321,9 +330,9 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     const knowsCluster = roster !== undefined || (this.#announced?.version ?? 0) > 0;
     const announces = takesPeers && quorumState?.established === true && (knowsCluster || isLeader);
     const members = new Set(quorumState?.view.members.map(({ id }) => id));
-    // A restore may have lost the addition of a node, which must still hear of the era.
+    // A restore may have lost the addition of a node, which must still hear of the cluster.
     const hasEra = rankOf(this.#knowledge).era > 0;
-    const to = (hasEra ? this.nodes : nodes).map(({ id }) => id).filter((id) => !members.has(id));
+    const to = (hasEra || !this.#isPrimary ? this.nodes : nodes).map(({ id }) => id).filter((id) => !members.has(id));
     if (!announces || to.length === 0) {
       this.#announceMs = undefined;
       return;

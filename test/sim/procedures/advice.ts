@@ -9,8 +9,8 @@ import type { Problem } from "../../../runtime/model/status/problems/problem.ts"
 import { problemsOf } from "../../../runtime/model/status/problems/problems.ts";
 import { quorumUnder, recountVotes } from "../../../runtime/services/validation.ts";
 import type { Computer } from "../computer.ts";
-import { acceptLoss, confirmOff, remove, replace, setMode } from "./commands.ts";
-import { changesOn, start } from "./machines.ts";
+import { acceptLoss, changeRoster, confirmOff, remove, replace, setMode } from "./commands.ts";
+import { changesOn, restartWith, start } from "./machines.ts";
 import type { Site } from "./site.ts";
 
 /** What a healthy host adds to the report of a node that has run for long. */
@@ -94,6 +94,24 @@ const RULES: readonly AdviceRule[] = [
     },
   },
   {
+    pattern: /systole member address (n\d+ [\d.:]+)/g,
+    action(site, via, operands) {
+      const [name = "", address = "", port] = operands.split(/[ :]/);
+      const isRight = site.running.some(
+        (node) => node.name === name && node.settings.addresses.onMachine.includes(`${address}:${port}`),
+      );
+      const nodes = [{ name, links: [{ address, port: Number(port) }] }];
+      return isRight ? () => changeRoster(site, { command: "address", nodes }, via) : undefined;
+    },
+  },
+  {
+    pattern: /check "quorum.expectedVotes" in the files/g,
+    action: (site, node) => () =>
+      restartWith(site, [node], ({ settings }) => {
+        settings.rules = { ...settings.rules, expectedVotes: undefined };
+      }),
+  },
+  {
     pattern: /systole fence confirm (n\d+)/g,
     action: onAbsent((site, absent, via) => confirmOff(site, via, absent)),
   },
@@ -127,7 +145,10 @@ export function followModeAdvice(site: Site): void {
 
 /** What the running nodes advise, in the order in which the operator tries it. */
 export function adviceOf(site: Site): Advice[] {
-  const statuses = site.running.map((node) => ({ node, text: statusText(site, node) }));
+  const statuses = site.running.map((node) => ({
+    node,
+    text: `${statusText(site, node)} ${site.listEvents.get(node.id) ?? ""}`,
+  }));
   for (const { node, text } of statuses) site.log(`${node.name}: status: ${text}`);
 
   return RULES.flatMap(({ pattern, action }) =>

@@ -9,6 +9,7 @@ import type { Computer } from "../computer.ts";
 import { FILE_WRITE_MS, writeArbiterToFiles } from "../operations/modes.ts";
 import { isPrimary } from "../operations/script.ts";
 import { entryFor } from "../settings.ts";
+import { changesIn } from "./ledger.ts";
 import { changesOn, install, stop, uninstall, unplug } from "./machines.ts";
 import type { Mode } from "./sequence.ts";
 import { PATIENCE_MS, type Site } from "./site.ts";
@@ -38,7 +39,7 @@ function request(
   return refusal;
 }
 
-function changeRoster(site: Site, command: RosterCommand, via: Computer | undefined): Refusal {
+export function changeRoster(site: Site, command: RosterCommand, via: Computer | undefined): Refusal {
   return request(site, via, JSON.stringify(command), (id) => ({ id, request: "roster", who: "operator", command }));
 }
 
@@ -83,7 +84,8 @@ export function backUp(site: Site): Refusal {
   const snapshot = site.nodes.find(isPrimary)?.life?.brain.stored;
   if (snapshot === undefined) return "No node has quorum.";
 
-  site.backup = snapshot;
+  // A cluster that has lost all disks is empty. The operator goes back to an earlier backup.
+  if (changesIn(snapshot.cib).length > 0) site.backup = snapshot;
   return undefined;
 }
 

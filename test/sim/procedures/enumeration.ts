@@ -41,6 +41,8 @@ export const KNOWN_SEQUENCES: readonly Sequence[] = [
   "2/unfenced/recovered/add-cut:2,lose-disk:2",
   "3/fence/recovered/rebuild:1+2,readdress:1",
   "3/fence/recovered/rebuild:1+2,lose-disk:2",
+  "3/majority/healthy/partition:2,readdress:1,recover:2",
+  "2/fence/healthy/power-loss:2,add-cut:1,add-cut:1,rebuild:1+3",
 ].map(parseSequence);
 
 /** Without the empty and the whole set. */

@@ -38,12 +38,10 @@ export function stop(site: Site, nodes: readonly Computer[]): void {
   unplug(hung);
 }
 
-/** Between two nodes of that release whose files disagree, a view never forms. The operator cuts the power. */
+/** That release never lets a node go if files disagree or all stores are empty. The operator cuts the power. */
 function isStuckInLastRelease(site: Site, { life, settings }: Computer): boolean {
-  const standing = life?.standing;
-  return (
-    settings.isLastRelease && standing?.established === false && site.node(standing.coordinator).settings.isLastRelease
-  );
+  if (!settings.isLastRelease || life?.standing?.primary !== false) return false;
+  return site.node(life.standing.coordinator).settings.isLastRelease || life.brain.stored.position.empty;
 }
 
 /** One after the other. A node that is not running only gets the change. */

@@ -81,6 +81,8 @@ export class Site extends World {
   /** A superseded node was primary on its return. This is reported last, so that it hides no other finding. */
   stalePrimary: Violation | undefined;
   readonly fenced: string[] = [];
+  /** By node id: its last event about the node list. The status shows it among the recent ones. */
+  readonly listEvents = new Map<number, string>();
   readonly #machines = new Map<Computer, NodeMachine>();
   readonly #outcomes = new Map<string, ChangeOutcome>();
   /** By change: `modes` when it was made. */
@@ -228,6 +230,9 @@ export class Site extends World {
     switch (seen.seen) {
       case "send":
         this.#checkReadable(seen.node.id, seen.to, seen.message);
+        return;
+      case "event":
+        if (seen.event.code === "nodes-changed") this.listEvents.set(seen.node.id, seen.event.text);
         return;
       case "change-answered":
         this.#outcomes.set(seen.requestId, seen.outcome);

@@ -2,7 +2,7 @@
 
 import type { Setting } from "../../../client/cluster/settings.ts";
 import { usage } from "../../../client/errors.ts";
-import { FAILOVER_CHOICES } from "../../../model/two-nodes.ts";
+import { FAILOVER_CHOICES } from "../../failover-choices.ts";
 import type { CliIo } from "../../io.ts";
 import type { ClusterFlags } from "./setup-flags.ts";
 

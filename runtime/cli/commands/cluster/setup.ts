@@ -16,18 +16,13 @@ import { readText } from "../../../formats/text.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import { isUnfenced } from "../../../model/cib/unfenced-mode.ts";
 import { quorumRequestOf } from "../../../model/records/quorum.ts";
-import {
-  failoverChoiceLines,
-  TWO_NODE_REMEDY,
-  twoNodesProblems,
-  UNFENCED_REMARK,
-  UNFENCED_REMEDY,
-} from "../../../model/two-nodes.ts";
+import { TWO_NODE_REMEDY, twoNodesProblems, UNFENCED_REMARK, UNFENCED_REMEDY } from "../../../model/two-nodes.ts";
 import type { NodeConfig } from "../../../node/config/config.ts";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../../os/bounded-read.ts";
 import { errorText, SystoleError } from "../../../os/errors.ts";
 import { readDevices, serves } from "../../../services/fencer/devices.ts";
 import { callerOf } from "../../caller.ts";
+import { failoverChoiceLines } from "../../failover-choices.ts";
 import type { CliIo } from "../../io.ts";
 import { printResult, type SessionOptions, withClient } from "../../session.ts";
 import { formatToken, readAddress, readValidity } from "../member/handlers.ts";

@@ -1,7 +1,7 @@
 // Converts a cluster without fencing to the unfenced mode, and words the choice for a pair that has made none.
 
-import { FAILOVER_CHOICES } from "../../../model/two-nodes.ts";
 import { formatStateful, statefulResources, unfencedEdits, unfencedObstacle } from "../../../model/unfenced.ts";
+import { FAILOVER_CHOICES } from "../../failover-choices.ts";
 import { blocking, type Choices, difference, type Finding } from "../types.ts";
 import type { Draft } from "./draft.ts";
 

@@ -92,9 +92,9 @@ test("restored nodes find each other, redirect no other node, and are stopped on
   assert.equal(isRemovalBinding(RESTORED, { era: 0 }), true);
 });
 
-test("a possible rival with a lower number only adds its new nodes", () => {
+test("a possible rival with a lower number only adds its new nodes and addresses", () => {
   const announcement = { version: 9, nodes: list(1, 12, 3) };
 
-  assert.deepEqual(portsOf(after(NODE, { ...announcement, era: 2 })), ["1", "2", "3"]);
+  assert.deepEqual(portsOf(after(NODE, { ...announcement, era: 2 })), ["1", "2 12", "3"]);
   assert.deepEqual(portsOf(after(NODE, { ...announcement, era: 0 })), ["1", "2"]);
 });
