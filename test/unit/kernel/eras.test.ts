@@ -35,10 +35,21 @@ test("a restored majority replaces only an era that it knows", () => {
 });
 
 test("a higher number does not win against an era that it does not know", () => {
-  const current = [store(1, 5, { eras: ["x"] }), store(2, 5, { eras: ["x"] })];
+  const current = [1, 2].map((id) => store(id, 5, { eras: ["x"], primaryForMs: 100 }));
   for (const eras of [[], ["y"]])
     assert.deepEqual(chooseEra([...current, store(3, 9, { eras })]), { parts: [[1, 2], [3]], firstContinues: true });
   assert.deepEqual(chooseEra([...current, store(3, 9, { eras: ["x", "y"] })]), { displaced: [], founders: [] });
+});
+
+test("an era that does not run yet waits for the operator, even if only it has quorum", () => {
+  const stores = [store(1, 5, { eras: ["x"] }), store(2, 5, { eras: ["x"] }), store(3, 9, { eras: ["y"] })];
+  assert.deepEqual(chooseEra(stores), { parts: [[3], [1, 2]], firstContinues: false });
+});
+
+test("the backup of a missed era keeps a majority from starting, but does not stop it", () => {
+  const stores = (report = {}) => [store(1, 5, report), store(2, 5, report), store(3, 9, { backup: "b", eras: ["x"] })];
+  assert.deepEqual(chooseEra(stores()), { parts: [[1, 2], [3]], firstContinues: false });
+  assert.deepEqual(chooseEra(stores({ primaryForMs: 100 })), { displaced: [3], founders: [] });
 });
 
 test("of two eras that have both just started, neither continues", () => {
