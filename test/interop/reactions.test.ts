@@ -19,7 +19,8 @@ test("a node reacts to events", { skip }, async (t) => {
   assert.ok(one && two && cluster.networks);
   const { networks } = cluster;
   const systole = (line: string) => cluster.sh(one, `systole ${line}`);
-  const status = async () => await systole("status --check || true");
+  // The plain line has only the first findings.
+  const status = async () => await systole("status --check --json || true");
   const restarts = async (resource: string, fault: () => Promise<unknown>) => {
     const since = cluster.watch.events.length;
     await fault();
