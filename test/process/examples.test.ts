@@ -50,7 +50,8 @@ test("every example in the help is a valid command line", { skip: requires("name
       : await cluster.systole(node, ...args);
     loaded.add(args[0]);
 
-    const isAsked = /There is no terminal to ask/.test(output.err);
+    // The standard input is empty, so a question gets no answer.
+    const isAsked = /There is no terminal to ask|the passphrase needs at least/.test(output.err);
     assert.ok(output.code !== USAGE || isAsked, `${example}\n${output.err}`);
     assert.notEqual(output.code, null, `${example} did not end`);
   }
