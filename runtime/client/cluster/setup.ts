@@ -9,7 +9,7 @@ import { generationFile } from "../../node/config/generation.ts";
 import { newKey, writeKeyFile } from "../../node/config/key.ts";
 import { formatNodeFile } from "../../node/config/node-file.ts";
 import { checkConfiguredPlugins } from "../../node/config/plugin-check.ts";
-import { STORE_DIRECTORY } from "../../node/store/backup.ts";
+import { STORE_DIRECTORY } from "../../node/store/store.ts";
 import { errorText, refused, SystoleError } from "../../os/errors.ts";
 import { DEFAULT_DIRECTORY } from "../../os/paths.ts";
 import { readToken } from "../../protocol/joining.ts";

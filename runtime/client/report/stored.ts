@@ -8,10 +8,10 @@ import { KnownSecrets } from "../../node/diagnostics/known-secrets.ts";
 import { collectNodeReport } from "../../node/diagnostics/node-report.ts";
 import { Redactor } from "../../node/diagnostics/redactor.ts";
 import { findEvents } from "../../node/events/event-history.ts";
-import { STORE_DIRECTORY } from "../../node/store/backup.ts";
 import { realFiles } from "../../node/store/files.ts";
 import { documentAt, historyOf } from "../../node/store/history.ts";
 import { recover } from "../../node/store/recover.ts";
+import { STORE_DIRECTORY } from "../../node/store/store.ts";
 import { buildVersion } from "../../os/version.ts";
 import {
   type AgentSources,

@@ -14,7 +14,7 @@ import { grantedPriority } from "../../os/scheduling-priority.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 import type { ConfiguredNode, NodeConfig } from "../config/config.ts";
-import { STORE_DIRECTORY } from "../store/backup.ts";
+import { STORE_DIRECTORY } from "../store/store.ts";
 import { freeMiB, LOW_SPACE_MIB } from "./disk-space.ts";
 import { ownUnit, unitFindings } from "./own-unit.ts";
 

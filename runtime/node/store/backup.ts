@@ -14,11 +14,9 @@ import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
 import { lockStateDirectory } from "../../os/state-directory.ts";
 import { diskError, realFiles, systemCause } from "./files.ts";
 import { recover } from "./recover.ts";
-import { openStore } from "./store.ts";
+import { openStore, STORE_DIRECTORY } from "./store.ts";
 
 const ONLY_OWNER = 0o600;
-/** Relative to the state directory. */
-export const STORE_DIRECTORY = "cib";
 
 export interface RestoredFile {
   readonly path: string;

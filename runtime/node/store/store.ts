@@ -25,6 +25,9 @@ import { FIRST_SUM, makeFrame } from "./frames.ts";
 import { MARK, makeMark } from "./mark.ts";
 import { type Recovered, recover, replayRecords } from "./recover.ts";
 
+/** Below the state directory. */
+export const STORE_DIRECTORY = "cib";
+
 /** A longer log starts a new generation. */
 const ROTATE_BYTES = 8 * 1024 * 1024;
 /** After this idle time, the sync mark is synced too. */

@@ -19,7 +19,7 @@ import { plan } from "../../../model/edits/plan.ts";
 import { parseConfig } from "../../../node/config/config.ts";
 import { keyFingerprint } from "../../../node/config/key.ts";
 import { formatNodeFile } from "../../../node/config/node-file.ts";
-import { STORE_DIRECTORY } from "../../../node/store/backup.ts";
+import { STORE_DIRECTORY } from "../../../node/store/store.ts";
 import { writeFileAtomic } from "../../../os/atomic-file.ts";
 import { refused } from "../../../os/errors.ts";
 import { DEFAULT_DIRECTORY } from "../../../os/paths.ts";

@@ -8,8 +8,8 @@ import { after, test } from "node:test";
 import { type Backup, readBackup, writeBackup } from "../../../../runtime/client/backup/file.ts";
 import { snapshotOf } from "../../../../runtime/kernel/cib/log.ts";
 import { restoredSnapshot } from "../../../../runtime/model/restore.ts";
-import { restoreBackup, STORE_DIRECTORY } from "../../../../runtime/node/store/backup.ts";
-import { openStore } from "../../../../runtime/node/store/store.ts";
+import { restoreBackup } from "../../../../runtime/node/store/backup.ts";
+import { openStore, STORE_DIRECTORY } from "../../../../runtime/node/store/store.ts";
 import { SystoleError } from "../../../../runtime/os/errors.ts";
 import { grow, newLog } from "../../kernel/cib/log-harness.ts";
 
