@@ -44,4 +44,6 @@ export const FEATURES = {
   traits: 7,
   /** Members report and record their eras, and follow the verdict of their coordinator. */
   eras: 7,
+  /** The coordinator counts the silence of a remote node, and all members search for it. */
+  remoteSearch: 7,
 } as const;

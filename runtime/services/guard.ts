@@ -10,6 +10,7 @@ import { elementAt } from "../kernel/cib/version.ts";
 import type { CibEdit, ConfigurationProblem } from "../kernel/messages.ts";
 import { lastWritten } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
+import { ADDRESS, LOST } from "../model/cib/remote-nodes.ts";
 import { nodeState } from "../model/cib/status-section.ts";
 import { withActivations } from "../model/records/activation.ts";
 import { remoteKeyRecords, SECRET_REQUEST } from "../model/records/cluster-secrets.ts";
@@ -32,7 +33,7 @@ import { BOOT, type ConfiguredNode, DOWN, INCARNATION, isDown, missingNodes } fr
 import { committedVoters } from "./controller/voters.ts";
 import { refusedDeletion } from "./remote/deletion.ts";
 import { withUnusedNodes } from "./remote/first-key.ts";
-import { ISSUED_EPOCH, OWNER, remoteState, remoteStates } from "./remote/node-state.ts";
+import { ISSUED_EPOCH, OWNER, remoteState, remoteStates, SILENCE } from "./remote/node-state.ts";
 
 export interface GuardConfig {
   readonly nodes: readonly ConfiguredNode[];
@@ -112,6 +113,9 @@ const MEMBERSHIP = [
   OWNER,
   ISSUED_EPOCH,
   LEFT_RUNNING,
+  LOST,
+  SILENCE,
+  ADDRESS,
 ];
 
 /**

@@ -111,6 +111,8 @@ export class ServiceMessages {
       }
       case "remote-attached":
       case "remote-superseded":
+      case "remote-silent":
+      case "remote-moved":
       case "remote-lost":
       case "remote-rebooted":
       case "remote-answers":

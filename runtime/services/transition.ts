@@ -73,6 +73,19 @@ export interface Synapse {
   readonly inputs: readonly number[];
 }
 
+/** What the configuration says about the ownership of a remote or guest node. */
+export interface OwnershipTerms {
+  readonly node: string;
+  /** The ids of the members that may own it. None if its connection is to stop, or is unmanaged. */
+  readonly members: readonly number[];
+  readonly isManaged: boolean;
+  readonly detectionMs: number;
+  /** For a guest: the time in which its daemon must answer after a boot. */
+  readonly bootMs?: number;
+  /** A guest whose machine runs, and may be restarted. */
+  readonly isRestartable: boolean;
+}
+
 export interface TransitionGraph {
   readonly clusterDelayMs: number;
   readonly stonithTimeoutMs: number;
@@ -83,6 +96,7 @@ export interface TransitionGraph {
   readonly synapses: readonly Synapse[];
   /** For each live migration that `synapses` would break off, the actions that complete it instead, in order. */
   readonly completions?: readonly (readonly GraphAction[])[];
+  readonly ownerships?: readonly OwnershipTerms[];
   /** When to plan again without any event, for a rule or a failure-timeout. */
   readonly recheckAtEpochSeconds?: number;
 }

@@ -2,6 +2,7 @@
 
 import { type Element, withAttributes } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { LOST } from "../../model/cib/remote-nodes.ts";
 import { INCARNATION, LEFT_RUNNING } from "../../model/status/nodes.ts";
 import {
   formatOwner,
@@ -17,7 +18,7 @@ export function withSessionOpened(cib: Element, remote: string, member: string):
   const { id, [INCARNATION]: incarnation = "0" } = findNodeState(cib, member)?.attributes ?? {};
   const owner = formatOwner({ member: Number(id), incarnation: Number(incarnation), epoch: issuedEpoch(cib, remote) });
   const connected = { in_ccm: "true", expected: "member", node_fenced: "0" };
-  return editRecord(cib, remote, { ...connected, [OWNER]: owner, [LEFT_RUNNING]: undefined });
+  return editRecord(cib, remote, { ...connected, [OWNER]: owner, [LOST]: undefined, [LEFT_RUNNING]: undefined });
 }
 
 /** Only the owner's stop ends a session. `isBusy`: resources are still active on the node. */

@@ -58,6 +58,37 @@ export function isSeen(cib: Element, name: string): boolean {
   return nodeState(cib, name)?.attributes["node_fenced"] !== undefined;
 }
 
+/** In the <node_state> of a node that no member has reached for its detection time. */
+export const LOST = "systole-lost";
+
+/** The last sign of life of a lost node, in milliseconds since the epoch. It stays until the node is connected. */
+export const LAST_HEARD = "systole-heard";
+
+/** "SERVER PORT", at which the daemon was last reached. It stays while the node may run services. */
+export const ADDRESS = "systole-address";
+
+/** A coordinator of 0.2.0 leaves the mark in place when it connects or fences the node. */
+export function isLost(state: Element | undefined): boolean {
+  const { [LOST]: lost, in_ccm: connected, node_fenced: fenced } = state?.attributes ?? {};
+  return isTrue(lost) && !isTrue(connected) && !(Number(fenced) > 0);
+}
+
+export function formatAddress({ server, port }: Pick<RemoteNode, "server" | "port">): string {
+  return `${server} ${port}`;
+}
+
+export function recordedAddress(cib: Element, name: string): { server: string; port: number } | undefined {
+  const [, server, port] = /^(.+) (\d+)$/.exec(nodeState(cib, name)?.attributes[ADDRESS] ?? "") ?? [];
+  return server === undefined ? undefined : { server, port: Number(port) };
+}
+
+/** The former address, which stays in use until the daemon answers at the configured one. */
+export function keptAddress(cib: Element, name: string): ReturnType<typeof recordedAddress> {
+  const node = remoteNodes(cib).get(name);
+  const isCurrent = node === undefined || nodeState(cib, name)?.attributes[ADDRESS] === formatAddress(node);
+  return isCurrent ? undefined : recordedAddress(cib, name);
+}
+
 /**
  * The entries of <nodes> that are members. A remote or guest node has an entry too, once it has a permanent attribute.
  */

@@ -42,7 +42,8 @@ import { formatChangedPath } from "./messages.ts";
 import type { Report } from "./planning/background-plan.ts";
 import { NewPlugins } from "./planning/new-plugins.ts";
 import { Planning } from "./planning/planning.ts";
-import { recordReport, recordStoppedNodes, sendOrder, sessionEpoch } from "./remote/sessions.ts";
+import { recordStoppedNodes } from "./remote/absence.ts";
+import { sendOrder, sessionEpoch } from "./remote/sessions.ts";
 import { TakeoverGrace } from "./remote/takeover-grace.ts";
 import { isLeaving } from "./status/node-states.ts";
 import type { RecoveryLog } from "./status/recovery-log.ts";
@@ -146,6 +147,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     return earliest(
       this.#awaitsStorageRecord ? undefined : this.#planning.deadlineMs(this.#nowMs),
       this.#writer?.deadlineMs,
+      this.#engine.ownership.deadlineMs,
       this.#takeoverGrace.deadlineMs(this.#nowMs),
     );
   }
@@ -176,6 +178,8 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       case "operations-under-way":
       case "remote-attached":
       case "remote-superseded":
+      case "remote-silent":
+      case "remote-moved":
       case "remote-lost":
       case "remote-rebooted":
       case "remote-answers":
@@ -247,11 +251,13 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       reportOperation: (event) => this.#report({ kind: "operation", ...event }),
       incarnationOf: (id) => (typeof id === "string" ? sessionEpoch(id, context) : this.#incarnationOf(id)),
       isFencingRemote: (name) => this.#fences.isFencingRemote(name),
+      onAttempt: (name) => this.#engine.ownership.attempts(name, this.#nowMs),
       send: (to, order) => sendOrder(to, order, context),
       replan: (reason) => this.#planning.atOnce(reason),
       onResult: (result, isFault, before) => {
         this.#recovery?.run((log) => log.result(result, isFault, before, context));
         this.#loops?.run((loops) => loops.result(result));
+        this.#engine.ownership.recorded(result, before, context);
       },
       onLoss: (node, before) => this.#recovery?.run((log) => log.nodeLost(node, before, context)),
     };
@@ -264,7 +270,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
         ...context,
         replan: (reason) => this.#planning.afterUnexpectedResult(reason, this.#nowMs),
       });
-    else if (report.type !== "operations-under-way") recordReport(report, report.from, context);
+    else if (report.type !== "operations-under-way") this.#engine.ownership.report(report, report.from, context);
     else if (report.viewNumber === this.#quorumState?.view.id.number) this.#engine.syncOperations(report, context);
   }
 
@@ -297,6 +303,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#startedMs ??= this.#nowMs;
     this.#incarnations.standing(quorumState);
     this.#recovery?.run((log) => log.standing(quorumState));
+    this.#engine.ownership.setQuorumState(quorumState, this.#nowMs);
     this.#takeoverGrace.setQuorumState(quorumState, this.#nowMs);
     if (quorumState.coordinator !== this.#config.self) {
       if (quorumState.established) this.#stepDown();
@@ -429,6 +436,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       restoreAttributes(context);
       this.#newPlugins.reprobe(context);
       this.#fences.cancelObsolete(context.incarnationOf);
+      this.#engine.ownership.advance(context, !this.#planning.holdsReports);
       this.#engine.dropLost(context);
       if (!this.#awaitsStorageRecord) this.#planning.advance(context, isTick);
       // Again after planning: a node that the plan releases must be recorded in the same change.

@@ -86,6 +86,8 @@ export interface ControllerContext {
    */
   incarnationOf(id: NodeKey): Incarnation | undefined;
   isFencingRemote(name: string): boolean;
+  /** A member is about to attach to the remote node. Returns its detection time. */
+  onAttempt(name: string): number;
   /** To the node's executor. That of a remote node runs on its owner. */
   send(to: NodeKey, order: ExecutorOrder): void;
   replan(reason: string): void;

@@ -1,29 +1,41 @@
-// Dials the remote nodes that are down or that this member has failed to connect, so that each returns as soon as its
-// daemon answers.
+// Dials the remote nodes that are silent or down, or that this member has failed to reach, and reports each answer. The
+// coordinator thus knows who can take a node over, and when one is back.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import { type RemoteNode, remoteNodes } from "../../model/cib/remote-nodes.ts";
-import { nodeState } from "../../model/cib/status-section.ts";
+import { formatAddress, isLost, keptAddress, type RemoteNode, remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { nodeState, nodeStates } from "../../model/cib/status-section.ts";
 import { hasKeyFailure } from "../../model/records/remote-access.ts";
-import { transientAttribute, transientPairs } from "../attributes/edits.ts";
-import type { LinkId, LinkInput } from "./contract.ts";
+import { transientAttribute } from "../attributes/edits.ts";
+import { isHealthyOn } from "../controller/status/history.ts";
+import type { LinkId, LinkInput, RemoteEndpoint } from "./contract.ts";
 import type { ConnectionsEffect } from "./effects.ts";
-import type { Session } from "./messages.ts";
-import { failedStartAttribute, issuedEpoch, remoteStates } from "./node-state.ts";
+import { endpointInUse } from "./endpoint.ts";
+import type { RemoteReport } from "./messages.ts";
+import { failedStartAttribute, issuedEpoch, remoteState, remoteStates, SILENCE, unreachedBy } from "./node-state.ts";
 
 /** Between two dials, and the time that each gets. */
 const DIAL_INTERVAL_MS = 2000;
+/** Between the dials for a silent node, whose fence an answer would prevent. */
+const SEARCH_INTERVAL_MS = 500;
+/** The changes of the CIB within this time are examined together. */
+const CHANGE_DELAY_MS = 100;
 
 export interface AbsentNodesDeps {
   readonly self: NodeId;
   nextLinkId(): LinkId;
   emit(effect: ConnectionsEffect): void;
+  /** The coordinator runs 0.2.0, and does not maintain the marks of a search. */
+  judgesAlone(): boolean;
+  onReached(remote: string, link: LinkId): void;
 }
 
 export class AbsentNodes {
   readonly #deps: AbsentNodesDeps;
-  readonly #dials = new Map<LinkId, Session>();
+  /** `report` is sent if the daemon answers. */
+  readonly #dials = new Map<LinkId, { readonly report: RemoteReport; readonly untilMs: number }>();
+  /** By node. */
+  readonly #dialAtMs = new Map<string, number>();
   #cib: Element | undefined;
   #nextMs: number | undefined;
 
@@ -37,45 +49,73 @@ export class AbsentNodes {
 
   setCib(cib: Element, nowMs: number): void {
     this.#cib = cib;
-    if (this.#nextMs === undefined && remoteStates(cib).length > 0) this.#nextMs = nowMs + DIAL_INTERVAL_MS;
+    const isDueSoon = this.#nextMs !== undefined && this.#nextMs <= nowMs + CHANGE_DELAY_MS;
+    if (!isDueSoon && remoteStates(cib).length > 0) this.#nextMs = nowMs + CHANGE_DELAY_MS;
   }
 
   wake(nowMs: number): void {
     const cib = this.#cib;
     if (cib === undefined || (this.#nextMs ?? Number.POSITIVE_INFINITY) > nowMs) return;
 
-    for (const link of this.#dials.keys()) this.#deps.emit({ type: "link-close", link });
-    this.#dials.clear();
-
-    for (const { name: node, server, port } of this.#absent(cib)) {
-      if (server === undefined) continue;
-      const link = this.#deps.nextLinkId();
-      this.#dials.set(link, { remote: node, epoch: issuedEpoch(cib, node) });
-      this.#deps.emit({ type: "link-dial", link, endpoint: { node, server, port } });
+    for (const [link, { untilMs }] of this.#dials) {
+      if (untilMs > nowMs) continue;
+      this.#dials.delete(link);
+      this.#deps.emit({ type: "link-close", link });
     }
-    this.#nextMs = this.#dials.size > 0 ? nowMs + DIAL_INTERVAL_MS : undefined;
+
+    const before = new Map(this.#dialAtMs);
+    this.#dialAtMs.clear();
+    for (const node of remoteNodes(cib).values()) {
+      const isSilent = !this.#deps.judgesAlone() && remoteState(cib, node.name)?.attributes[SILENCE] !== undefined;
+      if (!isSilent && !this.#isAbsent(node, cib)) continue;
+
+      const nextMs = nowMs + (isSilent ? SEARCH_INTERVAL_MS : DIAL_INTERVAL_MS);
+      const atMs = before.get(node.name) ?? (isSilent ? nowMs : nextMs);
+      if (atMs <= nowMs) this.#search(node, cib, nowMs);
+      this.#dialAtMs.set(node.name, atMs <= nowMs ? nextMs : Math.min(atMs, nextMs));
+    }
+
+    const deadlines = [...this.#dialAtMs.values(), ...[...this.#dials.values()].map(({ untilMs }) => untilMs)];
+    this.#nextMs = deadlines.length > 0 ? Math.min(...deadlines) : undefined;
   }
 
   receive({ type, link }: LinkInput): void {
-    const session = this.#dials.get(link);
+    const report = this.#dials.get(link)?.report;
     this.#dials.delete(link);
-    if (session === undefined || type === "link-closed") return;
+    if (report === undefined || type === "link-closed") return;
 
     this.#deps.emit({ type: "link-close", link });
-    this.#deps.emit({ type: "report", report: { type: "remote-answers", ...session } });
+    this.#deps.emit({ type: "report", report });
+    this.#deps.onReached(report.remote, link);
   }
 
-  /** A guest's failed start is recovered by a restart of its host instead, unless it is due to the key. */
-  #absent(cib: Element): RemoteNode[] {
-    const own = new Set(transientPairs(cib, `${this.#deps.self}`).map(({ attributes }) => attributes["name"]));
-    // One that still counts as connected may have lost its owner while it was leaving.
-    const names = remoteStates(cib).flatMap((state) => state.attributes["id"] ?? []);
-    const held = new Set(names.filter((name) => transientAttribute(cib, name, "shutdown") !== undefined));
-    const lacksKey = (name: string) => hasKeyFailure(nodeState(cib, `${this.#deps.self}`), name);
+  #search({ name: node, server: configured, port, host = "" }: RemoteNode, cib: Element, nowMs: number): void {
+    const runsHost = ({ attributes: { id = "" } }: Element) => isHealthyOn(cib, id, host);
+    const server = configured ?? nodeStates(cib).find(runsHost)?.attributes["uname"];
+    if (server === undefined) return;
 
-    return [...remoteNodes(cib).values()].filter(
-      ({ name, kind }) =>
-        held.has(name) || (own.has(failedStartAttribute(name)) && (kind === "remote" || lacksKey(name))),
-    );
+    const endpoint = { node, server, port };
+    const session = { remote: node, epoch: issuedEpoch(cib, node) };
+    this.#dial(endpointInUse(endpoint, cib), { type: "remote-answers", ...session }, nowMs);
+    if (keptAddress(cib, node) !== undefined && !this.#deps.judgesAlone())
+      this.#dial(endpoint, { type: "remote-moved", ...session, address: formatAddress(endpoint) }, nowMs);
+  }
+
+  #dial(endpoint: RemoteEndpoint, report: RemoteReport, nowMs: number): void {
+    const link = this.#deps.nextLinkId();
+    this.#dials.set(link, { report, untilMs: nowMs + DIAL_INTERVAL_MS });
+    this.#deps.emit({ type: "link-dial", link, endpoint });
+  }
+
+  #isAbsent({ name, kind }: RemoteNode, cib: Element): boolean {
+    const { self } = this.#deps;
+    const state = remoteState(cib, name);
+    if (isLost(state) || unreachedBy(state).includes(self) || keptAddress(cib, name) !== undefined) return true;
+    // One that still counts as connected may have lost its owner while it was leaving.
+    if (transientAttribute(cib, name, "shutdown") !== undefined) return true;
+
+    // A guest's failed start is recovered by a restart of its host instead, unless it is due to the key.
+    const hasFailed = transientAttribute(cib, `${self}`, failedStartAttribute(name)) !== undefined;
+    return hasFailed && (kind === "remote" || hasKeyFailure(nodeState(cib, `${self}`), name));
   }
 }

@@ -4,7 +4,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
-import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { recordedAddress, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { KEY_FAILURE } from "../../model/records/remote-access.ts";
 import type { AgentCall, AgentOutcome } from "../calls.ts";
 import type { ExecutorInput } from "../executor/contract.ts";
@@ -12,8 +12,8 @@ import { AbsentNodes } from "./absent-nodes.ts";
 import type { LinkId, LinkInput, RemoteEndpoint } from "./contract.ts";
 import { Deadlines } from "./deadlines.ts";
 import type { ConnectionsConfig, ConnectionsEffect, ConnectionsInput } from "./effects.ts";
-import { endpointOf } from "./endpoint.ts";
-import { EPOCH_META, type RemoteOrder } from "./messages.ts";
+import { endpointInUse, endpointOf } from "./endpoint.ts";
+import { DEFAULT_DETECTION_MS, DETECTION_META, EPOCH_META, joinsSearches, type RemoteOrder } from "./messages.ts";
 import { RemoteSession } from "./session.ts";
 
 /** A start gives up this long before its timeout, to report why. */
@@ -45,6 +45,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
   readonly #absent: AbsentNodes;
   #cib: Element;
   #allowed: boolean | undefined;
+  #judgesAlone = false;
   #lastLinkId = 0;
   #epochOffsetMs = 0;
   #nowMs = 0;
@@ -57,6 +58,8 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
       self: config.self,
       nextLinkId: () => this.nextLinkId(),
       emit: (effect) => this.#emit(effect),
+      judgesAlone: () => this.#judgesAlone,
+      onReached: (remote, link) => this.#run(remote, (session) => session.reached(link)),
     });
   }
 
@@ -100,6 +103,9 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
       case "agent-request":
         this.#request(input);
         break;
+      case "standing":
+        this.#judgesAlone = !joinsSearches(input.standing.view, input.standing.coordinator);
+        break;
       case "activation":
         this.#allowed = input.allowed;
         this.#forward(input);
@@ -121,7 +127,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
   }
 
   #wake(nowMs: number): void {
-    for (const [remote, { untilMs }] of this.#starts) if (untilMs <= nowMs) this.#failStart(remote);
+    for (const [remote, { untilMs }] of this.#starts) if (untilMs <= nowMs) this.#abandon(remote);
     for (const remote of this.#deadlines.takeDue(nowMs)) this.#run(remote);
     this.#absent.wake(nowMs);
   }
@@ -157,11 +163,12 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
 
     const lacksKey = input.type === "link-closed" && input.lacksKey;
     start.keylessSinceMs = lacksKey ? (start.keylessSinceMs ?? this.#nowMs) : undefined;
-    if (this.#nowMs - (start.keylessSinceMs ?? this.#nowMs) >= KEY_GRACE_MS) this.#failStart(remote);
+    if (this.#nowMs - (start.keylessSinceMs ?? this.#nowMs) >= KEY_GRACE_MS) this.#abandon(remote);
   }
 
-  /** A replica gets its key only when its container starts, which is the recovery from an ordinary failure. */
-  #failStart(remote: string): void {
+  /** Ends the session, and fails its start if that is in progress. */
+  #abandon(remote: string): void {
+    // A replica gets its key only when its container starts, which is the recovery from an ordinary failure.
     const isReplica = remoteNodes(this.#cib).get(remote)?.kind === "bundle";
     const lacksKey = this.#starts.get(remote)?.keylessSinceMs !== undefined && !isReplica;
     const reason = `its daemon is not reachable at ${this.#sessions.get(remote)?.linkProblem}`;
@@ -180,7 +187,8 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
     const session = this.#sessions.get(remote);
     if (session?.epoch !== epoch) return;
 
-    if (order.type === "release") this.#close(remote, "the coordinator has ended the connection");
+    if (order.type === "release") this.#abandon(remote);
+    else if (order.type === "give-up") this.#run(remote, () => session.giveUp());
     else this.#run(remote, () => session.order(order));
   }
 
@@ -234,26 +242,29 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
   }
 
   #start({ id, resource: { id: remote }, parameters, meta, timeoutMs }: AgentCall): AgentOutcome | undefined {
-    const endpoint = endpointOf(remote, parameters);
+    const recorded = recordedAddress(this.#cib, remote);
+    const endpoint = endpointOf(remote, parameters) ?? (recorded && { node: remote, ...recorded });
     if (endpoint === undefined)
       return { outcome: "error", code: "not-configured", reason: "Its port must be a number from 1 to 65535." };
     const epoch = Number(meta[EPOCH_META]);
     if (!Number.isSafeInteger(epoch)) return exit(OCF.genericError, "The coordinator has issued no epoch for it.");
 
     this.#close(remote, "the connection is started again");
-    const session = this.#open(endpoint, epoch);
+    const session = this.#open(endpoint, epoch, Number(meta[DETECTION_META]) || DEFAULT_DETECTION_MS);
     this.#sessions.set(remote, session);
     this.#starts.set(remote, { callId: id, untilMs: this.#nowMs + Math.max(timeoutMs - START_RESERVE_MS, 1) });
     this.#run(remote, () => session.forward({ type: "activation", allowed: this.#allowed }));
     return undefined;
   }
 
-  #open(endpoint: RemoteEndpoint, epoch: number): RemoteSession {
+  #open(endpoint: RemoteEndpoint, epoch: number, detectionMs: number): RemoteSession {
     const { node: remote } = endpoint;
     const deps = {
       config: this.#config,
       emit: (effect: ConnectionsEffect) => this.#emit(effect),
       cib: () => this.#cib,
+      endpoint: () => endpointInUse(endpoint, this.#cib),
+      judgesAlone: () => this.#judgesAlone,
       epochOffsetMs: () => this.#epochOffsetMs,
       register: () => {
         const link = this.nextLinkId();
@@ -263,7 +274,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
       onConnected: (problem: string | undefined) =>
         problem === undefined ? this.#endStart(remote, exit(OCF.ok)) : this.#close(remote, problem),
     };
-    return new RemoteSession(endpoint, epoch, deps, this.#nowMs);
+    return new RemoteSession({ remote, epoch }, detectionMs, deps, this.#nowMs);
   }
 
   /** `reason` and `code` are those of a start in progress. */

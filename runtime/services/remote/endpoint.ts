@@ -1,7 +1,7 @@
 // Reads the address of a remote node's daemon from the parameters of its connection.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { DEFAULT_REMOTE_PORT, remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { DEFAULT_REMOTE_PORT, keptAddress, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import type { RemoteEndpoint } from "./contract.ts";
 
 interface Member {
@@ -16,6 +16,11 @@ export function endpointOf(node: string, parameters: Readonly<Record<string, str
   const port = Number(parameters["port"] || DEFAULT_REMOTE_PORT);
   if (!Number.isInteger(port) || port < 1 || port > MAX_PORT) return undefined;
   return { node, server: parameters["server"] || parameters["addr"] || node, port };
+}
+
+/** A changed address takes effect once the daemon has answered there, so that a typo cuts no node off. */
+export function endpointInUse(configured: RemoteEndpoint, cib: Element): RemoteEndpoint {
+  return { ...configured, ...keptAddress(cib, configured.node) };
 }
 
 /** A replica without an address of its own is reached at the node of its container, whose name need not resolve. */

@@ -6,7 +6,7 @@
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { LOST, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { remoteKeyRecords } from "../../model/records/cluster-secrets.ts";
 import { INCARNATION } from "../../model/status/nodes.ts";
 import { activeResources } from "../controller/status/history.ts";
@@ -24,6 +24,7 @@ export function withUnusedNodes(previous: Element, next: Element): Element {
         node_fenced: remoteState(next, name)?.attributes["node_fenced"] ?? "0",
         [ISSUED_EPOCH]: `${issuedEpoch(next, name)}`,
         [INCARNATION]: null,
+        [LOST]: null,
       }),
     );
 

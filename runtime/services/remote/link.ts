@@ -10,10 +10,12 @@ const MIN_DIAL_TIMEOUT_MS = 2000;
 const MAX_DIAL_TIMEOUT_MS = 10_000;
 const PINGS_PER_TIMEOUT = 5;
 const MIN_PING_INTERVAL_MS = 50;
-const MAX_PING_INTERVAL_MS = 1000;
+/** Silence counts from the first missing ping, so a loss is noticed up to this much later. */
+const MAX_PING_INTERVAL_MS = 500;
 
 export interface LinkDeps {
   readonly owner: string;
+  endpoint(): RemoteEndpoint;
   /** Returns the id of a new link, whose inputs come to this object. */
   register(): LinkId;
   emit(effect: LinkEffect): void;
@@ -22,18 +24,18 @@ export interface LinkDeps {
 export class Link {
   /** Why the last attempt has failed. */
   problem = "no answer";
-  readonly #endpoint: RemoteEndpoint;
   readonly #epoch: number;
   readonly #deps: LinkDeps;
   #timeoutMs: number;
   #id: LinkId | undefined;
   #isAttached = false;
+  /** The link whose attach has yet to be answered. */
+  #attachingId: LinkId | undefined;
   #heardMs: number;
   /** The time of the next dial, or of giving up the present one. Undefined once closed. */
   #dialAtMs: number | undefined;
 
-  constructor(endpoint: RemoteEndpoint, epoch: number, timeoutMs: number, deps: LinkDeps, nowMs: number) {
-    this.#endpoint = endpoint;
+  constructor(epoch: number, timeoutMs: number, deps: LinkDeps, nowMs: number) {
     this.#epoch = epoch;
     this.#timeoutMs = timeoutMs;
     this.#deps = deps;
@@ -43,6 +45,11 @@ export class Link {
 
   get heardMs(): number {
     return this.#heardMs;
+  }
+
+  /** When the next ping is due. */
+  get expectedMs(): number {
+    return this.#heardMs + this.#pingIntervalMs;
   }
 
   get isAttached(): boolean {
@@ -68,13 +75,24 @@ export class Link {
   }
 
   wake(nowMs: number): void {
-    if ((this.deadlineMs ?? Number.POSITIVE_INFINITY) > nowMs) return;
+    if ((this.deadlineMs ?? Number.POSITIVE_INFINITY) <= nowMs) this.#dial(nowMs);
+  }
 
+  /**
+   * Dials at once, because TCP may take seconds to notice that a path works again. A link that is attaching, or that is
+   * newer than `after`, stays.
+   */
+  hurry(nowMs: number, after: LinkId = Number.POSITIVE_INFINITY): void {
+    const isPromising = this.#id !== undefined && (this.#id === this.#attachingId || this.#id > after);
+    if (this.#dialAtMs !== undefined && !isPromising) this.#dial(nowMs);
+  }
+
+  #dial(nowMs: number): void {
     if (this.#id !== undefined) this.problem = "no answer";
     this.close();
     this.#id = this.#deps.register();
     this.#dialAtMs = nowMs + Math.min(Math.max(this.#timeoutMs / 2, MIN_DIAL_TIMEOUT_MS), MAX_DIAL_TIMEOUT_MS);
-    this.#deps.emit({ type: "link-dial", link: this.#id, endpoint: this.#endpoint });
+    this.#deps.emit({ type: "link-dial", link: this.#id, endpoint: this.#deps.endpoint() });
   }
 
   /** Returns a message that the session has to handle. */
@@ -83,6 +101,7 @@ export class Link {
     if (link !== this.#id) return undefined;
 
     if (input.type === "link-opened") {
+      this.#attachingId = link;
       const { owner } = this.#deps;
       const message = { type: "attach", epoch: this.#epoch, owner, pingIntervalMs: this.#pingIntervalMs } as const;
       this.#deps.emit({ type: "link-send", link, message });
@@ -110,7 +129,8 @@ export class Link {
     if (this.#id === undefined) return;
 
     this.#isAttached = true;
-    this.#deps.emit({ type: "link-attached", link: this.#id, node: this.#endpoint.node });
+    this.#attachingId = undefined;
+    this.#deps.emit({ type: "link-attached", link: this.#id, node: this.#deps.endpoint().node });
   }
 
   /** Returns false if there is no link to send it over. */

@@ -1,10 +1,18 @@
 // Messages about remote nodes between their owners and the coordinator.
 
+import type { NodeId, View } from "../../kernel/membership/view.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import type { Infer } from "../wire/fields.ts";
 import type { leaseMessageSchemas, remoteOrderSchema, remoteReportSchemas, sessionSchema } from "../wire/members.ts";
 
 /** The meta attribute that gives the start or arrival of a connection its epoch. */
 export const EPOCH_META = "systole_epoch";
+
+/** The meta attribute that gives it the detection time, before any monitor does. */
+export const DETECTION_META = "systole_detection_ms";
+
+/** For a connection without a monitor. */
+export const DEFAULT_DETECTION_MS = 30_000;
 
 /** The ids of a new owner's results start above this. The history that it inherits is renumbered to stay below. */
 export const INHERITED_CALL_IDS = 100;
@@ -24,4 +32,9 @@ type Agent = { readonly [Part in "class" | "provider" | "type"]?: string | undef
 
 export function isConnection({ class: agentClass, provider, type }: Agent): boolean {
   return agentClass === "ocf" && provider === "pacemaker" && type === "remote";
+}
+
+/** False for a member of 0.2.0. As an owner, it judges a silence alone, and as the coordinator, it expects that. */
+export function joinsSearches({ members }: View, member: NodeId): boolean {
+  return members.some(({ id, featureLevel }) => id === member && featureLevel >= FEATURES.remoteSearch);
 }

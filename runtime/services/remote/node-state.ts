@@ -11,6 +11,12 @@ export const OWNER = "systole-owner";
 /** The last epoch that a coordinator has issued. */
 export const ISSUED_EPOCH = "systole-epoch";
 
+/** "COUNTED ALLOWED" in milliseconds, while all members are to search for a silent node. */
+export const SILENCE = "systole-silence";
+
+/** The ids of the members that did not reach the node when another did. */
+export const UNREACHED_BY = "systole-unreached-by";
+
 export interface RemoteOwner {
   readonly member: NodeId;
   readonly incarnation: Incarnation;
@@ -45,6 +51,10 @@ export function ownerOf(cib: Element, name: string): RemoteOwner | undefined {
 
 export function issuedEpoch(cib: Element, name: string): number {
   return Number(remoteState(cib, name)?.attributes[ISSUED_EPOCH]) || 0;
+}
+
+export function unreachedBy(state: Element | undefined): NodeId[] {
+  return state?.attributes[UNREACHED_BY]?.split(" ").map(Number) ?? [];
 }
 
 export function isConnected(state: Element | undefined): boolean {

@@ -1,8 +1,8 @@
 // One member's ownership of a remote node, from the start of its connection to the stop: an ordinary executor whose
 // calls go over a link.
 //
-// A broken link only delays the calls. The node counts as lost after the timeout of the connection's monitor, or when
-// its daemon has crashed.
+// A broken link only delays the calls. The owner reports a silence, and the coordinator decides what it means
+// (controller/remote/ownership.ts). Only the crash of the daemon is a loss at once.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
@@ -15,21 +15,26 @@ import { Executor, type ExecutorEffect, type ExecutorInput } from "../executor/e
 import { endsRecurring, isPending } from "../executor/history.ts";
 import { ACTIVATIONS } from "../executor/rules.ts";
 import type { ExecutorOrder, Operation } from "../operation.ts";
-import type { Attached, DaemonMessage, LinkInput, OwnerMessage, RemoteEndpoint } from "./contract.ts";
+import type { Attached, DaemonMessage, LinkId, LinkInput, OwnerMessage } from "./contract.ts";
 import type { ConnectionsConfig, ConnectionsEffect } from "./effects.ts";
 import { Link, type LinkDeps } from "./link.ts";
 import { INHERITED_CALL_IDS, type RemoteReport, type Session } from "./messages.ts";
 import { remoteState } from "./node-state.ts";
+import { Silence } from "./silence.ts";
 
-/** Until the connection's monitor gives its own, and if it has none. */
-const DEFAULT_TIMEOUT_MS = 30_000;
+/** A shorter silence is not worth a search by all members. */
+const MAX_UNREPORTED_MS = 1500;
+/** For the last dial before a loss. It adds to each failover, and is enough for a handshake in a local network. */
+const LAST_DIAL_MS = 150;
 /** For a daemon that has announced its restart. */
 const RESTART_TIMEOUT_MS = 30_000;
 
-export interface SessionDeps extends Pick<LinkDeps, "register"> {
+export interface SessionDeps extends Pick<LinkDeps, "register" | "endpoint"> {
   readonly config: ConnectionsConfig;
   emit(effect: ConnectionsEffect): void;
   cib(): Element;
+  /** The coordinator runs 0.2.0, and leaves it to the owner when a silent node is lost. */
+  judgesAlone(): boolean;
   /** The wall clock minus the monotonic one. */
   epochOffsetMs(): number;
   /** The first attach has succeeded, or failed for good. */
@@ -50,7 +55,6 @@ export class RemoteSession {
   /** The connection is migrating, so another member is about to take over. */
   isHandingOver = false;
   readonly #session: Session;
-  readonly #endpoint: RemoteEndpoint;
   readonly #deps: SessionDeps;
   readonly #link: Link;
   readonly #executor: Executor;
@@ -66,18 +70,16 @@ export class RemoteSession {
   #loss: string | undefined;
   /** What has ended the session, until the coordinator releases it. */
   #end: RemoteReport | undefined;
-  /** Undefined outside a primary view, where the silence may be this member's own. */
-  #primarySinceMs: number | undefined;
+  readonly #silence: Silence;
   #nowMs: number;
 
-  constructor(endpoint: RemoteEndpoint, epoch: number, deps: SessionDeps, nowMs: number) {
-    const { node: remote } = endpoint;
+  constructor({ remote, epoch }: Session, detectionMs: number, deps: SessionDeps, nowMs: number) {
     const { config } = deps;
     this.#session = { remote, epoch };
-    this.#endpoint = endpoint;
+    this.#silence = new Silence(nowMs);
     this.#deps = deps;
     this.#nowMs = nowMs;
-    this.#link = new Link(endpoint, epoch, DEFAULT_TIMEOUT_MS, { ...deps, owner: config.name }, nowMs);
+    this.#link = new Link(epoch, detectionMs, { ...deps, owner: config.name }, nowMs);
 
     const identity = { self: remote, name: remote, incarnation: epoch, lastResultId: INHERITED_CALL_IDS };
     this.#executor = new Executor({ ...config, ...identity });
@@ -102,7 +104,7 @@ export class RemoteSession {
   }
 
   get linkProblem(): string {
-    const { server, port } = this.#endpoint;
+    const { server, port } = this.#deps.endpoint();
     return `${server} port ${port}: ${this.#link.problem}`;
   }
 
@@ -111,13 +113,10 @@ export class RemoteSession {
     this.#nowMs = nowMs;
     act?.(this);
 
-    if ((this.#lostAtMs ?? Number.POSITIVE_INFINITY) <= nowMs) {
-      const silentMs = Math.round(nowMs - this.#link.heardMs);
-      this.#setLoss(`its daemon has not answered for ${silentMs} ms (${this.linkProblem})`);
-    }
+    if ((this.#silenceDueMs ?? Number.POSITIVE_INFINITY) <= nowMs) this.#escalate();
     this.#link.wake(nowMs);
     if ((this.#executor.deadlineMs() ?? Number.POSITIVE_INFINITY) <= nowMs) this.#step({ type: "tick" });
-    this.deadlineMs = earliest(this.#lostAtMs, this.#link.deadlineMs, this.#executor.deadlineMs());
+    this.deadlineMs = earliest(this.#silenceDueMs, this.#link.deadlineMs, this.#executor.deadlineMs());
   }
 
   /** A migration ends the monitors, so one that runs means that the connection stays here. */
@@ -127,8 +126,7 @@ export class RemoteSession {
   }
 
   forward(input: Extract<ExecutorInput, { type: "activation" | "wall-clock" | "agent-request" }>): void {
-    if (input.type === "activation")
-      this.#primarySinceMs = input.allowed === true ? (this.#primarySinceMs ?? this.#nowMs) : undefined;
+    if (input.type === "activation") this.#silence.setPrimary(input.allowed, this.#nowMs);
     this.#step(input);
   }
 
@@ -139,6 +137,17 @@ export class RemoteSession {
       this.#link.send({ type: "noted", resource: noted.resource.id, transitionKey: noted.transitionKey });
     }
     this.#step(order);
+  }
+
+  /** The order may have crossed the end of the silence. */
+  giveUp(): void {
+    if (this.#silence.isReported && this.#silence.givesUpAtMs === undefined) this.#dialLastTime();
+  }
+
+  /** Another link of this member has just reached the daemon. */
+  reached(link: LinkId): void {
+    if (!this.#link.isAttached || (this.#silence.isReported && !this.#isRestarting))
+      this.#link.hurry(this.#nowMs, link);
   }
 
   /** For a new view. The report of a successor may have been lost with it. */
@@ -158,6 +167,7 @@ export class RemoteSession {
       const { incarnation, version, recorded } = this.#daemon;
       const daemon = { incarnation, ...given({ version }), recorded };
       this.#deps.emit({ type: "report", report: { type: "remote-attached", ...this.#session, ...daemon } });
+      if (this.#silence.isReported || this.#isRestarting) this.#reportSilence();
     } else this.#reportLoss(this.#loss);
     this.#step({ type: "report-again" });
   }
@@ -171,7 +181,14 @@ export class RemoteSession {
 
   receive(input: LinkInput): void {
     const message = this.#link.receive(input, this.#nowMs);
-    if (message !== undefined) this.#handle(message);
+    if (message === undefined) return;
+
+    this.#silence.heard(this.#link.expectedMs, this.#nowMs);
+    this.#handle(message);
+    if (!this.#silence.isReported || this.#isRestarting || !this.#link.isAttached) return;
+
+    this.#silence.isReported = false;
+    this.#report();
   }
 
   #handle(message: DaemonMessage): void {
@@ -197,6 +214,7 @@ export class RemoteSession {
         break;
       case "restarting":
         this.#isRestarting = true;
+        this.#reportSilence();
         this.#link.send({ type: "keep-services" });
         break;
       case "deferred": {
@@ -282,12 +300,39 @@ export class RemoteSession {
     this.#report();
   }
 
-  get #lostAtMs(): number | undefined {
-    const isWatched = this.#daemon !== undefined && this.#loss === undefined && this.#end === undefined;
-    if (!isWatched || this.#primarySinceMs === undefined) return undefined;
+  get #allowedMs(): number {
+    return Math.max(this.#link.timeoutMs, this.#isRestarting ? RESTART_TIMEOUT_MS : 0);
+  }
 
-    const timeoutMs = Math.max(this.#link.timeoutMs, this.#isRestarting ? RESTART_TIMEOUT_MS : 0);
-    return Math.max(this.#link.heardMs, this.#primarySinceMs) + timeoutMs;
+  /** The time for the next step against a silence. */
+  get #silenceDueMs(): number | undefined {
+    const silence = this.#silence;
+    if (this.#daemon === undefined || this.#loss !== undefined || this.#end !== undefined) return undefined;
+    if (silence.givesUpAtMs !== undefined) return silence.givesUpAtMs;
+    if (this.#deps.judgesAlone()) return silence.reachesMs(this.#allowedMs);
+
+    return silence.isReported ? undefined : silence.reachesMs(Math.min(this.#link.timeoutMs / 4, MAX_UNREPORTED_MS));
+  }
+
+  #escalate(): void {
+    if (this.#silence.givesUpAtMs !== undefined) {
+      const silentMs = Math.round(this.#nowMs - this.#link.heardMs);
+      this.#setLoss(`its daemon has not answered for ${silentMs} ms (${this.linkProblem})`);
+    } else if (this.#deps.judgesAlone()) this.#dialLastTime();
+    else this.#reportSilence();
+  }
+
+  #dialLastTime(): void {
+    this.#silence.givesUpAtMs = this.#nowMs + LAST_DIAL_MS;
+    this.#link.hurry(this.#nowMs);
+  }
+
+  #reportSilence(): void {
+    this.#silence.isReported = !this.#deps.judgesAlone();
+    if (!this.#silence.isReported) return;
+
+    const times = { silentMs: this.#silence.countedMs(this.#nowMs), allowedMs: this.#allowedMs };
+    this.#deps.emit({ type: "report", report: { type: "remote-silent", ...this.#session, ...times } });
   }
 
   #setLoss(loss: string | undefined): void {
@@ -340,7 +385,7 @@ export class RemoteSession {
   #sendCall(open: OpenCall): void {
     const { message } = open;
     // The daemon may never have got it, and would begin it now.
-    open.isHeld = message.type === "call" && ACTIVATIONS.has(message.call.verb) && this.#primarySinceMs === undefined;
+    open.isHeld = message.type === "call" && ACTIVATIONS.has(message.call.verb) && !this.#silence.isCounting;
     if (open.isHeld) return;
 
     const needsLease = message.type === "call" && promiseOfNode(this.#deps.cib(), this.#session.remote) !== undefined;

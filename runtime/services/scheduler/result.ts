@@ -33,6 +33,8 @@ export interface ScheduleOptions {
    * The guest nodes whose machines this plan leaves alone, so that they can be connected. Set by the scheduler itself.
    */
   readonly connectFirst?: ReadonlySet<string>;
+  /** The nodes that share the maintenance of their owner, because nobody can take over. Set by the scheduler itself. */
+  readonly leftWithOwner?: ReadonlySet<string>;
 }
 
 export type PlacedRole = "Stopped" | "Started" | "Unpromoted" | "Promoted";

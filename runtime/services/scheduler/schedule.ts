@@ -14,6 +14,7 @@ import { taskReason } from "./explain/reasons/tasks.ts";
 import { reportViolations } from "./explain/violations.ts";
 import { completionsOf } from "./graph/completions.ts";
 import { graphOf } from "./graph/graph.ts";
+import { ownershipsOf } from "./graph/ownerships.ts";
 import type { Task } from "./order/plan.ts";
 import { isPromoted } from "./place/rows.ts";
 import { capacityLines, scoreLines } from "./place/tables.ts";
@@ -44,7 +45,11 @@ export function scheduleCluster(observed: Cluster): Schedule {
   const explanation = options.explain === true ? explainCluster({ ...decisions, plan, dropped }) : undefined;
 
   return {
-    graph: completions.length === 0 ? verdict.graph : { ...verdict.graph, completions },
+    graph: {
+      ...verdict.graph,
+      ...(completions.length > 0 && { completions }),
+      ...(cluster.links.size > 0 && { ownerships: ownershipsOf(cluster, placement) }),
+    },
     placements: placementsOf(decisions, explanation),
     summary: summaryOf(cluster, placement, steps, dropped),
     assignment: [

@@ -27,8 +27,8 @@ const session = sessionSchema.properties;
 
 export const remoteOrderSchema = message("remote-order", {
   ...session,
-  /** `release`: the session is over. */
-  order: Type.Union([...orderSchemas, message("release", {})]),
+  /** `release`: the session is over. `give-up`: no member reaches the node, so its silence counts as a loss. */
+  order: Type.Union([...orderSchemas, message("release", {}), message("give-up", {})]),
 });
 
 export const remoteReportSchemas = [
@@ -41,11 +41,15 @@ export const remoteReportSchemas = [
   }),
   /** The daemon obeys this later epoch. */
   message("remote-superseded", { ...session, laterEpoch: count }),
-  /** The daemon is silent or has crashed. A monitor of the connection fails for the same reason, if one runs. */
+  /** Until the next `remote-attached`. `allowedMs` is the detection time, or the time for an announced restart. */
+  message("remote-silent", { ...session, silentMs: milliseconds, allowedMs: milliseconds }),
+  /** The daemon answers at its newly configured address. */
+  message("remote-moved", { ...session, address: text }),
+  /** The daemon has been silent for too long, or has crashed. A monitor of the connection fails too, if one runs. */
   message("remote-lost", { ...session, reason: text }),
   /** The machine has booted again, so nothing of the session still runs. */
   message("remote-rebooted", session),
-  /** The daemon of a node that is down answers again. `epoch` is the last one issued. */
+  /** The daemon of a node that the member searches for answers. `epoch` is the last one issued. */
   message("remote-answers", session),
 ] as const;
 

@@ -22,7 +22,7 @@ import {
   nodeNamed,
   type Respond,
 } from "../effects.ts";
-import { recordFence } from "../remote/sessions.ts";
+import { recordFence } from "../remote/absence.ts";
 import { type ConfiguredNode, downEdits, INCARNATION, listedNode } from "../status/node-states.ts";
 import { unfencedEdits } from "../transition/cluster-actions.ts";
 import { markEdits, outdatedMarks } from "./cut-off.ts";

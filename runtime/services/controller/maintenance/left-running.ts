@@ -5,6 +5,7 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import { primitivesIn } from "../../../model/cib/resources.ts";
 import { configSection } from "../../../model/cib/sections.ts";
 import { nodeState } from "../../../model/cib/status-section.ts";
+import { isConnection } from "../../remote/messages.ts";
 import type { GraphAction } from "../../transition.ts";
 import { activeResources, isPromotedOn } from "../status/history.ts";
 import { type ConfiguredNode, isDown } from "../status/node-states.ts";
@@ -15,7 +16,7 @@ export function nodeWithLeftover(
   nodes: readonly ConfiguredNode[],
   { primitive, operation }: GraphAction,
 ): ConfiguredNode | undefined {
-  if (primitive === undefined) return undefined;
+  if (primitive === undefined || isConnection(primitive)) return undefined;
   return nodes.find(({ id }) => {
     const state = nodeState(cib, `${id}`);
     if (state === undefined || !isDown(state) || !activeResources(cib, `${id}`).includes(primitive.id)) return false;

@@ -29,13 +29,16 @@ const guestsByHost = cachedPerConfiguration((configuration): ReadonlyMap<string,
 
 /**
  * Services that are active on a node and in maintenance (of the cluster, the node, their guest or their own) or have
- * is-managed=false.
+ * is-managed=false. The connection of a remote node stays managed in its member's maintenance.
  */
 export function unmanagedServices(cib: Element, configuration: Configuration, nodeId: string): string[] {
-  if (propertiesIn(configuration).maintenance || isInMaintenance(cib, configuration, nodeId))
-    return activeResources(cib, nodeId);
+  if (propertiesIn(configuration).maintenance) return activeResources(cib, nodeId);
 
   const ids = unmanagedIds(configuration);
+  const isHandedOver = (id: string) => remoteNodesIn(configuration).get(id)?.kind === "remote" && !ids.has(id);
+  if (isInMaintenance(cib, configuration, nodeId))
+    return activeResources(cib, nodeId).filter((id) => !isHandedOver(id));
+
   const guests = guestsByHost(configuration);
   if (ids.size === 0 && guests.size === 0) return [];
 

@@ -18,7 +18,6 @@ import { describeOrphans } from "../maintenance/orphans.ts";
 import { filterForReturningNodes } from "../maintenance/returning.ts";
 import { formatTransition } from "../messages.ts";
 import { changesStatus } from "../remote/pseudo-actions.ts";
-import { recordFailedConnections } from "../remote/sessions.ts";
 import { isLeaving, stayEdits } from "../status/node-states.ts";
 import { staleLockEdits } from "../status/shutdown-locks.ts";
 import type { TransitionEngine } from "../transition/engine.ts";
@@ -80,6 +79,11 @@ export class Planning {
 
   get holdsChanges(): boolean {
     return this.#background.holdsChanges;
+  }
+
+  /** The reports of the members wait for a plan. */
+  get holdsReports(): boolean {
+    return this.#background.pending !== undefined;
   }
 
   /** Nothing runs, and no plan is due. */
@@ -234,7 +238,6 @@ export class Planning {
     context.writer.write(staleLockEdits(context.writer.working, configurationOf(context)));
     this.#newResources.reconcile(context, this.#deps.engine.pendingOperations);
     describeOrphans(context);
-    recordFailedConnections(context);
     const { schedule, plansInBackground, md5Hex, timeZoneOffsetMinutes } = context.config;
     const cib = withKeptServicesProbed(context);
     const wanted = { cib, reason, sinceMs: context.nowMs, epochMs: context.epochMs };

@@ -9,7 +9,7 @@ import { isUnseen, remoteState } from "../../remote/node-state.ts";
 import type { GraphAction } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";
 import { fenceActionOf } from "../fencing/fence-order.ts";
-import { recordFence } from "./sessions.ts";
+import { recordFence } from "./absence.ts";
 
 export function changesStatus(action: GraphAction, cib: Element): boolean {
   return isNewFence(action, cib) || maintenanceEdits(action, cib).length > 0;

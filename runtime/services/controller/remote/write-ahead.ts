@@ -7,7 +7,7 @@ import type { CibEdit } from "../../../kernel/messages.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { ACTIVATING, isPending, recordPending } from "../../executor/history.ts";
 import type { Operation } from "../../operation.ts";
-import { EPOCH_META, isConnection } from "../../remote/messages.ts";
+import { DETECTION_META, EPOCH_META, isConnection } from "../../remote/messages.ts";
 import { ownerOf, remoteState } from "../../remote/node-state.ts";
 import { reportEdit } from "../../start-records/reported.ts";
 import { type ControllerContext, configurationOf, type ExecutorNode } from "../effects.ts";
@@ -57,8 +57,8 @@ function awaitsFindings(
 }
 
 export function sendOperation(pending: PendingOperation, all: PendingOperations, context: ControllerContext): void {
-  all.add(pending);
   const { operation, edits } = prepare(pending, context);
+  all.add({ ...pending, operation });
   const send = (): void => {
     if (all.has(operation.transitionKey)) context.send(pending.node, { type: "operation", operation });
   };
@@ -76,7 +76,9 @@ function prepare(
 
   if (isConnection(operation.resource)) {
     const { epoch, edit } = nextEpoch(operation.resource.id, context);
-    return { operation: { ...operation, meta: { ...operation.meta, [EPOCH_META]: `${epoch}` } }, edits: [edit] };
+    const detectionMs = context.onAttempt(operation.resource.id);
+    const meta = { ...operation.meta, [EPOCH_META]: `${epoch}`, [DETECTION_META]: `${detectionMs}` };
+    return { operation: { ...operation, meta }, edits: [edit] };
   }
   if (typeof node !== "string") return { operation, edits: [] };
 

@@ -11,6 +11,7 @@ import { propertiesIn } from "../../../model/cib/properties.ts";
 import { keepsServicesWithoutQuorum } from "../../../model/standstill.ts";
 import { isFailure } from "../../executor/history.ts";
 import { isProbeOperation, type Operation, type OperationResult } from "../../operation.ts";
+import { isConnection } from "../../remote/messages.ts";
 import type { GraphAction, TransitionGraph } from "../../transition.ts";
 import { cleanUp } from "../cleanup.ts";
 import { type ControllerContext, configurationOf, type ExecutorNode, executorNamed, nodeName } from "../effects.ts";
@@ -19,6 +20,7 @@ import { isConfigured } from "../maintenance/kept-services.ts";
 import { formatLeftover, nodeWithLeftover } from "../maintenance/left-running.ts";
 import { formatAction, formatReplanReason } from "../messages.ts";
 import { Related } from "../planning/related.ts";
+import { Ownership } from "../remote/ownership.ts";
 import { recordPseudoAction } from "../remote/pseudo-actions.ts";
 import { canSend, probeAbandoned, sendOperation } from "../remote/write-ahead.ts";
 import { historyOf, knowsOperation, lastCallId } from "../status/history.ts";
@@ -46,6 +48,7 @@ type Wanted = (action: GraphAction) => boolean;
 
 export class TransitionEngine {
   readonly pendingOperations = new PendingOperations();
+  readonly ownership = new Ownership(this.pendingOperations);
   readonly fences = new PlannedFences();
   run: TransitionRun | undefined;
   #related = new Related({ name: "cib", attributes: {}, children: [] });
@@ -72,6 +75,7 @@ export class TransitionEngine {
     if (this.run !== undefined) this.#aborted.add(this.run, context.writer.working);
     this.run = new TransitionRun(this.fences.retries.unblockShutdowns(graph), number, reason);
     this.#operations.clear();
+    this.ownership.setTerms(graph.ownerships ?? [], context.nowMs);
     this.fences.transitionBegan(this.run);
     this.#offsets = {
       start: graph.attributes["failed-start-offset"] ?? "INFINITY",
@@ -103,6 +107,7 @@ export class TransitionEngine {
   clear(): void {
     this.run = undefined;
     this.pendingOperations.clear();
+    this.ownership.clear();
     this.fences.clear();
     this.#sync.clear();
     this.#recorded.clear();
@@ -342,7 +347,7 @@ export class TransitionEngine {
     // unmonitored.
     const isCleanedUp =
       operation.intervalMs > 0 && historyOf(context.writer.working, `${node}`, operation.resource.id) === undefined;
-    if (result.status === "cancelled" || isCleanedUp || isUntried) {
+    if (result.status === "cancelled" || isCleanedUp || isUntried || this.ownership.dismisses(result, context)) {
       // A replayed operation may have run before it was cancelled.
       if (typeof node === "string") probeAbandoned(node, this.pendingOperations, context);
       const { working } = context.writer;
@@ -433,6 +438,7 @@ export class TransitionEngine {
     const others = operations.filter((operation) => !this.pendingOperations.has(operation.transitionKey));
     for (const operation of others)
       this.pendingOperations.add(inheritedOperation(operation, node, incarnation, context.nowMs));
+    for (const { resource } of others) if (isConnection(resource)) context.onAttempt(resource.id);
     if (others.length > 0) this.#related = new Related(context.writer.working);
     if (session !== undefined) probeAbandoned(session.remote, this.pendingOperations, context);
   }

@@ -5,10 +5,8 @@ import { isUncallable } from "../../../model/history/stop-rules.ts";
 import { isFailure, isFoundActive } from "../../executor/history.ts";
 import { isSurvivedReload } from "../../executor/run.ts";
 import { isProbeOperation, type OperationResult } from "../../operation.ts";
-import { isConnection } from "../../remote/messages.ts";
 import { type ControllerContext, configurationOf, nodeName } from "../effects.ts";
 import { formatResult } from "../messages.ts";
-import { recordConnectionResult } from "../remote/sessions.ts";
 import { type FailureOffsets, failureEdits, historyEdits } from "../status/results.ts";
 import type { PendingOperation } from "./pending-operations.ts";
 
@@ -48,6 +46,5 @@ export function writeResult(
   else if (text !== undefined) context.reportOperation({ code, text, severity, ...about });
 
   context.onResult(result, severity === "warning", before);
-  if (isConnection(resource)) recordConnectionResult(result, before, context);
   return failed;
 }

@@ -3,7 +3,7 @@
 import { NOT_RECURRING } from "../../../model/operations.ts";
 import type { Verb } from "../compile/cluster.ts";
 import type { Operation, Role } from "../define/definitions.ts";
-import { factOn } from "../observe/queries.ts";
+import { factOn, isOffLimits } from "../observe/queries.ts";
 import type { Fact, Instance, Monitor, Node } from "../observe/state.ts";
 import type { Path } from "../steps/step.ts";
 import type { CancelReason, Chore } from "./chore.ts";
@@ -76,7 +76,9 @@ function nodesFor(outlook: Outlook, instance: Instance, operation: Operation): r
   const { cluster, placement, steps, reachable, lasting } = outlook;
   if (operation.role !== "Stopped") {
     const { node, role = "Stopped" } = plannedState(outlook, instance) ?? {};
-    return node !== undefined && lasting.has(node) && !node.maintenance && suits(operation, role) ? [node] : [];
+    return node !== undefined && lasting.has(node) && !isOffLimits(instance, node) && suits(operation, role)
+      ? [node]
+      : [];
   }
 
   // On one node, the copies of an anonymous clone cannot be told apart.
@@ -103,7 +105,7 @@ function reasonToCancel(outlook: Outlook, instance: Instance, fact: Fact, monito
   const { node } = fact;
   if (removed || !outlook.reachable.has(node)) return undefined;
 
-  if (node.maintenance || primitive.settings.maintenance || frozen === "node-maintenance") {
+  if (isOffLimits(instance, node) || primitive.settings.maintenance || frozen === "node-maintenance") {
     return fact.role !== "Stopped" && (node.maintenance || isKeptUp(node)) ? "maintenance" : undefined;
   }
 

@@ -26,6 +26,9 @@ export function decide(cluster: Cluster): Ordered {
   const direct = decisionsFor(cluster);
   const { cib, options } = cluster.definitions;
 
+  const left = options.leftWithOwner === undefined ? withoutSuccessor(direct) : [];
+  if (left.length > 0) return decide(readCluster(cib, { ...options, leftWithOwner: new Set(left) }));
+
   // Each further round has fewer guests, so the loop ends.
   for (let guests = unconnectedGuests(direct); guests.length > 0; ) {
     const delayed = decisionsFor(readCluster(cib, { ...options, connectFirst: new Set(guests) }));
@@ -64,6 +67,16 @@ function ordered(unordered: Decisions): Ordered {
     holds = withHolds(holds, decisions, fresh);
     decisions = decideFeasible(cluster, holds);
   }
+}
+
+/** The healthy nodes whose services would stop only because nobody can take over from an owner in maintenance. */
+function withoutSuccessor({ cluster, steps }: Decisions): string[] {
+  return [...cluster.links].flatMap(([node, { connection, host, isOwnerInMaintenance, isLost }]) => {
+    if (!isOwnerInMaintenance || host !== undefined || isLost || cluster.distrusted.has(node)) return [];
+
+    const stopsOnRequest = connection.active.length > 0 && (node.leaving || cluster.definitions.properties.stopAll);
+    return stopsOnRequest || steps.paths[connection.index]?.node !== undefined ? [] : [node.name];
+  });
 }
 
 /** The guests that may run services and have no connection, and whose healthy machine is to stop. */

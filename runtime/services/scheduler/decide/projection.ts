@@ -35,8 +35,8 @@ export function projectionOf({ cluster, steps }: Decisions): Cluster {
   for (const instance of flatMap(services, instancesIn)) instances[instance.index] = instance;
   const after = (instance: Instance) => instances[instance.index] ?? instance;
   const links = [...cluster.links].map(
-    ([node, { connection, host }]) =>
-      [nodes[node.index] ?? node, { connection: after(connection), host: host && after(host) }] as const,
+    ([node, { connection, host, unreachedBy }]) =>
+      [nodes[node.index] ?? node, { connection: after(connection), host: host && after(host), unreachedBy }] as const,
   );
 
   const distrusted = new Map([...cluster.distrusted].filter(([node]) => !fenced.has(node)));

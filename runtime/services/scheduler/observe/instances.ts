@@ -57,11 +57,11 @@ function isMultiplyActive(survey: Survey, instance: Instance): boolean {
 
 function frozenBy(
   { definitions }: Survey,
-  { service, primitive, facts, active, multiplyActive, migrations }: Instance,
+  { service, primitive, facts, active, multiplyActive, migrations, ignoresMaintenance }: Instance,
 ): Instance["frozen"] {
   const { settings } = primitive;
   if (settings.maintenance) return "maintenance";
-  if (active.some(({ node }) => node.maintenance)) return "node-maintenance";
+  if (!ignoresMaintenance && active.some(({ node }) => node.maintenance)) return "node-maintenance";
   // The copies of a clone share such a fact, whichever holds it.
   const isShared = ({ spared }: Fact) => spared === "probe" && isAnonymous({ service, primitive });
   if (facts.some((fact) => fact.failed?.recovery === "block" && !isShared(fact))) return "failed";

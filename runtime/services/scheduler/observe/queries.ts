@@ -47,6 +47,11 @@ export function isActiveOn({ active }: Instance, node: Node): boolean {
   return active.some((fact) => fact.node === node);
 }
 
+/** The maintenance of the node keeps the cluster from acting on the instance there. */
+export function isOffLimits({ ignoresMaintenance }: Instance, node: Node): boolean {
+  return node.maintenance && ignoresMaintenance !== true;
+}
+
 export function hasFailed({ facts }: Instance): boolean {
   return facts.some(({ failed }) => failed !== undefined);
 }

@@ -1,15 +1,17 @@
 // The state of remote and guest nodes, which follows from that of their connection and their host.
 
 import { flatMap } from "../../../kernel/objects.ts";
+import { isLost } from "../../../model/cib/remote-nodes.ts";
 import { nodeStates } from "../../../model/cib/status-section.ts";
 import { historiesOf, isProbe } from "../../../model/history/entries.ts";
 import { lacksKey } from "../../../model/records/remote-access.ts";
 import { LEFT_RUNNING } from "../../../model/status/nodes.ts";
 import { isTrue } from "../../../model/values/text.ts";
+import { remoteState, unreachedBy } from "../../remote/node-state.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
 import { type Inventory, orphanOf } from "./inventory.ts";
 import { hasFailed, stillResponds } from "./queries.ts";
-import { isExpected } from "./sessions.ts";
+import { hasSession, isExpected } from "./sessions.ts";
 import type { Instance } from "./state.ts";
 import { distrust, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./survey.ts";
 
@@ -18,6 +20,9 @@ export interface LinkDraft {
   readonly host: InstanceDraft | undefined;
   isOwnerless?: boolean;
   lacksKey?: boolean;
+  isLost?: boolean;
+  unreachedBy?: readonly number[];
+  isOwnerInMaintenance?: boolean;
 }
 
 /** The connections that are no longer configured, but whose nodes may still run resources. */
@@ -60,24 +65,52 @@ export function isConnected(link: LinkDraft | undefined): boolean {
 export function observeLink(survey: Survey, node: NodeDraft, link: LinkDraft): void {
   const { connection, host } = link;
   const { settings } = connection.primitive;
+  observeReach(survey, node, link);
 
   // Only a fence could stop its services before it is connected again. A daemon that has shut down gives no such
   // prospect.
   node.maintenance ||= host === undefined && !node.leaving && isTrue(node.state?.attributes[LEFT_RUNNING]);
   node.leaving ||= settings.roleLimit === "Stopped" || connection.removed;
-  node.maintenance ||=
-    !settings.managed || (host ?? connection).facts.some((fact) => isActive(fact) && fact.node.maintenance);
+  node.maintenance ||= !settings.managed || (!connection.ignoresMaintenance && isInMaintenance(host ?? connection));
 
   if (connection.service.definition.kind === "bundle") node.standby = undefined;
 
-  if (host === undefined) observeRemote(survey, node, connection);
+  if (host === undefined) observeRemote(survey, node, link);
   else observeGuest(survey, node, link, host);
 
   const isCutOff = isBroken(connection) || survey.distrusted.has(node) || (host !== undefined && hasFailed(host));
-  if (isConnected(link) && !isCutOff) node.presence = "online";
+  // The failure of its connection may have expired during a long fence.
+  const isOff = node.fenced && node.leaving;
+  if (isConnected(link) && !isCutOff && !isOff) node.presence = "online";
 
   const isAttached = connection.facts.some((fact) => isActive(fact) && !fact.failed && fact.pending !== "start");
   link.lacksKey = !isAttached && lacksKey(flatMap(connection.facts, ({ failures }) => failures));
+}
+
+function isInMaintenance({ facts }: InstanceDraft): boolean {
+  return facts.some((fact) => isActive(fact) && fact.node.maintenance);
+}
+
+/** What the coordinator has found out about the node, and whether another member can take it over. */
+function observeReach(survey: Survey, node: NodeDraft, link: LinkDraft): void {
+  const { cib, options } = survey.definitions;
+  const { connection, host } = link;
+  if (!connection.primitive.settings.managed || !hasSession(survey, connection)) return;
+  if (options.leftWithOwner?.has(node.name) === true || (host !== undefined && isInMaintenance(host))) return;
+
+  connection.ignoresMaintenance = true;
+  link.isOwnerInMaintenance = isInMaintenance(connection);
+  // Unlike a service, a connection ends with the process of its member.
+  for (const fact of connection.facts)
+    if (fact.node.maintenance && fact.node.presence === "offline") fact.role = "Stopped";
+
+  const state = remoteState(cib, node.name);
+  // The on-fail of a monitor that has failed takes precedence.
+  const hasPolicy = connection.facts.some(
+    (fact) => isActive(fact) && ((fact.failed?.failure ?? fact.ignored)?.intervalMs ?? 0) > 0,
+  );
+  link.isLost = isLost(state) && !hasPolicy;
+  link.unreachedBy = unreachedBy(state);
 }
 
 /**
@@ -106,9 +139,13 @@ export function isBroken(connection: InstanceDraft): boolean {
 }
 
 /** A connection that breaks leaves the node's resources out of reach. One that could not be made has started none. */
-function observeRemote(survey: Survey, node: NodeDraft, connection: InstanceDraft): void {
+function observeRemote(survey: Survey, node: NodeDraft, { connection, isLost }: LinkDraft): void {
   const { settings, reconnectMs } = connection.primitive;
   if (!settings.managed) return;
+
+  // For a node without a state, startup-fencing decides.
+  if (isLost && node.state !== undefined && survey.definitions.properties.fencingEnabled)
+    distrust(survey, node, { kind: "connection-lost", instance: connection });
 
   for (const fact of connection.facts) {
     // With reconnect_interval, a break counts until it expires.
@@ -131,17 +168,17 @@ function observeGuest(survey: Survey, node: NodeDraft, link: LinkDraft, host: In
   const isReconnected = connection.facts.some((fact) => isActive(fact) && fact.failed === undefined);
   for (const fact of connection.facts) if (isReconnected && !isActive(fact)) fact.failed = undefined;
 
-  const isLost = (carrier: NodeDraft) => survey.distrusted.has(carrier) && !stillResponds(survey.distrusted, carrier);
+  const isGone = (carrier: NodeDraft) => survey.distrusted.has(carrier) && !stillResponds(survey.distrusted, carrier);
   const isDown = (instance: InstanceDraft): boolean =>
-    hasFailed(instance) || instance.facts.some((fact) => isActive(fact) && isLost(fact.node));
+    hasFailed(instance) || instance.facts.some((fact) => isActive(fact) && isGone(fact.node));
 
-  const hasOwner = connection.facts.some((fact) => isActive(fact) && !isLost(fact.node));
+  const hasOwner = connection.facts.some((fact) => isActive(fact) && !isGone(fact.node));
   const runsOn = host.facts.some(isActive) && !isDown(host);
-  if (!hasOwner && runsOn && !isBroken(connection) && isExpected(survey, node, connection)) {
+  if (!hasOwner && runsOn && !link.isLost && !isBroken(connection) && isExpected(survey, node, connection)) {
     link.isOwnerless = true;
     return;
   }
 
   if (isDown(host)) distrust(survey, node, { kind: "host-failed", instance: host });
-  if (isDown(connection)) distrust(survey, node, { kind: "connection-lost", instance: connection });
+  if (isDown(connection) || link.isLost) distrust(survey, node, { kind: "connection-lost", instance: connection });
 }

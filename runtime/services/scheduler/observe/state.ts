@@ -163,6 +163,8 @@ export interface Instance {
   readonly migrations: readonly Migration[];
   /** It is active on several nodes, not counting an unfinished migration or a lost node that it need not wait for. */
   readonly multiplyActive: boolean;
+  /** A connection, which is managed even on a member in maintenance. */
+  readonly ignoresMaintenance?: boolean;
   /** Why the cluster must not start, stop or move it. */
   readonly frozen?:
     | "unmanaged"
@@ -209,6 +211,12 @@ export interface Link {
   readonly isOwnerless?: boolean;
   /** The connection cannot start for lack of the right key. That says nothing about the node's health. */
   readonly lacksKey?: boolean;
+  /** No member has reached the node for its detection time, and no failure of its connection says so. */
+  readonly isLost?: boolean;
+  /** The ids of the members that do not reach it. */
+  readonly unreachedBy?: readonly number[] | undefined;
+  /** Its owner is in maintenance, or has left in it, and the node is managed all the same. */
+  readonly isOwnerInMaintenance?: boolean;
 }
 
 export interface Ticket {

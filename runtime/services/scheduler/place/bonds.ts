@@ -99,7 +99,7 @@ function groupBonds(service: Service, splits: ReadonlySet<Row>): Bond[] {
 /** Binds each resource to the machine or container that hosts it. */
 function hostBonds(cluster: Cluster): Bond[] {
   const machines = new Set([...cluster.links.values()].map(({ host }) => host));
-  const keyless = new Set([...cluster.links.values()].filter((link) => link.lacksKey).map((link) => link.connection));
+  const links = new Map([...cluster.links.values()].map((link) => [link.connection, link]));
   return flatMap([...hostsOf(cluster)], ([instance, host]) => {
     const inBundle = instance.service.definition.kind === "bundle";
     if (inBundle && instance.primitive.implicit !== "connection") return [];
@@ -108,9 +108,11 @@ function hostBonds(cluster: Cluster): Bond[] {
 
     // The node that the machine is about to leave may take no new resource.
     const isInterim = cluster.definitions.options.connectFirst?.has(instance.primitive.connectsTo ?? "") === true;
-    const bond = implicitBond("host", instance, host, inBundle || isInterim ? CONNECTION_AFFINITY : INFINITY);
-    // The key would be missing on the next member too.
-    return [keyless.has(instance) ? { ...bond, influence: false } : bond];
+    const { lacksKey, unreachedBy = [] } = links.get(instance) ?? {};
+    const isLoose = inBundle || isInterim || unreachedBy.length > 0;
+    const bond = implicitBond("host", instance, host, isLoose ? CONNECTION_AFFINITY : INFINITY);
+    // Neither a missing key nor a detour over another member is a reason to move the machine.
+    return [lacksKey || unreachedBy.length > 0 ? { ...bond, influence: false } : bond];
   });
 }
 

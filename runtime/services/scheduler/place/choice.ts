@@ -6,13 +6,14 @@ import type { Instance, Node } from "../observe/state.ts";
 import { type Board, closureOf, closureTerms } from "./board.ts";
 import { compareCapacity, hasRoom, requireCapacity } from "./capacity.ts";
 import { holdOn } from "./holds.ts";
+import { linkOf, restrictOwners } from "./owners.ts";
 import type { Assignment, Source, TieRule } from "./placement.ts";
 import { isContent } from "./rows.ts";
 import { add, ban, isMandatory, type Sheet, sheetOf, totalOn } from "./terms.ts";
 
 /** Completes the sheet and proposes an assignment. `preferred` wins every tie. */
 export function choose(board: Board, instance: Instance, sheet: Sheet, preferred?: Node): Assignment {
-  const { nodes, definitions } = board.cluster;
+  const { nodes } = board.cluster;
   const { terms, totals: scores } = sheet;
 
   const stop = reasonToStop(board, instance);
@@ -24,7 +25,21 @@ export function choose(board: Board, instance: Instance, sheet: Sheet, preferred
   const step = holdOn(board.holds, instance, "stop");
   if (step !== undefined) return { node: step.node, role, terms, scores, why: { kind: "blocked", step } };
 
+  const link = linkOf(board, instance);
+  if (link !== undefined) {
+    const possibleOwners = restrictOwners(board, sheet, link);
+    return { ...chooseBest(board, instance, sheet, stop, preferred), possibleOwners };
+  }
+
   if (!isContent(instance)) for (const term of closureTerms(board)) add(sheet, term);
+  return chooseBest(board, instance, sheet, stop, preferred);
+}
+
+function chooseBest(board: Board, instance: Instance, sheet: Sheet, stop?: Source, preferred?: Node): Assignment {
+  const { nodes, definitions } = board.cluster;
+  const { terms, totals: scores } = sheet;
+  const role = runningRoleOf(instance);
+
   // A container has claimed the capacity that its content needs.
   const needsCapacity = definitions.properties.placement !== "default" && !isContent(instance);
   const roomiest = needsCapacity ? requireCapacity(board, sheet, instance) : undefined;
@@ -68,16 +83,17 @@ export function favourite(board: Board, instance: Instance, sheet: Sheet, candid
   return best.length < 2 ? best[0] : breakTie(board, best, tieRules(board, instance, 0)).node;
 }
 
-function reasonToStop({ cluster }: Board, instance: Instance): Source | undefined {
+function reasonToStop(board: Board, instance: Instance): Source | undefined {
   if (instance.removed) return { kind: "removed", instance };
   if (instance.multiplyActive && instance.primitive.settings.multipleActive === "stop_only") {
     return { kind: "multiple-active", instance };
   }
   if (instance.primitive.settings.roleLimit === "Stopped") return { kind: "target-role", instance };
-  const { connectsTo } = instance.primitive;
-  const remote = connectsTo === undefined ? undefined : cluster.nodes.find(({ name }) => name === connectsTo);
+
+  const [remote, link] = linkOf(board, instance) ?? [];
   if (remote?.leaving === true) return { kind: "remote-leaving", remote };
-  return cluster.definitions.properties.stopAll ? { kind: "stop-all" } : undefined;
+  if (remote !== undefined && link?.isLost === true) return { kind: "unreached", remote };
+  return board.cluster.definitions.properties.stopAll ? { kind: "stop-all" } : undefined;
 }
 
 function bestNodes(nodes: readonly Node[], sheet: Sheet): Node[] {

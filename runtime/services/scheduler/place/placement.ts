@@ -52,6 +52,8 @@ export type Source =
   | { readonly kind: "unavailable"; readonly state: Unavailability; readonly replica?: Replica }
   /** The node of a connection has asked to leave, or has been off since. */
   | { readonly kind: "remote-leaving"; readonly remote: Node }
+  /** The member does not reach the node of a connection. */
+  | { readonly kind: "unreached"; readonly remote: Node }
   /** No location names the node, in an opt-in cluster or with resource-discovery=exclusive. */
   | { readonly kind: "opt-in" | "exclusive-discovery" }
   | { readonly kind: "health" | "base-score" | "stop-all" | "no-quorum" }
@@ -117,6 +119,8 @@ export interface Assignment {
   /** The tie-break that chose the node, or what left it without one. */
   readonly why: Source;
   readonly promotion?: Promotion | undefined;
+  /** For a connection that is free to move. */
+  readonly possibleOwners?: readonly Node[];
 }
 
 export interface Placement {

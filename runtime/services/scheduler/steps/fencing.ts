@@ -70,7 +70,7 @@ function isAbandoned(cluster: Cluster, node: Node, connection: Instance, fences:
   const isClean = node.fenced || isNew;
   const residents = cluster.instances.filter((instance) => isActiveOn(instance, node));
   if (isClean && residents.length === 0) return false;
-  if (node.state === undefined && startupFencing) return true;
+  if (node.state === undefined && (startupFencing || cluster.links.get(node)?.isLost)) return startupFencing;
   if (connection.frozen !== undefined) return false;
   // Nothing is to be stopped or recovered there.
   if (node.maintenance && connection.active.length === 0) return false;

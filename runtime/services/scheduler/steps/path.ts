@@ -3,7 +3,7 @@
 import { flat } from "../../../kernel/objects.ts";
 import type { Verb } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
-import { isActiveOn, runningRoleOf } from "../observe/queries.ts";
+import { isActiveOn, isOffLimits, runningRoleOf } from "../observe/queries.ts";
 import type { Fact, Instance, Node } from "../observe/state.ts";
 import { type Fences, unreachable } from "./fencing.ts";
 import { type Goal, leftoverNode } from "./goal.ts";
@@ -41,7 +41,7 @@ function leftoverStops({ instance }: Goal, fences: Fences): RoleStep[] {
 
   return instance.migrations.flatMap((migration) => {
     const node = leftoverNode(migration);
-    if (node === undefined || node.maintenance || isActiveOn(instance, node)) return [];
+    if (node === undefined || isOffLimits(instance, node) || isActiveOn(instance, node)) return [];
 
     const why: Premise = { kind: "unfinished-migration", instance, migration };
     const implied = fences.has(node) ? "fence" : undefined;

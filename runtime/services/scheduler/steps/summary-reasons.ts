@@ -118,6 +118,8 @@ function sourceText(source: Source, node: Node): string | undefined {
       return source.instance.row.surplus ? "clone-max" : "removal from the configuration";
     case "unavailable":
       return `${UNAVAILABLE[source.state]} ${node.name}`;
+    case "unreached":
+      return `unreachable node ${source.remote.name}`;
     case "remote-leaving":
       return `${UNAVAILABLE.leaving} ${source.remote.name}`;
     default:

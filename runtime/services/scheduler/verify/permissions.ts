@@ -1,7 +1,7 @@
 // Checks that the cluster may act at all: on that node, with its quorum and tickets, and on that resource.
 
 import { isWithheld } from "../compile/tickets.ts";
-import { lacksQuorum } from "../observe/queries.ts";
+import { isOffLimits, lacksQuorum } from "../observe/queries.ts";
 import { type Change, type Course, isArrival, type Objection, type Unit } from "./course.ts";
 
 function raisesRole(change: Change): boolean {
@@ -60,7 +60,8 @@ export function* touchedUnmanaged({ changes }: Course): Iterable<Objection> {
     const isHeld = ({ frozen, active }: (typeof unit.instances)[number]) =>
       frozen !== undefined && (unit.instances.length === 1 || active.some((fact) => fact.node === node));
 
-    if (node.maintenance) yield { change, text: `${node.name} is in maintenance` };
+    if (unit.instances.some((instance) => isOffLimits(instance, node)))
+      yield { change, text: `${node.name} is in maintenance` };
     else if (!unit.primitive.settings.managed || unit.instances.some(isHeld))
       yield { change, text: "it is not managed" };
   }

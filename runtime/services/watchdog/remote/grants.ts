@@ -13,6 +13,7 @@ import { type WatchdogUse, watchdogUse } from "../../../model/watchdog.ts";
 import { isDown } from "../../controller/status/node-states.ts";
 import type { UntimedEvent } from "../../node-events.ts";
 import type { LinkEffect, LinkId, LinkInput, RemoteEndpoint } from "../../remote/contract.ts";
+import { endpointInUse } from "../../remote/endpoint.ts";
 import { isConnected, isUnseen, remoteStates } from "../../remote/node-state.ts";
 import { LeaseLinks } from "./lease-links.ts";
 import { leaseEndpointsIn, recordEdits, recordOf, watchFence } from "./records.ts";
@@ -169,7 +170,8 @@ export class LeaseGrants {
     if (endpoints.size === 0) return [];
 
     const states = new Map(remoteStates(cib).map((state) => [state.attributes["id"], state]));
-    return [...endpoints.values()].filter(({ node }) => {
+    const inUse = [...endpoints.values()].map((endpoint) => endpointInUse(endpoint, cib));
+    return inUse.filter(({ node }) => {
       const state = states.get(node);
       if (state !== undefined && isDown(state) && !isUnseen(state)) return false;
 

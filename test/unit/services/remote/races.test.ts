@@ -11,7 +11,7 @@ import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
 import { type LeaseSend, RemoteWaits } from "../../../../runtime/services/watchdog/remote/waits.ts";
 import { ATTACHED, member, power, R1, remote, remoteCib } from "../../model/status/remote-cibs.ts";
 import { AGENT_MS } from "../cluster.ts";
-import { configuration, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
+import { configuration, DETECTION_MS, ownedOnlyBy, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
 
 const device = (id: string, type: string, hosts: string): string =>
   `<primitive id="${id}" class="stonith" type="${type}"><instance_attributes id="${id}-a"><nvpair id="${id}-h" name="pcmk_host_list" value="${hosts}"/></instance_attributes></primitive>`;
@@ -131,8 +131,9 @@ function assertMovedOnce(cluster: RemoteCluster): void {
 test("with probes disabled, a start waits for a first connection that only an earlier plan knows", () => {
   // Otherwise the later plan would fence r1.
   const cluster = withoutProbes(`<nvpair id="o3" name="startup-fencing" value="false"/>`);
-  cluster.cut.add(2);
-  cluster.form();
+  cluster.cut.add(1).add(2).add(3);
+  cluster.view([1, 2, 3]);
+  cluster.run(1_000);
 
   change(cluster, DISABLE_CONNECTION);
   cluster.run(1_000);
@@ -145,15 +146,18 @@ test("with probes disabled, a start waits for a first connection that only an ea
 
 test("with probes disabled, nothing starts after the first connection has failed on a member in maintenance", () => {
   const cluster = withoutProbes();
-  cluster.cut.add(2);
-  cluster.form();
+  cluster.devices.set("power", "fails");
+  cluster.cut.add(1).add(2).add(3);
+  cluster.view([1, 2, 3]);
+  cluster.run(1_000);
 
   setMaintenance(cluster, 2, "true");
   cluster.run(START_TIMEOUT_MS);
   assert.notEqual(cluster.whenEvent({ code: "start-failed", resource: "r1" }), undefined);
   assert.deepEqual(cluster.where("web"), ["r1"]);
 
-  setMaintenance(cluster, 2, "false");
+  cluster.cut.clear();
+  cluster.run(4 * SETTLE_MS);
   assertMovedOnce(cluster);
 });
 
@@ -167,7 +171,7 @@ test("with probes disabled, nothing starts while the start records that a lost o
   cluster.cut.add(1).add(3);
   cluster.kill(2);
   cluster.view([1, 3]);
-  cluster.run(SETTLE_MS);
+  cluster.run(DETECTION_MS - 1_000);
   assert.deepEqual(cluster.where("web"), ["r1"]);
 
   cluster.cut.clear();
@@ -227,8 +231,8 @@ test("a node that was lost in maintenance is fenced afterwards, even if its conn
   assert.equal(cluster.count({ action: "power-off", node: "r1" }), 1);
 });
 
-test("a renamed service does not start elsewhere while the owner of its remote node has left in maintenance", () => {
-  const xml = configuration({ constraints: prefer("r1", "n2") }).replace("<nodes/>", NODES);
+test("a renamed service does not start elsewhere while the only owner of its remote node has left in maintenance", () => {
+  const xml = configuration({ constraints: ownedOnlyBy("n2") }).replace("<nodes/>", NODES);
   const cluster = new RemoteCluster(xml).form();
   setMaintenance(cluster, 2, "true");
   cluster.input(2, { type: "shutdown" });

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import type { NodeId } from "../../../../runtime/kernel/membership/view.ts";
 import type { WatchdogDevice } from "../../../../runtime/kernel/watchdog/types.ts";
+import { DEFAULT_REMOTE_PORT } from "../../../../runtime/model/cib/remote-nodes.ts";
 import type { NodeEffect } from "../../../../runtime/services/messages.ts";
 import type { DaemonEffect, DaemonInput, Ownership } from "../../../../runtime/services/remote/contract.ts";
 import { RemoteDaemon } from "../../../../runtime/services/remote/daemon.ts";
@@ -33,6 +34,9 @@ export function configuration({
 export const prefer = (resource: string, node: string): string =>
   `<rsc_location id="prefer" rsc="${resource}" node="${node}" score="100"/>`;
 
+export const ownedOnlyBy = (member: string): string =>
+  `<rsc_location id="only" rsc="r1"><rule id="others" score="-INFINITY"><expression id="other" attribute="#uname" operation="ne" value="${member}"/></rule></rsc_location>`;
+
 const REMOTE = 4;
 
 export class RemoteCluster extends Cluster {
@@ -40,6 +44,7 @@ export class RemoteCluster extends Cluster {
   readonly cut = new Set<NodeId>();
   /** Every dial fails for the key. */
   lacksKey = false;
+  port = DEFAULT_REMOTE_PORT;
   daemon: RemoteDaemon | undefined;
   ownership: Ownership | undefined;
   /** The result of arming r1's watchdog. */
@@ -127,7 +132,7 @@ export class RemoteCluster extends Cluster {
 
     const { link } = effect;
     if (effect.type === "link-dial") {
-      if (this.cut.has(member)) return;
+      if (this.cut.has(member) || effect.endpoint.port !== this.port) return;
       if (this.lacksKey) {
         this.after(MESSAGE_MS, () =>
           this.input(member, { type: "link-closed", link, reason: "no key", lacksKey: true }),

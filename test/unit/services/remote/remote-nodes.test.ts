@@ -265,7 +265,7 @@ describe("a loss is reported while maintenance pauses the monitors", () => {
   function lostInMaintenance(): RemoteCluster {
     const cluster = running();
     setMaintenance(cluster, true);
-    cluster.cut.add(2);
+    cluster.cut.add(1).add(2).add(3);
     cluster.run(60_000);
     assert.notEqual(cluster.whenEvent({ code: "remote-lost", node: "r1" }), undefined);
     assert.equal(cluster.count({ action: "power-off" }), 0);
@@ -287,6 +287,15 @@ describe("a loss is reported while maintenance pauses the monitors", () => {
     assert.match(cluster.where("web").join(), /^n\d$/);
     assert.deepEqual(cluster.doubles, []);
   });
+});
+
+test("a node that only its owner has lost in maintenance is taken over afterwards", () => {
+  const cluster = running();
+  setMaintenance(cluster, true);
+  cluster.cut.add(2);
+  cluster.run(3 * DETECTION_MS);
+  setMaintenance(cluster, false);
+  assertUndisturbed(cluster);
 });
 
 test("a break from which the node has returned does not get it fenced when reconnect_interval is set", () => {

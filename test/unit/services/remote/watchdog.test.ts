@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { maintenanceEdits } from "../../../../runtime/model/edits/cluster.ts";
 import { promiseOfNode } from "../../../../runtime/model/watchdog.ts";
-import { configuration, DETECTION_MS, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
+import { configuration, DETECTION_MS, ownedOnlyBy, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
 
 const TOTAL_MS = 15_000;
 const LONG_MS = 60_000;
@@ -12,14 +12,14 @@ const LONG_MS = 60_000;
 const device = (id: string, type: string, hosts: string): string =>
   `<primitive id="${id}" class="stonith" type="${type}"><instance_attributes id="${id}-a"><nvpair id="${id}-hosts" name="pcmk_host_list" value="${hosts}"/></instance_attributes></primitive>`;
 
-function create(): RemoteCluster {
+function create(constraints = prefer("r1", "n2")): RemoteCluster {
   const devices = device("power", "systole:dummy", "n1 n2 n3") + device("dog", "systole:watchdog", "r1");
-  return new RemoteCluster(configuration({ devices, constraints: prefer("r1", "n2") }));
+  return new RemoteCluster(configuration({ devices, constraints }));
 }
 
 /** `web` runs on r1, which n2 owns. n1 is the coordinator. */
-function running(): RemoteCluster {
-  const cluster = create().form();
+function running(constraints?: string): RemoteCluster {
+  const cluster = create(constraints).form();
   assert.deepEqual(cluster.where("web"), ["r1"]);
   assert.equal(promisedMs(cluster), TOTAL_MS);
   return cluster;
@@ -68,8 +68,19 @@ describe("a remote node is reset before its services start elsewhere", () => {
     assert.ok(tookMs < DETECTION_MS + TOTAL_MS * 1.02 + 500, `${tookMs} ms`);
   });
 
-  test("if only its owner has lost it, while the coordinator still renews its lease", () => {
+  test("even if the failure of its connection expires meanwhile", () => {
     const cluster = running();
+    const connection = [{ name: "configuration" }, { name: "resources" }, { name: "primitive", id: "r1" }];
+    const path = [...connection, { name: "instance_attributes", id: "p" }, { name: "nvpair", id: "p1" }];
+    edit(cluster, { edit: "set", path, attributes: { name: "reconnect_interval", value: "5s" } });
+    for (const member of [1, 2, 3]) cluster.cut.add(member);
+
+    assertRecoveredAfterReset(cluster);
+    assert.equal(cluster.whenEvent({ code: "no-such-member" }), undefined);
+  });
+
+  test("if its only possible owner has lost it, while the coordinator still renews its lease", () => {
+    const cluster = running(ownedOnlyBy("n2"));
     cluster.cut.add(2);
     assertRecoveredAfterReset(cluster);
   });

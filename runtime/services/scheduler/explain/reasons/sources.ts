@@ -76,6 +76,8 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
       ? memberReason(decisions, replica.container, `belongs to ${replica.container.id}`)
       : unavailableReason(cluster, replica?.guest ?? node, state),
   "remote-leaving": (_, { remote }) => leavingRemoteReason(remote),
+  unreached: ({ node }, { remote }) =>
+    cause("remote-lost", phrase`the daemon of ${remote.name} cannot be reached from ${named(node)}`, { node }),
   health: ({ cluster, node, score }) => healthReason(cluster, node, score),
   carrier: ({ node }, { instance: { primitive }, state }) => {
     const trouble = state === "down" ? "has no carrier" : "has recently lost its carrier";

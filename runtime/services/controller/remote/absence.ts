@@ -1,0 +1,150 @@
+// Records that a remote node is lost, disconnected or off, and that its daemon answers again.
+
+import { childNamed } from "../../../kernel/cib/element.ts";
+import type { NodeId } from "../../../kernel/membership/view.ts";
+import type { CibEdit } from "../../../kernel/messages.ts";
+import { given } from "../../../kernel/objects.ts";
+import { propertiesIn } from "../../../model/cib/properties.ts";
+import { ADDRESS, isLost, LAST_HEARD, LOST, remoteNodes } from "../../../model/cib/remote-nodes.ts";
+import { emptyRemoteNodes } from "../../../model/records/cluster-stop.ts";
+import { LEFT_RUNNING } from "../../../model/status/nodes.ts";
+import { attributeEdit, transientAttribute } from "../../attributes/edits.ts";
+import {
+  failedStartAttribute,
+  ISSUED_EPOCH,
+  isConnected,
+  issuedEpoch,
+  remoteState,
+  stateEdit,
+  UNREACHED_BY,
+} from "../../remote/node-state.ts";
+import { unobservedOn } from "../../start-records/reported.ts";
+import { cleanUp } from "../cleanup.ts";
+import { type ControllerContext, configurationOf, nodeName } from "../effects.ts";
+import { activeResources, historyOf, historyPath, isActive } from "../status/history.ts";
+import { forgetEdits } from "../status/node-states.ts";
+import { DOWN, liveOwner, release } from "./sessions.ts";
+
+/** `silentMs`: the time since its last sign of life, if that is known. */
+export function recordLoss(
+  name: string,
+  reason: string,
+  silentMs: number | undefined,
+  context: ControllerContext,
+  before = context.writer.working,
+): void {
+  const state = remoteState(context.writer.working, name);
+  if (isLost(state)) return;
+
+  const heard = silentMs === undefined ? null : `${Math.round(context.epochMs - silentMs)}`;
+  context.writer.report([stateEdit(name, { in_ccm: "false", [LOST]: "true", [LAST_HEARD]: heard })], undefined);
+
+  const text = `${name} is lost: ${reason}. Its resources may still run there`;
+  const about = { node: name, ...given({ durationMs: silentMs }) };
+  context.report({ kind: "view", code: "remote-lost", text, severity: "error", ...about });
+  context.onLoss({ id: name, name }, before);
+  context.replan(`${name} is lost`);
+}
+
+/** A monitor of its connection has succeeded. In a new view, the failure before it may be repeated after the attach. */
+export function recordReturn(name: string, { writer }: ControllerContext): void {
+  if (isLost(remoteState(writer.working, name)))
+    writer.report([stateEdit(name, { in_ccm: "true", [LOST]: null, [LAST_HEARD]: null })], undefined);
+}
+
+export function recordFence(name: string, context: ControllerContext): void {
+  recordOff(name, context);
+  awaitDaemon(name, `${name} is off`, context);
+}
+
+/** A node that runs nothing counts as shut down until its daemon answers, so that no plan waits for it. */
+export function awaitDaemon(name: string, why: string, context: ControllerContext): void {
+  const { writer } = context;
+  if (remoteNodes(writer.working).get(name)?.kind !== "remote") return;
+
+  const edit = attributeEdit(writer.working, name, "shutdown", epochSeconds(context));
+  if (edit !== undefined) writer.write([edit]);
+  context.replan(why);
+}
+
+/** The status is lost when all members exit, but the record of a cluster stop tells which nodes it has left empty. */
+export function recordStoppedNodes(context: ControllerContext): void {
+  const { writer, primary } = context;
+  for (const name of primary ? emptyRemoteNodes(writer.working) : []) {
+    if (remoteState(writer.working, name) !== undefined || !remoteNodes(writer.working).has(name)) continue;
+
+    writer.write([stateEdit(name, { ...DOWN, node_fenced: "0", [ISSUED_EPOCH]: "0" })]);
+    awaitDaemon(name, `${name} was stopped with the cluster`, context);
+  }
+}
+
+export function recordReboot(name: string, context: ControllerContext): void {
+  recordOff(name, context);
+  const text = `${name} has rebooted; its resources are checked again`;
+  context.report({ kind: "view", code: "node-restarted", text, severity: "warning", node: name });
+  context.replan(`${name} has rebooted`);
+}
+
+function recordOff(name: string, context: ControllerContext): void {
+  const { writer } = context;
+  const before = writer.working;
+  const state = remoteState(before, name);
+  const owner = liveOwner(name, context);
+  if (owner !== undefined) release({ remote: name, epoch: owner.epoch }, owner.member, context);
+
+  // The new epoch outdates every report from before.
+  const attributes = {
+    ...DOWN,
+    [LOST]: null,
+    [ADDRESS]: null,
+    [UNREACHED_BY]: null,
+    node_fenced: epochSeconds(context),
+    [ISSUED_EPOCH]: `${issuedEpoch(before, name) + 1}`,
+  };
+  writer.write([...forgetEdits(state, name), stateEdit(name, attributes)]);
+  context.onLoss({ id: name, name }, before);
+}
+
+/** The member can reach the daemon again. */
+export function admit(name: string, member: NodeId, context: ControllerContext): void {
+  const { writer } = context;
+  const isHeld = context.incarnationOf(name) === undefined;
+  const edit = isHeld ? attributeEdit(writer.working, name, "shutdown", null) : undefined;
+  if (edit !== undefined) {
+    writer.write([edit]);
+    context.replan(`${name} answers again`);
+  }
+
+  const history = historyOf(writer.working, `${member}`, name);
+  const hasFailed = transientAttribute(writer.working, `${member}`, failedStartAttribute(name)) !== undefined;
+  if (hasFailed && (history === undefined || !isActive(history)))
+    cleanUp({ resource: name, node: nodeName(context.config, member), operation: "start_0" }, context);
+}
+
+/** What is still active keeps its history, so that it is not started elsewhere. */
+export function recordStop(name: string, epoch: number, context: ControllerContext): void {
+  const cib = context.writer.working;
+  const state = remoteState(cib, name);
+  const isEmpty = activeResources(cib, name).length === 0 && unobservedOn(cib, name).length === 0;
+  const issued = { [ISSUED_EPOCH]: `${Math.max(issuedEpoch(cib, name), epoch + 1)}` };
+  const history = isEmpty && childNamed(state, "lrm") !== undefined ? historyPath(name).slice(0, -1) : undefined;
+  const busy = { expected: "member", [LEFT_RUNNING]: isConnected(state) ? "true" : null };
+  const needsFence = !isEmpty && propertiesIn(configurationOf(context)).fencingEnabled;
+  const edits: CibEdit[] = [
+    ...(history === undefined ? [] : [{ edit: "delete", path: history } as const]),
+    stateEdit(name, {
+      ...DOWN,
+      ...issued,
+      ...(isEmpty ? { [ADDRESS]: null } : busy),
+      ...(!needsFence && { [LOST]: null }),
+    }),
+  ];
+  context.writer.report(edits, undefined);
+
+  const text = `${name} is disconnected`;
+  if (isConnected(state)) context.report({ kind: "view", code: "remote-left", text, severity: "info", node: name });
+}
+
+function epochSeconds({ epochMs }: ControllerContext): string {
+  return `${Math.floor(epochMs / 1000)}`;
+}

@@ -1,0 +1,137 @@
+// Records that a member has attached to a remote node, with the history that it inherits.
+
+import { childNamed, type Element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
+import type { NodeId } from "../../../kernel/membership/view.ts";
+import type { CibEdit } from "../../../kernel/messages.ts";
+import { LAST_HEARD, LOST, remoteNodes } from "../../../model/cib/remote-nodes.ts";
+import { nodeState, nodeStatePath } from "../../../model/cib/status-section.ts";
+import { ENTRY, historiesOf, lastFailureId } from "../../../model/history/entries.ts";
+import { RELEASE } from "../../../model/status/nodes.ts";
+import { attributeEdit } from "../../attributes/edits.ts";
+import { isPending, isRecurring } from "../../executor/history.ts";
+import type { RemoteReport } from "../../remote/messages.ts";
+import {
+  formatOwner,
+  ISSUED_EPOCH,
+  isConnected,
+  issuedEpoch,
+  OWNER,
+  ownerOf,
+  remoteState,
+  stateEdit,
+} from "../../remote/node-state.ts";
+import { recordElement } from "../../start-records/reported.ts";
+import { type ControllerContext, nodeName } from "../effects.ts";
+import { callIdOf, historyOf, isActive } from "../status/history.ts";
+import { forgetEdits, INCARNATION, isDown } from "../status/node-states.ts";
+import { forgetFailureEdits, forgetResourceEdits } from "../status/results.ts";
+import { setUnreached } from "./sessions.ts";
+
+export function recordAttach(
+  report: Extract<RemoteReport, { type: "remote-attached" }>,
+  member: NodeId,
+  context: ControllerContext,
+): void {
+  const { remote, epoch, incarnation, version } = report;
+  const cib = context.writer.working;
+  const state = remoteState(cib, remote);
+  const isTakeover = ownerOf(cib, remote)?.epoch !== epoch;
+  const isSameDaemon = state?.attributes[INCARNATION] === `${incarnation}`;
+  if (!isTakeover && isSameDaemon && isConnected(state)) return;
+
+  const attributes = {
+    in_ccm: "true",
+    expected: "member",
+    node_fenced: "0",
+    [OWNER]: formatOwner({ member, incarnation: context.incarnationOf(member) ?? 0, epoch }),
+    [ISSUED_EPOCH]: `${Math.max(epoch, issuedEpoch(cib, remote))}`,
+    [INCARNATION]: `${incarnation}`,
+    [RELEASE]: version ?? null,
+    [LOST]: null,
+    [LAST_HEARD]: null,
+  };
+  const kept = isSameDaemon ? historiesOf(state) : [];
+  // Start records end with a boot. Services that were left running keep their attributes, such as promotion scores.
+  const isFresh = isTakeover && !isSameDaemon && report.recorded.length === 0;
+  const forgotten = isFresh ? forgetEdits(state, remote) : [];
+  const inherited = isTakeover ? [inheritedEdit(report, kept), ...pastBreakEdits(remote, member, context)] : [];
+  // It was the former daemon that asked to leave.
+  const stays = isFresh || isSameDaemon ? undefined : attributeEdit(cib, remote, "shutdown", null);
+  const edits = [...forgotten, stateEdit(remote, attributes), ...inherited, ...(stays === undefined ? [] : [stays])];
+  context.writer.report([...edits, ...leftBehindEdits(remote, context)], undefined);
+  setUnreached(remote, context, (id, isMarked) => isMarked && id !== member);
+
+  const text = `${remote} is connected through ${nodeName(context.config, member)}`;
+  context.report({ kind: "view", code: "remote-connected", text, severity: "info", node: remote });
+  context.replan(text);
+}
+
+/** A member that has left in maintenance keeps its history, but its connections have ended. */
+function leftBehindEdits(name: string, { writer: { working }, config }: ControllerContext): CibEdit[] {
+  return config.nodes.flatMap(({ id }) => {
+    const state = nodeState(working, `${id}`);
+    return state !== undefined && isDown(state) ? forgetResourceEdits(working, `${id}`, name) : [];
+  });
+}
+
+/** Another daemon has taken the place of one that was activating a resource, whose agent may still be at work. */
+export function hasCrashedAtWork(
+  { remote, incarnation, recorded }: Extract<RemoteReport, { type: "remote-attached" }>,
+  cib: Element,
+): boolean {
+  const state = remoteState(cib, remote);
+  if (state?.attributes[INCARNATION] === `${incarnation}` || recorded.length === 0) return false;
+
+  return historiesOf(state).some(({ children }) => children.some(({ attributes }) => isPending(attributes)));
+}
+
+/**
+ * With `reconnect_interval`, the scheduler fences for any recorded break, even for one that the node has since returned
+ * from. Fail counts stay.
+ */
+function pastBreakEdits(name: string, owner: NodeId, { writer, config }: ControllerContext): CibEdit[] {
+  const cib = writer.working;
+  if (remoteNodes(cib).get(name)?.kind !== "remote") return [];
+
+  return config.nodes.flatMap(({ id }) => {
+    const history = historyOf(cib, `${id}`, name);
+    const failure = childNamed(history, ENTRY, lastFailureId(name));
+    if (history === undefined || failure === undefined || failure.attributes["operation"] === "start") return [];
+    return id === owner || !isActive(history) ? forgetFailureEdits(cib, `${id}`, name) : [];
+  });
+}
+
+/** The history that a new owner starts with. Whatever may run there, but is not active by the history, is probed. */
+function inheritedEdit(
+  { remote, recorded }: Extract<RemoteReport, { type: "remote-attached" }>,
+  histories: readonly Element[],
+): CibEdit {
+  const active = new Set(histories.filter(isActive).map(({ attributes }) => attributes["id"]));
+  const unobserved = recorded.filter(({ id }) => !active.has(id));
+  const kept = histories.filter(({ attributes }) => !unobserved.some(({ id }) => id === attributes["id"]));
+
+  const resources = { name: "lrm_resources", attributes: {}, children: kept.map(withoutMonitors) };
+  const element = { name: "lrm", attributes: { id: remote }, children: [resources, ...unobserved.map(recordElement)] };
+  return { edit: "put", parent: nodeStatePath(remote), element };
+}
+
+/**
+ * The new executor runs no monitors yet, and counts its results from the start. A failure that a monitor has seen end
+ * goes with that monitor.
+ */
+function withoutMonitors(history: Element): Element {
+  const newest = (entries: readonly Element[]): number => Math.max(0, ...entries.map(callIdOf));
+  const isFailedMonitor = (entry: Element): boolean => entry.attributes["interval"] !== "0" && !isRecurring(entry);
+
+  const monitoredId = newest(history.children.filter(isRecurring));
+  const operatedId = newest(history.children.filter(({ attributes }) => attributes["interval"] === "0"));
+  const isOver = (entry: Element): boolean =>
+    isFailedMonitor(entry) && callIdOf(entry) > operatedId && callIdOf(entry) < monitoredId;
+  const entries = history.children.filter((entry) => !isRecurring(entry) && !isOver(entry));
+
+  const ids = [...new Set(entries.map(callIdOf).filter((id) => id > 0))].sort((a, b) => a - b);
+  const renumbered = entries.map((entry) =>
+    callIdOf(entry) > 0 ? withAttributes(entry, { "call-id": `${ids.indexOf(callIdOf(entry)) + 1}` }) : entry,
+  );
+  return withChildren(history, renumbered);
+}

@@ -1,0 +1,25 @@
+// The terms by which the coordinator decides, between plans, who keeps a remote node and when it is lost.
+
+import { DEFAULT_DETECTION_MS } from "../../remote/messages.ts";
+import type { OwnershipTerms } from "../../transition.ts";
+import type { Cluster } from "../compile/cluster.ts";
+import { operationOf } from "../define/operations.ts";
+import type { Placement } from "../place/placement.ts";
+
+export function ownershipsOf({ links, definitions }: Cluster, { assignments }: Placement): OwnershipTerms[] {
+  return [...links].map(([node, { connection, host }]) => {
+    const { primitive, index, frozen } = connection;
+    const monitor = primitive.operations.find(
+      ({ name, intervalMs, enabled, role }) => name === "monitor" && intervalMs > 0 && enabled && role !== "Stopped",
+    );
+
+    return {
+      node: node.name,
+      members: assignments[index]?.possibleOwners?.map(({ id }) => Number(id)) ?? [],
+      isManaged: frozen === undefined,
+      detectionMs: monitor?.timeoutMs ?? DEFAULT_DETECTION_MS,
+      ...(host && { bootMs: operationOf(definitions, primitive, "start", 0).timeoutMs }),
+      isRestartable: host !== undefined && host.active.length > 0 && host.frozen === undefined && !node.maintenance,
+    };
+  });
+}
