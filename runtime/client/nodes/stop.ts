@@ -5,12 +5,14 @@ import { editNodeState, withTransientAttribute } from "../../formats/simulate/st
 import type { Element } from "../../kernel/cib/element.ts";
 import { emptyCib } from "../../kernel/cib/version.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { configuredNodes } from "../../model/cib/sections.ts";
 import { lockableServices } from "../../model/records/shutdown-lock.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { activeResources } from "../../services/controller/status/history.ts";
+import { joinsSearches } from "../../services/remote/messages.ts";
 import type { ApplyOptions, PreviewOptions, WaitOptions } from "../change/types.ts";
 import { checkVetoes } from "../change/veto.ts";
 import { mayRebalance, STICKINESS } from "../cluster/stickiness.ts";
@@ -118,7 +120,7 @@ async function unmanageServices(
   );
   const warn = (text: string): void => onProgress?.({ kind: "warning", text: `Warning: ${text}` });
   let quorumWarnings = report === undefined ? [] : await checkQuorumLoss(session, report, force);
-  await announce(session, "true");
+  (await announce(session, report)).forEach(warn);
   quorumWarnings = (await confirmAnnouncement(session, report?.standing?.quorate === true && !force)) ?? quorumWarnings;
   quorumWarnings.forEach(warn);
   const cib = await cibIfAvailable(session);
@@ -129,10 +131,31 @@ async function unmanageServices(
     );
 }
 
-/** Null withdraws the announcement. */
-async function announce(session: Session, value: "true" | null): Promise<void> {
+/** Returns warnings. */
+async function announce(session: Session, report: StatusReport | undefined): Promise<string[]> {
+  const beginMaintenance = () => setAttribute(session, "maintenance", "true");
+  const hasOlderCoordinator =
+    report?.standing?.primary === true && !joinsSearches(report.standing.view, report.standing.coordinator);
+  if (report === undefined || !hasOlderCoordinator || remoteNodes(report.cib).size === 0) {
+    await beginMaintenance();
+    return [];
+  }
+
+  // The scheduler is large.
+  const { handOverConnections } = await import("./handover.ts");
+  const owned = await handOverConnections(session, report, {
+    setAttribute: (name, value) => setAttribute(session, name, value),
+    beginMaintenance,
+  });
+  return owned.map(
+    (name) => `No other member has taken over ${name}, so its services are unmanaged until this node is back.`,
+  );
+}
+
+/** A transient one of the connected node. Null deletes it. */
+async function setAttribute(session: Session, name: string, value: string | null): Promise<void> {
   const { node } = session.hello;
-  const body = { request: "attribute", node, name: "maintenance", value, dampeningMs: 0 } as const;
+  const body = { request: "attribute", node, name, value, dampeningMs: 0 } as const;
   const outcome = await session.call("request", { request: { ...body, id: randomUUID(), who: session.who } });
   if (outcome.outcome === "refused")
     throw refused({ relayed: outcome.code }, `The node keeps running: ${outcome.reason}`);
@@ -181,7 +204,7 @@ async function confirmAnnouncement(session: Session, checksQuorum: boolean): Pro
 /** Repeats the request until its effect is seen, because the other node that stops may be the coordinator. */
 async function withdraw(session: Session): Promise<boolean> {
   for await (const _ of watch(session, { timeoutMs: ANNOUNCE_TIMEOUT_MS, throttleMs: WITHDRAW_PAUSE_MS })) {
-    await announce(session, null).catch(() => {});
+    await setAttribute(session, "maintenance", null).catch(() => {});
     const report = await reportIfAvailable(session);
     if (report !== undefined && !isAnnounced(report)) return true;
   }
