@@ -1,0 +1,229 @@
+// Tests who owns a remote node, and when it is lost, while its members are worked on or do not reach it.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { movableConnections } from "../../../../runtime/client/nodes/handover.ts";
+import type { NodeId } from "../../../../runtime/kernel/membership/view.ts";
+import { keptAddress, LAST_HEARD } from "../../../../runtime/model/cib/remote-nodes.ts";
+import { RESOURCES } from "../../../../runtime/model/cib/sections.ts";
+import { clusterStatus } from "../../../../runtime/model/status.ts";
+import { remoteState } from "../../../../runtime/services/remote/node-state.ts";
+import { configuration, DETECTION_MS, ownedOnlyBy, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
+
+const MEMBERS = [1, 2, 3];
+const FAILOVER_MS = DETECTION_MS + 1_000;
+const GUEST = `<primitive id="vm" class="ocf" provider="systole" type="dummy">
+<meta_attributes id="m"><nvpair id="m1" name="remote-node" value="r1"/></meta_attributes></primitive>`;
+
+const cibOf = (cluster: RemoteCluster) => cluster.node(3).machine.cib;
+const fences = (cluster: RemoteCluster) => cluster.count({ action: "power-off", node: "r1" });
+
+/** `web` runs on r1, which n1 owns. n1 is also the coordinator. */
+function running(parts: Parameters<typeof configuration>[0] = {}): RemoteCluster {
+  const cluster = new RemoteCluster(configuration({ constraints: prefer("r1", "n1"), ...parts })).form();
+  assert.deepEqual([cluster.where("web"), cluster.owner], [["r1"], 1]);
+  return cluster;
+}
+
+function set(cluster: RemoteCluster, name: string, ...members: NodeId[]): void {
+  for (const id of members) cluster.input(id, { type: "attribute", name, value: "true" });
+  cluster.run(500);
+}
+
+function stopKeepingServices(cluster: RemoteCluster): void {
+  set(cluster, "maintenance", 1);
+  cluster.input(1, { type: "shutdown" });
+  cluster.run(SETTLE_MS, () => cluster.node(1).exit !== undefined);
+  assert.equal(cluster.node(1).exit?.code, 0);
+  cluster.view([2, 3], "left");
+}
+
+function loseOwner(cluster: RemoteCluster): void {
+  cluster.kill(1);
+  cluster.view([2, 3]);
+}
+
+function setPort(cluster: RemoteCluster, value: string): void {
+  const parameters = [...RESOURCES, { name: "primitive", id: "r1" }, { name: "instance_attributes", id: "p" }];
+  const path = [...parameters, { name: "nvpair", id: "port" }];
+  const edits = [{ edit: "set", path, attributes: { name: "port", value } }] as const;
+  cluster.input(3, { type: "change", request: { id: value, who: "test", why: "test", edits } });
+  cluster.run(SETTLE_MS);
+}
+
+function assertUndisturbed(cluster: RemoteCluster): void {
+  cluster.run(2 * FAILOVER_MS);
+  assert.deepEqual([cluster.where("web"), cluster.count({ action: "stop", resource: "web" })], [["r1"], 0]);
+  assert.deepEqual([fences(cluster), cluster.whenEvent({ code: "remote-lost" })], [0, undefined]);
+  assert.deepEqual(clusterStatus(cibOf(cluster)).failedOperations, []);
+}
+
+function assertFencedWithin(cluster: RemoteCluster, withinMs: number): void {
+  cluster.run(withinMs);
+  assert.deepEqual([fences(cluster), cluster.doubles], [1, []]);
+}
+
+const STEPS: Readonly<Record<string, (cluster: RemoteCluster) => void>> = {
+  "the maintenance of its owner": (cluster) => set(cluster, "maintenance", 1),
+  "the maintenance of all members": (cluster) => set(cluster, "maintenance", ...MEMBERS),
+  "the standby of all members": (cluster) => set(cluster, "standby", ...MEMBERS),
+  "a stop of its owner that keeps the services": stopKeepingServices,
+  "a crash of its owner": loseOwner,
+  "the loss of its owner's link": (cluster) => cluster.cut.add(1),
+  "the loss of all links but one": (cluster) => cluster.cut.add(1).add(2),
+  "a wrong port": (cluster) => setPort(cluster, "3112"),
+  "a port that is no number": (cluster) => setPort(cluster, "312l"),
+};
+
+describe("a node is undisturbed, and still fails over in time, after", () => {
+  for (const [name, step] of Object.entries(STEPS)) {
+    test(name, () => {
+      const cluster = running();
+      step(cluster);
+      assertUndisturbed(cluster);
+
+      cluster.silence(4);
+      assertFencedWithin(cluster, FAILOVER_MS);
+    });
+  }
+});
+
+test("a silence is counted across a change of owner and coordinator", () => {
+  const cluster = running();
+  cluster.silence(4);
+  cluster.run(3_000);
+  loseOwner(cluster);
+
+  assertFencedWithin(cluster, FAILOVER_MS - 3_000);
+  assert.notEqual(remoteState(cibOf(cluster), "r1")?.attributes[LAST_HEARD], undefined);
+});
+
+test("a silence is not counted without a primary view", () => {
+  const cluster = running({ properties: '<nvpair id="o2" name="no-quorum-policy" value="freeze"/>' });
+  for (const id of MEMBERS) cluster.cut.add(id);
+  for (const id of MEMBERS) cluster.view([id]);
+  cluster.run(2 * DETECTION_MS);
+
+  cluster.view(MEMBERS);
+  cluster.run(DETECTION_MS / 2);
+  cluster.cut.clear();
+  assertUndisturbed(cluster);
+});
+
+test("a break just short of the detection time changes nothing", () => {
+  const cluster = running();
+  for (const id of MEMBERS) cluster.cut.add(id);
+  cluster.run(DETECTION_MS - 10);
+  cluster.cut.clear();
+
+  assertUndisturbed(cluster);
+  assert.equal(cluster.events.filter(({ code }) => code === "remote-connected").length, 1);
+});
+
+test("an announced restart keeps its allowance under the next owner, and no more", () => {
+  const cluster = running();
+  cluster.tellDaemon({ type: "shutdown", keepsServices: true });
+  cluster.run(500);
+  loseOwner(cluster);
+
+  cluster.run(28_000);
+  assert.equal(fences(cluster), 0);
+  assertFencedWithin(cluster, 3_000);
+});
+
+test("a daemon that crashes during a start is not taken over", () => {
+  const cluster = running();
+  cluster.agentMs.set("start web", 15_000);
+  cluster.node(4).services.delete("web");
+  cluster.run(2_000);
+  cluster.cut.add(1);
+  cluster.startDaemon();
+
+  assertFencedWithin(cluster, FAILOVER_MS);
+});
+
+test("a member that the constraints exclude does not save the node", () => {
+  const cluster = running({ constraints: ownedOnlyBy("n1") });
+  cluster.cut.add(1);
+  assertFencedWithin(cluster, FAILOVER_MS);
+});
+
+test("the services keep running when the only allowed member stops without its own", () => {
+  const cluster = running({ constraints: ownedOnlyBy("n1") });
+  stopKeepingServices(cluster);
+  assertUndisturbed(cluster);
+
+  cluster.start(1);
+  assertUndisturbed(cluster.form());
+  cluster.silence(4);
+  assertFencedWithin(cluster, FAILOVER_MS);
+});
+
+test("a new port is used once the daemon answers there", () => {
+  const cluster = running();
+  setPort(cluster, "3200");
+  assert.equal(keptAddress(cibOf(cluster), "r1")?.port, 3121);
+  assert.notEqual(cluster.whenEvent({ code: "remote-address-kept" }), undefined);
+
+  cluster.port = 3200;
+  cluster.breakLinks();
+  assertUndisturbed(cluster);
+  assert.equal(keptAddress(cibOf(cluster), "r1"), undefined);
+});
+
+test("a node that does not return with the members is waited for only once", () => {
+  const cluster = new RemoteCluster(configuration());
+  cluster.silence(4);
+  cluster.view(MEMBERS);
+  cluster.run(DETECTION_MS - 1_000);
+  assert.deepEqual([fences(cluster), cluster.where("web")], [0, []]);
+
+  assertFencedWithin(cluster, 2_000);
+  assert.match(cluster.where("web").join(), /^n\d$/);
+});
+
+describe("a guest", () => {
+  const runningGuest = () => running({ connection: GUEST, constraints: prefer("vm", "n1") });
+  const stops = (cluster: RemoteCluster) => cluster.count({ action: "stop", resource: "vm" });
+
+  test("belongs to another member while that of its machine does not reach it", () => {
+    const cluster = runningGuest();
+    cluster.cut.add(1);
+    assertUndisturbed(cluster);
+    assert.notEqual(cluster.owner, 1);
+
+    cluster.cut.clear();
+    assertUndisturbed(cluster);
+    assert.deepEqual([cluster.owner, stops(cluster)], [1, 0]);
+  });
+
+  test("that hangs in a reboot is restarted after its connect timeout", () => {
+    const cluster = runningGuest();
+    cluster.tellDaemon({ type: "shutdown", keepsServices: false });
+    cluster.run(59_000);
+    assert.equal(stops(cluster), 0);
+
+    cluster.run(2_000);
+    cluster.startDaemon({ boots: true });
+    cluster.run(3 * SETTLE_MS);
+    assert.deepEqual([stops(cluster), cluster.where("web"), cluster.doubles], [1, ["r1"], []]);
+  });
+});
+
+describe("beside members of 0.2.0", () => {
+  test("the owner judges a silence alone", () => {
+    const cluster = new RemoteCluster(configuration());
+    cluster.featureLevel = 6;
+    cluster.form().silence(4);
+    assertFencedWithin(cluster, FAILOVER_MS);
+  });
+
+  test("a connection is handed over only if another member can take it", () => {
+    const movable = (cluster: RemoteCluster) => movableConnections(cibOf(cluster), { id: 1, name: "n1" }, 0);
+    const cluster = running();
+    assert.deepEqual(movable(cluster), ["r1"]);
+
+    set(cluster, "standby", 2, 3);
+    assert.deepEqual([movable(cluster), movable(running({ constraints: ownedOnlyBy("n1") }))], [[], []]);
+  });
+});
