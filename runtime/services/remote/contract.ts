@@ -21,6 +21,9 @@ export type LinkId = number;
 
 export type OwnerMessage = Infer<(typeof ownerMessageSchemas)[number]>;
 
+/** Proves that the daemon has received all before it. No call has this id, so every release answers it at once. */
+export const ECHO = { type: "abort", id: 0, why: "" } as const satisfies OwnerMessage;
+
 export type RemoteAttribute = Omit<Extract<DaemonMessage, { type: "attribute" }>, "type">;
 
 export type Attached = Extract<DaemonMessage, { type: "attached" }>;

@@ -14,6 +14,7 @@ import type {
   Ownership,
   RemoteAttribute,
 } from "./contract.ts";
+import { ECHO } from "./contract.ts";
 import { DaemonCalls } from "./daemon-calls.ts";
 import { DaemonLease } from "./daemon-lease.ts";
 import { isLeaseOrder, type LeaseOrder } from "./lease-contract.ts";
@@ -182,6 +183,8 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
         else this.#calls.begin(message);
         break;
       case "abort":
+        // Without its echo, the owner does not count the time of the calls that wait for the next incarnation.
+        if (message.id === ECHO.id && this.#shutdown?.keepsServices === true) break;
         this.#calls.abort(message.id, message.why);
         break;
       case "noted":

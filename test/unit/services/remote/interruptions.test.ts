@@ -212,3 +212,17 @@ test("a node gets its lease again when the coordinator that was fencing it is go
   cluster.run(3 * SETTLE_MS);
   assert.deepEqual(cluster.where("web"), ["r1"]);
 });
+
+test("a stop outlasts a break that is longer than its timeout and cluster-delay", () => {
+  const connection = CONNECTION.replace(`${DETECTION_MS}ms`, "120s");
+  const cluster = running(configuration({ connection, constraints: prefer("r1", "n2") }));
+  cluster.cut.add(1).add(2).add(3);
+  const path = [...CONSTRAINTS, { name: "rsc_location", id: "web-r1" }];
+  change(cluster, { edit: "set", path, attributes: { score: "-INFINITY" } });
+  cluster.run(100_000);
+  cluster.cut.clear();
+  cluster.run(20_000);
+
+  assert.deepEqual([cluster.count({ action: "power-off" }), cluster.count({ action: "stop", node: "r1" })], [0, 1]);
+  assert.match(cluster.where("web").join(), /^n\d$/);
+});

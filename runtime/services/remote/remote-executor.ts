@@ -1,0 +1,144 @@
+// The executor of a remote node: an ordinary one, on a clock that stops while its calls wait for the link.
+//
+// While a call is open, each round trip to the daemon lets the clock run a little further. A ping would not do: TCP
+// backs off separately in each direction, so pings may arrive long before the call does.
+
+import { earliest, type Machine } from "../../kernel/machine.ts";
+import type { AgentCall, AgentOutcome } from "../calls.ts";
+import { Executor, type ExecutorConfig, type ExecutorEffect, type ExecutorInput } from "../executor/executor.ts";
+import type { Operation } from "../operation.ts";
+import { type Attached, ECHO, type OwnerMessage } from "./contract.ts";
+
+/** How far the clock runs after a round trip, by the timeout of a call. A break costs the call no more than this. */
+const CREDIT = { share: 0.02, minMs: 50, maxMs: 1000 } as const;
+/** A call that has waited for this share of its timeout may have timed out for that reason. */
+const DELAYED_SHARE = 0.25;
+
+export interface RemoteExecutorDeps {
+  /** Drops the message if there is no link. */
+  send(message: OwnerMessage): void;
+  /** The longest silence that the node may survive. */
+  longestBreakMs(): number;
+}
+
+/** `attached`: after the open calls have been sent over the new link. */
+export type RemoteExecutorInput = ExecutorInput | Attached;
+
+export class RemoteExecutor implements Machine<RemoteExecutorInput, ExecutorEffect> {
+  readonly #executor: Executor;
+  readonly #deps: RemoteExecutorDeps;
+  /** The open calls by id, each with the lag at its beginning. */
+  readonly #calls = new Map<number, { readonly call: AgentCall; readonly lagMs: number }>();
+  /** The executor's time. All other times here are the member's. */
+  #clockMs = 0;
+  /** For how long the clock has stopped in total. */
+  #lagMs = 0;
+  #nowMs = 0;
+  #epochOffsetMs = 0;
+  #stopsAtMs = Number.POSITIVE_INFINITY;
+  #echoAtMs: number | undefined;
+  /** Set while an echo is unanswered. Then the clock runs again, so that every call is bounded. */
+  #givesUpAtMs: number | undefined;
+
+  constructor(config: ExecutorConfig, deps: RemoteExecutorDeps) {
+    this.#executor = new Executor(config);
+    this.#deps = deps;
+  }
+
+  get inFlight(): Executor["inFlight"] {
+    return this.#executor.inFlight.map(({ what, sinceMs }) => ({ what, sinceMs: sinceMs + this.#lagMs }));
+  }
+
+  get uncommitted(): readonly Operation[] {
+    return this.#executor.uncommitted;
+  }
+
+  operationOf(callId: number): Operation | undefined {
+    return this.#executor.operationOf(callId);
+  }
+
+  deadlineMs(): number | undefined {
+    const clockMs = this.#executor.deadlineMs();
+    const dueMs = clockMs === undefined ? undefined : clockMs + this.#lagMs;
+    if (this.#givesUpAtMs === undefined) return earliest(dueMs, this.#echoAtMs);
+
+    return dueMs === undefined || dueMs <= this.#stopsAtMs ? dueMs : Math.max(dueMs, this.#givesUpAtMs);
+  }
+
+  step(input: RemoteExecutorInput, nowMs: number): ExecutorEffect[] {
+    const lagBeforeMs = this.#lagMs;
+    this.#advance(nowMs);
+    if (input.type === "wall-clock") this.#epochOffsetMs = input.epochMs - nowMs;
+
+    const inputs = this.#translate(input);
+    if (this.#lagMs > lagBeforeMs) inputs.unshift({ type: "wall-clock", epochMs: nowMs + this.#epochOffsetMs });
+    const effects = inputs.flatMap((translated) => this.#executor.step(translated, this.#clockMs));
+    for (const effect of effects) this.#track(effect);
+
+    if (this.#givesUpAtMs === undefined && (this.#echoAtMs ?? Number.POSITIVE_INFINITY) <= nowMs) this.#sendEcho();
+    return effects;
+  }
+
+  #advance(nowMs: number): void {
+    const stoppedMs = Math.min(nowMs, this.#givesUpAtMs ?? nowMs) - Math.max(this.#nowMs, this.#stopsAtMs);
+    this.#lagMs += Math.max(0, stoppedMs);
+    this.#nowMs = nowMs;
+
+    // Rounding must neither turn the clock back, nor leave it just short of a deadline.
+    const dueMs = this.#executor.deadlineMs() ?? 0;
+    this.#clockMs = Math.max(this.#clockMs, nowMs - this.#lagMs, dueMs + this.#lagMs <= nowMs ? dueMs : 0);
+  }
+
+  #translate(input: RemoteExecutorInput): ExecutorInput[] {
+    if (input.type === "attached") {
+      this.#renew();
+      // The events of watches may be lost, and only a call makes a new daemon watch.
+      return input.recorded.map(({ id }) => ({ type: "recheck", resource: id, afterMs: 0, isEvent: true }));
+    }
+    if (input.type !== "plugin-outcome" || input.kind !== "resource-agent") return [input];
+
+    const outcome = this.#excuseTimeout(input.id, input.outcome);
+    this.#calls.delete(input.id);
+    if (input.id === ECHO.id || this.#calls.size === 0) this.#renew();
+    return [{ ...input, outcome }];
+  }
+
+  /** A daemon of an earlier release counts an agent's wait for the cluster. These two verbs are safe to repeat. */
+  #excuseTimeout(id: number, outcome: AgentOutcome): AgentOutcome {
+    const open = this.#calls.get(id);
+    if (open === undefined || outcome.outcome !== "timeout") return outcome;
+
+    const { verb, timeoutMs } = open.call;
+    const isDelayed = this.#lagMs - open.lagMs > timeoutMs * DELAYED_SHARE;
+    return isDelayed && (verb === "monitor" || verb === "stop") ? { ...outcome, isStarting: true } : outcome;
+  }
+
+  #track(effect: ExecutorEffect): void {
+    if (effect.type === "plugin-abort") this.#calls.delete(effect.id);
+    if (effect.type !== "plugin-call" || effect.kind !== "resource-agent") return;
+
+    this.#calls.set(effect.call.id, { call: effect.call, lagMs: this.#lagMs });
+    this.#limitCredit(effect.call);
+  }
+
+  #renew(): void {
+    this.#stopsAtMs = Number.POSITIVE_INFINITY;
+    this.#echoAtMs = undefined;
+    this.#givesUpAtMs = undefined;
+    for (const { call } of this.#calls.values()) this.#limitCredit(call);
+  }
+
+  /** The echo leaves halfway, so that the clock does not stop on a working link. */
+  #limitCredit({ timeoutMs }: AgentCall): void {
+    const creditMs = Math.min(Math.max(timeoutMs * CREDIT.share, CREDIT.minMs), CREDIT.maxMs);
+    this.#stopsAtMs = Math.min(this.#stopsAtMs, this.#nowMs + creditMs);
+    this.#echoAtMs = earliest(this.#echoAtMs, this.#nowMs + creditMs / 2);
+  }
+
+  /** A restarting daemon first finishes its calls. Twice the break covers the backoff of TCP. */
+  #sendEcho(): void {
+    const longestCallMs = Math.max(0, ...[...this.#calls.values()].map(({ call }) => call.timeoutMs));
+    this.#givesUpAtMs = this.#nowMs + longestCallMs + 2 * this.#deps.longestBreakMs();
+    this.#deps.send(ECHO);
+  }
+}
