@@ -23,6 +23,36 @@ export function epochMs(): number {
  */
 export const runClock = new RunClock(nowMs);
 
+class Stopwatch {
+  #pastMs = 0;
+  #startedMs: number | undefined;
+
+  get totalMs(): number {
+    return this.#pastMs + (this.#startedMs === undefined ? 0 : performance.now() - this.#startedMs);
+  }
+
+  start(): void {
+    this.#startedMs ??= performance.now();
+  }
+
+  stop(): void {
+    this.#pastMs = this.totalMs;
+    this.#startedMs = undefined;
+  }
+
+  /** Returns a function that gives the deadline plus the time measured since this call. */
+  postpone(deadlineMs: number): () => number {
+    const beforeMs = this.totalMs;
+    return () => deadlineMs + (this.totalMs - beforeMs);
+  }
+}
+
+/**
+ * Runs while an agent on a remote node waits for a broken link (runtime/remote/owner.ts), and postpones the deadlines
+ * of calls. In other processes it never runs.
+ */
+export const linkWait = new Stopwatch();
+
 /** A larger jump of the wall clock triggers the check for a suspend. */
 const JUMP_MS = 500;
 

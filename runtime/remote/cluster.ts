@@ -1,6 +1,7 @@
 // The cluster as the plugin host of a remote node sees it: what the owner has sent, and requests to the owner for the
 // rest.
 
+import { randomUUID } from "node:crypto";
 import { type Element, element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/objects.ts";
 import { UnansweredError } from "../node/remote/link.ts";
@@ -8,16 +9,14 @@ import { nowMs } from "../os/clock.ts";
 import { errorText } from "../os/errors.ts";
 import type { ClusterReader, SecretLookup } from "../plugin-host/contracts.ts";
 import type { ViewMessage } from "../protocol/remote/messages.ts";
+import type { LinkParams, LinkResult } from "../protocol/remote/methods.ts";
 import type { RemoteAttribute } from "../services/remote/contract.ts";
-import { REPLACE_TIMEOUT_MS } from "../services/shared-records.ts";
 import type { Owner } from "./owner.ts";
 
 /** A write that the CIB does not show by then was refused or overwritten. */
 const PENDING_MS = 30_000;
 /** After this, a call uses the last value of a secret. A stop must not time out because the owner is changing. */
 const SECRET_TIMEOUT_MS = 2_000;
-/** For the round trip. The SDK promises an answer within 5 s. */
-const TRANSIT_MS = 400;
 
 type Pairs = readonly { readonly name: string; readonly value: string }[];
 
@@ -94,13 +93,26 @@ export class RemoteCluster implements ClusterReader {
   }
 
   async replaceRecord(resource: string, expected: string | undefined, value: string): Promise<boolean> {
-    const params = { resource, value, ...given({ expected }) };
-    const options = { timeoutMs: REPLACE_TIMEOUT_MS + TRANSIT_MS, isUnrepeatable: true } as const;
-    try {
-      return (await this.#owner.request("replace-record", params, options)).isReplaced;
-    } catch (error) {
+    const result = await this.#replaceOnce({ resource, value, ...given({ expected }) }).catch((error: unknown) => {
       if (!(error instanceof UnansweredError)) throw error;
       throw new Error(`The shared record of ${resource} may not have been written. ${error.message}`);
+    });
+    if (result.problem !== undefined) throw new Error(result.problem);
+    return result.isReplaced;
+  }
+
+  async #replaceOnce(params: LinkParams<"replace-record">): Promise<LinkResult<"replace-record-once">> {
+    const write = { ...params, token: randomUUID() };
+    try {
+      return await this.#owner.request("replace-record-once", write, { isUnrepeatable: true });
+    } catch (error) {
+      // An owner of an earlier release lacks the method.
+      if (!(error instanceof UnansweredError))
+        return await this.#owner.request("replace-record", params, { isUnrepeatable: true });
+
+      return await this.#owner.request("replace-record-once", { ...write, isRepeated: true }).catch(() => {
+        throw error;
+      });
     }
   }
 

@@ -124,6 +124,7 @@ export class DaemonHost {
         break;
       default:
         if (message.type === "attach") connection.member = message.owner;
+        if (message.type === "pong" && id === this.#ownerId) owner.confirmLink();
         this.input({ type: "link-message", link: id, message });
     }
   }

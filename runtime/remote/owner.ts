@@ -1,14 +1,16 @@
-// The daemon's requests to whichever member owns the node. They wait while the owner changes, so that no agent fails
-// because of that.
+// The daemon's requests to whichever member owns the node. They wait while the link is broken or the owner changes,
+// and the deadlines of the agents' calls wait with them.
 
 import { type Link, MAX_REQUESTS_IN_FLIGHT, UnansweredError } from "../node/remote/link.ts";
-import { nowMs } from "../os/clock.ts";
+import { linkWait, nowMs } from "../os/clock.ts";
 import { concurrencyLimit } from "../os/concurrency.ts";
 import type { FromDaemon, FromOwner } from "../protocol/remote/messages.ts";
 import type { LinkMethod, LinkParams, LinkResult } from "../protocol/remote/methods.ts";
 
-/** Covers the fence of a lost owner. The timeout of the agent's call is usually shorter. */
-const OWNER_TIMEOUT_MS = 60_000;
+/** Longer than any useful detection time, and than the fence of a lost owner. */
+const OWNER_TIMEOUT_MS = 600_000;
+/** While a request is open: the pause between pings, and the wait for a pong after which the link counts as broken. */
+export const PING_MS = 100;
 
 export type OwnerLink = Pick<Link<FromOwner, FromDaemon>, "request" | "send">;
 
@@ -23,12 +25,27 @@ export class Owner {
   readonly #waiting = new Set<() => void>();
   /** Half of the limit: a request that has timed out here may still count there. */
   readonly #slots = concurrencyLimit(MAX_REQUESTS_IN_FLIGHT / 2);
+  #openRequests = 0;
+  #pingTimer: NodeJS.Timeout | undefined;
 
   /** The link on which requests are served. */
   use(link: OwnerLink | undefined): void {
     if (link === this.#link) return;
     this.#link = link;
     for (const wake of [...this.#waiting]) wake();
+    if (link !== undefined) this.confirmLink();
+  }
+
+  /** Call for each pong. The time of an owner that is only slow must count, because the owner counts it too. */
+  confirmLink(): void {
+    linkWait.stop();
+    clearTimeout(this.#pingTimer);
+    if (this.#openRequests === 0) return;
+
+    this.#pingTimer = setTimeout(() => {
+      this.#pingTimer = setTimeout(() => linkWait.start(), PING_MS).unref();
+      this.tell({ type: "ping" });
+    }, PING_MS).unref();
   }
 
   /** Dropped if there is no owner. */
@@ -40,7 +57,23 @@ export class Owner {
   async request<Method extends LinkMethod>(
     method: Method,
     params: LinkParams<Method>,
-    { timeoutMs = OWNER_TIMEOUT_MS, isUnrepeatable }: RequestOptions = {},
+    options: RequestOptions = {},
+  ): Promise<LinkResult<Method>> {
+    this.#openRequests += 1;
+    if (this.#openRequests === 1) this.confirmLink();
+
+    try {
+      return await this.#send(method, params, options);
+    } finally {
+      this.#openRequests -= 1;
+      if (this.#openRequests === 0) this.confirmLink();
+    }
+  }
+
+  async #send<Method extends LinkMethod>(
+    method: Method,
+    params: LinkParams<Method>,
+    { timeoutMs = OWNER_TIMEOUT_MS, isUnrepeatable }: RequestOptions,
   ): Promise<LinkResult<Method>> {
     const endMs = nowMs() + timeoutMs;
     for (let tried: OwnerLink | undefined; ; ) {

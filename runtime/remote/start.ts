@@ -32,6 +32,8 @@ import { DaemonWatchdog } from "./watchdog.ts";
 
 /** Anyone who reaches the port can cause a refusal. */
 const REFUSAL_LOG_INTERVAL_MS = 10_000;
+/** For a tool that no agent has called. It covers the fence of a lost owner. */
+const OPERATOR_TIMEOUT_MS = 60_000;
 
 export interface RunningDaemon {
   /** A sentence about the connection to the cluster. */
@@ -174,7 +176,8 @@ function serveTools({ config, log, owner, cluster, host }: Parts, describeState:
     describeState,
     warn: (text) => log.write("warn", text, { code: "access" }),
     runTool: async (call) => {
-      const result = await owner.request("tool", { ...call, pending: cluster.pendingWrites() });
+      const options = call.resource === undefined ? { timeoutMs: OPERATOR_TIMEOUT_MS } : {};
+      const result = await owner.request("tool", { ...call, pending: cluster.pendingWrites() }, options);
       for (const write of result.writes) host().setAttribute(write);
       return result;
     },

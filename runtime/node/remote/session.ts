@@ -16,6 +16,7 @@ import type { DaemonMessage, OwnerMessage, RemoteAttribute } from "../../service
 import { type EntitlementDeps, Entitlements } from "./entitlements.ts";
 import type { LinkHandlers } from "./link.ts";
 import { attributeRefusal } from "./own-attributes.ts";
+import { writeOnce } from "./record-writes.ts";
 import type { ReplicaContainersDeps } from "./replica-containers.ts";
 import { attributesOf, ViewPublisher } from "./view.ts";
 
@@ -143,8 +144,14 @@ export class RemoteSession {
     if (!this.#entitlements.covers(resource)) this.#refuse("a shared record", resource);
   }
 
+  async #replaceRecord({ resource, expected, value }: LinkParams<"replace-record">) {
+    this.#requireRecord(resource);
+    checkRecordValue(value);
+    return { isReplaced: await this.#deps.replaceRecord(resource, expected, value, this.#node) };
+  }
+
   #createHandlers(): LinkHandlers {
-    const { cluster, secretValue, bundle, replaceRecord, runTool } = this.#deps;
+    const { cluster, secretValue, bundle, runTool } = this.#deps;
     return {
       nodes: ({ resource }) => ({ nodes: cluster.nodes(resource) }),
       instances: ({ resource }) => ({ instances: cluster.instances(resource) }),
@@ -156,11 +163,8 @@ export class RemoteSession {
         this.#requireRecord(resource);
         return given({ value: cluster.record?.(resource) });
       },
-      "replace-record": async ({ resource, expected, value }) => {
-        this.#requireRecord(resource);
-        checkRecordValue(value);
-        return { isReplaced: await replaceRecord(resource, expected, value, this.#node) };
-      },
+      "replace-record": (params) => this.#replaceRecord(params),
+      "replace-record-once": (params) => writeOnce(this.#node, params, () => this.#replaceRecord(params)),
       secret: async ({ name, resource }) => {
         if (!this.#entitlements.coversSecret(name, resource)) this.#refuse(secretReference(name), resource);
         const secret = await secretValue(name);

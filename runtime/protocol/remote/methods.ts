@@ -54,6 +54,11 @@ const METHODS = {
     params: { resource, expected: Type.Optional(value), value },
     result: { isReplaced: Type.Boolean() },
   },
+  /** May be repeated with the same token. It reports an error as `problem`, so a failure means that it has not run. */
+  "replace-record-once": {
+    params: { resource, expected: Type.Optional(value), value, token: id, isRepeated: onlyTrue },
+    result: { isReplaced: Type.Boolean(), problem: Type.Optional(Type.String()) },
+  },
   secret: { params: { name: id, resource }, result: { secret: Type.String() } },
   /** What the daemon in a replica's container needs. Absent if the resource is no such container. */
   replica: {

@@ -5,11 +5,13 @@ import { Duplex } from "node:stream";
 import { test } from "node:test";
 import fc from "fast-check";
 import { Link, type LinkHandlers } from "../../../runtime/node/remote/link.ts";
+import { writeOnce } from "../../../runtime/node/remote/record-writes.ts";
+import { linkWait } from "../../../runtime/os/clock.ts";
 import { encodeCbor } from "../../../runtime/protocol/cbor.ts";
 import { encodeFrame } from "../../../runtime/protocol/remote/frames.ts";
 import { daemonCodec, type FromDaemon, type FromOwner, ownerCodec } from "../../../runtime/protocol/remote/messages.ts";
 import { RemoteCluster } from "../../../runtime/remote/cluster.ts";
-import { Owner } from "../../../runtime/remote/owner.ts";
+import { Owner, PING_MS } from "../../../runtime/remote/owner.ts";
 import { eventually } from "../../eventually.ts";
 import { runs } from "../../runs.ts";
 
@@ -34,7 +36,7 @@ function openCluster() {
   return { owner, cluster: new RemoteCluster("r1", owner) };
 }
 
-test("a read goes to the next owner, and a write of a record is not repeated", async () => {
+test("a read goes to the next owner, and a write of a record through an older one is not repeated", async () => {
   const { owner, cluster } = openCluster();
   let asked = 0;
   const hang = () => {
@@ -52,6 +54,53 @@ test("a read goes to the next owner, and a write of a record is not repeated", a
 
   assert.deepEqual(await secret, { secret: "kiwi" });
   await replaced;
+});
+
+for (const isSameOwner of [true, false]) {
+  test(`a write whose answer is lost ${isSameOwner ? "gets it later" : "is no mismatch for the next owner"}`, async () => {
+    const { owner, cluster } = openCluster();
+    let writes = 0;
+    const replace = async () => ({ isReplaced: ++writes === 1 });
+    const first = connect({
+      "replace-record-once": (params) => (isSameOwner ? writeOnce("r1", params, replace) : replace()).then(never),
+    });
+    owner.use(first.link);
+    const replaced = cluster.replaceRecord("web", undefined, "new").catch(() => "unknown");
+    await eventually(() => writes === 1, "the record is written");
+
+    first.near.destroy();
+    owner.use(connect({ "replace-record-once": (params) => writeOnce("r1", params, replace) }).link);
+    assert.equal(await replaced, isSameOwner ? true : "unknown");
+  });
+}
+
+test("deadlines are postponed while a request waits for the link, but not for a slow owner", async (context) => {
+  let clockMs = 0;
+  context.mock.method(performance, "now", () => clockMs);
+  context.mock.timers.enable({ apis: ["setTimeout"] });
+  const postponedMsIn = (pings: number): number => {
+    const deadlineMs = linkWait.postpone(0);
+    for (let ping = 0; ping < pings; ping += 1) {
+      clockMs += PING_MS;
+      context.mock.timers.tick(PING_MS);
+    }
+    return Math.round(deadlineMs());
+  };
+
+  const { owner, cluster } = openCluster();
+  const { link, near } = connect({ record: never });
+  let isBroken = false;
+  owner.use({ request: link.request.bind(link), send: () => isBroken || owner.confirmLink() });
+  const record = cluster.record("web");
+  assert.equal(postponedMsIn(10), 0);
+
+  isBroken = true;
+  assert.equal(postponedMsIn(10), 8 * PING_MS);
+
+  near.destroy();
+  owner.use(connect({ record: () => ({ value: "text" }) }).link);
+  assert.equal(await record, "text");
+  assert.equal(postponedMsIn(10), 0);
 });
 
 test("without an owner a call gets the last value of a secret, but not after a refusal", async () => {

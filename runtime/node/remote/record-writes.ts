@@ -1,0 +1,34 @@
+// Remembers the latest writes of shared records by remote nodes, so that an answer survives the link that loses it.
+
+import { sanitizeMessage } from "../../kernel/cib/content.ts";
+import { errorText } from "../../os/errors.ts";
+import type { LinkParams, LinkResult } from "../../protocol/remote/methods.ts";
+
+/** Records change rarely, and a forgotten write only has an unknown outcome. */
+const MAX_WRITES = 1024;
+
+type Result = LinkResult<"replace-record-once">;
+
+const writes = new Map<string, Promise<Result>>();
+
+export function writeOnce(
+  node: string,
+  { resource, token, isRepeated }: LinkParams<"replace-record-once">,
+  replace: () => Promise<LinkResult<"replace-record">>,
+): Promise<Result> {
+  const key = `${node} ${token}`;
+  const known = writes.get(key);
+  if (known !== undefined) return known;
+
+  // The record may differ because another member has performed this very write.
+  const problem = `The shared record of ${resource} may not have been written. The link to ${node} broke meanwhile.`;
+  const result = replace().then(
+    ({ isReplaced }) => (isRepeated && !isReplaced ? { isReplaced, problem } : { isReplaced }),
+    (error: unknown) => ({ isReplaced: false, problem: sanitizeMessage(errorText(error)) }),
+  );
+
+  const [oldest] = writes.keys();
+  if (oldest !== undefined && writes.size >= MAX_WRITES) writes.delete(oldest);
+  writes.set(key, result);
+  return result;
+}
