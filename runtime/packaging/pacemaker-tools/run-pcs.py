@@ -50,6 +50,19 @@ REPLACED = {
     "stonith sbd config": "pcs stonith sbd status, and systole fencing",
 }
 
+# For these, pcs asks pcsd to install or remove Pacemaker's key and daemon. Each has its replacement, and the step that is left if pcs only edits the CIB.
+INVITE = "systole remote invite NAME"
+REMOVE = "systole remote remove NAME"
+REMOVE_GUEST = f"systole standby NAME; systole resource update RESOURCE --meta remote-node=; {REMOVE}"
+FOR_REMOTE_NODES = {
+    "cluster node add-remote": ("systole remote add NAME --address ADDRESS", INVITE),
+    "cluster node add-guest": (f"systole resource update RESOURCE --meta remote-node=NAME --meta remote-addr=ADDRESS; {INVITE}", INVITE),
+    "cluster node delete-remote": (REMOVE, REMOVE),
+    "cluster node remove-remote": (REMOVE, REMOVE),
+    "cluster node delete-guest": (REMOVE_GUEST, REMOVE),
+    "cluster node remove-guest": (REMOVE_GUEST, REMOVE),
+}
+
 # These change or distribute corosync.conf.
 NEED_COROSYNC = [
     "cluster authkey",
@@ -158,6 +171,18 @@ def refuse_unsupported(words, has_corosync):
             sys.exit(f'Error: "pcs {command}" needs Corosync, which Systole does not use here. See "systole member --help".')
 
 
+def advise_on_remote_nodes(options, words):
+    command = " ".join(words[:3])
+    if command not in FOR_REMOTE_NODES:
+        return
+
+    replacement, last_step = FOR_REMOTE_NODES[command]
+    edits_only = "-f" in options or ("--skip-offline" in options and last_step == REMOVE)
+    if not edits_only:
+        sys.exit(f'Error: "pcs {command}" needs pcsd, which Systole does not use. Use: {replacement}')
+    print(f"Warning: pcs does not manage the keys of Systole's nodes. When the cluster has this change, run: {last_step}", file=sys.stderr)
+
+
 def run_helper(*arguments, file=None):
     """Exits if it fails, with the code that pcs has for every error."""
     variables = {name: value for name, value in os.environ.items() if name not in ("CIB_file", "CIB_shadow")}
@@ -213,6 +238,7 @@ def main():
     if not options.keys() & {"-h", "--help", "--corosync_conf"}:
         run_on_this_node(options, words, status)
         refuse_unsupported(words, has_corosync)
+        advise_on_remote_nodes(options, words)
         answer_without_pcs(original, options, words)
         if words[:2] == ["config", "checkpoint"]:
             provide_checkpoints(words[2:])

@@ -66,6 +66,11 @@ export const SYSTOLE: Chapter = {
     ),
     refused(`${READER} stonith_admin --fence n3`, has("//node_state[@uname='n3' and @crmd='online']")),
     refused("pcs cluster setup other n1 n2", prints(/systole cluster init/)),
+    refused("pcs cluster node add-remote r1 10.77.0.21", prints(/systole remote add/)),
+    refused("pcs cluster node add-guest g1 u", prints(/systole remote invite/)),
+    ...["remove-remote", "delete-remote", "remove-guest", "delete-guest"].map((verb) =>
+      refused(`pcs cluster node ${verb} r1`, prints(/systole remote remove/)),
+    ),
     after(
       (lab) => lab.sh("n2", "systole member add n4 --address 10.77.0.4"),
       change("pcs constraint location u avoids n4", has("//rsc_location[@node='n4']")),
