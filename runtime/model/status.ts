@@ -107,6 +107,7 @@ export function* statusSteps(
     fencing,
     isClusterInMaintenance: properties.maintenance,
     isPartial: isPartialView(cib),
+    epochMs: extras.epochMs,
   };
   const { nodes, histories } = withRemoteStates(members.nodes, members.histories, remoteContext);
 

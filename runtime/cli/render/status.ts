@@ -150,11 +150,12 @@ function renderRemoteNodes(nodes: readonly NodeStatus[], options: RenderOptions,
 function nodeRows(nodes: readonly NodeStatus[], options: RenderOptions): string[] {
   const rows = nodes.map((node): Span[] => {
     const { sign, text, tone, nameTone } = nodeLabel(node);
+    const isInDoubt = node.state === "unclean" || (isRemote(node) && ["pending", "offline"].includes(node.state));
     const running = node.leftRunning === undefined ? node.running : 0;
     return [
       span(`  ${glyph(sign, options)} ${node.name}`, nameTone),
       span(text, tone),
-      span(running === 0 ? "" : `${running} ${node.state === "unclean" ? "in doubt" : "running"}`, "dim"),
+      span(running === 0 ? "" : `${running} ${isInDoubt ? "in doubt" : "running"}`, "dim"),
       span(node.version ?? "", "dim"),
     ];
   });

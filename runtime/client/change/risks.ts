@@ -80,7 +80,7 @@ function notMoved(goal: MoveGoal, after: Snapshot): Risk[] {
 function notStopped(goal: Goal, after: Snapshot): Risk[] {
   if (goal.kind !== "stopped" && goal.kind !== "vacated") return [];
   const node = goal.kind === "vacated" ? goal.node : undefined;
-  const ids = node === undefined ? namedBy(goal, after) : [...after.primitives.keys()];
+  const ids = node === undefined ? namedBy(goal, after) : after.services;
   const staying = ids.filter((id) => plannedNodes(after, id).some((one) => one === (node ?? one)));
   const what = (id?: string): string => {
     if (node !== undefined) return `will not leave ${node}`;

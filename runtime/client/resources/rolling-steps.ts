@@ -105,6 +105,9 @@ export function obstacleOf(now: Snapshot, subject: Subject, restarted: readonly 
   if (down !== undefined)
     return { text: `"${id}" does not run on ${down}. "systole resource why ${id}" says why.`, isFinal: true };
 
+  const unobserved = nodes.find((node) => activitiesOn(now, serving, node).some(({ unknown }) => unknown));
+  if (unobserved !== undefined) return { text: `The state of "${id}" on ${unobserved} is unknown.`, isFinal: false };
+
   // A primary is degraded because of its replicas, which tell more.
   for (const node of restarted.toReversed()) {
     const reason = degradationOn(now, subject, node);

@@ -2,6 +2,7 @@
 
 import { hostOf } from "../../model/edits/move.ts";
 import { isRestartDue } from "../../model/edits/restart.ts";
+import { isObserved } from "../../model/status/kinds.ts";
 import type { Activity } from "../../model/status/schema.ts";
 import { listed } from "../../model/values/wording.ts";
 import type { ErrorCode } from "../../os/errors.ts";
@@ -62,7 +63,7 @@ export function unmet(goal: Goal, now: Snapshot): Problem[] {
       return named.flatMap((id) => notRunning(now, id));
     case "restarted":
       return named.flatMap((resource) => {
-        const isDue = now.running(resource).length > 0 && isRestartDue(now.cib, new Set([resource]));
+        const isDue = now.observed(resource).length > 0 && isRestartDue(now.cib, new Set([resource]));
         return isDue ? [{ resource, text: `${resource} was not restarted.` }] : notRunning(now, resource);
       });
     case "stopped":
@@ -74,7 +75,7 @@ export function unmet(goal: Goal, now: Snapshot): Problem[] {
         ),
       );
     case "vacated":
-      return [...now.primitives.keys()].flatMap((id) =>
+      return now.services.flatMap((id) =>
         notStopped(now, id, (activity) => activity.node === goal.node && !isOnlyProbed(activity)),
       );
     case "moved":
@@ -83,10 +84,16 @@ export function unmet(goal: Goal, now: Snapshot): Problem[] {
 }
 
 export function notRunning(now: Snapshot, resource: string): Problem[] {
-  if (now.running(resource).length > 0) return [];
-  const unknown = now.activities(resource).find(({ unclean }) => unclean);
+  if (now.observed(resource).length > 0) return [];
+  const unknown = now.activities(resource).find((activity) => !isObserved(activity));
   if (unknown === undefined) return [{ resource, text: `${resource} does not run.` }];
-  const { node, leftRunning } = unknown;
+
+  const { node, unclean, leftRunning } = unknown;
+  if (!unclean) {
+    const text = `The state of ${resource} on ${node} is unknown, because a connection is down. "systole status" says why.`;
+    return [{ resource, text, isExplained: true }];
+  }
+
   const remedy = `Start ${node}. If it cannot come back, run "systole fence ${node}".`;
   if (!leftRunning) return [{ resource, text: `${resource} is UNCLEAN on ${node}: it may still run there. ${remedy}` }];
   const text = `${resource} was left running on ${node}, which is offline, so its state cannot be checked. ${remedy}`;
@@ -107,9 +114,9 @@ function notMoved(goal: MoveGoal, now: Snapshot): Problem[] {
   if (isMoveDeferred(goal, now)) return [];
   const { resource, node, place, promoted } = goal;
   const missing = namedBy(goal, now).find((id) => {
-    const meant = now.running(id).filter(({ role }) => !promoted || role === "Promoted");
+    const meant = now.observed(id).filter(({ role }) => !promoted || role === "Promoted");
     const isThere = meant.some((one) => now.isOn(one, node));
-    const isStuck = now.active(id).some((one) => now.isOn(one, node) && !isRunning(one));
+    const isStuck = now.active(id).some((one) => now.isOn(one, node) && !(isRunning(one) && isObserved(one)));
     return place === "absent" ? isThere || isStuck || meant.length === 0 : !isThere;
   });
   if (missing === undefined) return [];
@@ -134,7 +141,7 @@ function notMoved(goal: MoveGoal, now: Snapshot): Problem[] {
 export function reachedText(goal: Goal, now: Snapshot): string {
   const where = hostsText(
     now,
-    namedBy(goal, now).flatMap((id) => now.running(id)),
+    namedBy(goal, now).flatMap((id) => now.observed(id)),
   );
 
   switch (goal.kind) {

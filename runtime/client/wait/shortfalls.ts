@@ -54,7 +54,7 @@ export function shortfallsOf(subject: Subject, timeline: Timeline): Problem[] {
 
 function missingInstances({ id, isEnabled, failures }: Subject, { after, now }: Timeline): Problem[] {
   const { placements, actions } = after.planned(id);
-  const running = now.running(id);
+  const running = now.observed(id);
   const planned = placements.filter(({ node, role }) => node !== undefined && role !== "Stopped").length;
   // Instances that wait for a promotion or an attribute are not in the first plan.
   const isLeaving = (node: string) => actions.some((one) => one.operation === "stop" && one.node === node);
@@ -96,7 +96,7 @@ export function lacksPromotionScore(now: Snapshot, id: string): boolean {
 }
 
 function promotedCount(snapshot: Snapshot, id: string): number {
-  return snapshot.running(id).filter(({ role }) => role === "Promoted").length;
+  return snapshot.observed(id).filter(({ role }) => role === "Promoted").length;
 }
 
 function wantsPrimary(primitive: ConfiguredResource | undefined): boolean {

@@ -18,6 +18,7 @@ import { nodeStates } from "../../model/cib/status-section.ts";
 import { hostOf } from "../../model/edits/move.ts";
 import { findResource } from "../../model/edits/plan.ts";
 import { historiesOf, recordedResult } from "../../model/history/entries.ts";
+import { isConnection, isObserved } from "../../model/status/kinds.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { localZone } from "../../os/time-zone.ts";
@@ -30,9 +31,7 @@ import {
 } from "../../services/scheduler/mod.ts";
 import { scheduleOptionsAt } from "../schedule-options.ts";
 
-/**
- * Whether it is known to run there, and has not failed. On an unclean node the role is only the last that was known.
- */
+/** Whether plans assume that it runs there: it has not failed, and its node is not unclean. */
 export const isRunning = ({ role, failed, unclean }: Activity): boolean => role !== "Stopped" && !failed && !unclean;
 
 export class Snapshot {
@@ -41,6 +40,8 @@ export class Snapshot {
   readonly moment: Moment;
   /** By id, orphans included. A bundle counts as one more, whose instances are its containers. */
   readonly primitives: ReadonlyMap<string, ResourceStatus>;
+  /** The remote and guest nodes that have no owner, and are not lost. */
+  readonly reconnectingNodes: ReadonlySet<string>;
   #configured: ReadonlyMap<string, ConfiguredResource> | undefined;
   #plan: Schedule | undefined;
   #explained: readonly InstanceExplanation[] | undefined;
@@ -50,6 +51,9 @@ export class Snapshot {
     this.status = status;
     this.moment = momentAt(status.epochMs, localZone);
     this.primitives = new Map(status.resources.flatMap(primitivesIn).map((one) => [one.id, one]));
+    this.reconnectingNodes = new Set(
+      status.nodes.flatMap(({ name, connection }) => (connection?.state === "reconnecting" ? name : [])),
+    );
   }
 
   /** The primitive under which an instance counts, or the bundle for one of its implicit resources. */
@@ -62,12 +66,22 @@ export class Snapshot {
     return instance.node === node || hostOf(this.status, instance.node) === node;
   }
 
+  /** The primitives that leave a node in standby. A connection stays if no other member can take it. */
+  get services(): string[] {
+    return [...this.primitives.values()].filter((resource) => !isConnection(resource)).map(({ id }) => id);
+  }
+
   activities(primitive: string): readonly Activity[] {
     return this.primitives.get(primitive)?.activities ?? [];
   }
 
   running(primitive: string): readonly Activity[] {
     return this.activities(primitive).filter(isRunning);
+  }
+
+  /** Where it is known to run now. Only that reaches a goal. */
+  observed(primitive: string): readonly Activity[] {
+    return this.running(primitive).filter(isObserved);
   }
 
   /** Where it runs, or may: after a failed stop the history no longer has its role. */

@@ -4,6 +4,7 @@ import { childNamed, sameElement } from "../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
 import { outermostResources } from "../../model/edits/selection.ts";
 import { pendingAttributes } from "../../model/pending-attributes.ts";
+import { isObserved } from "../../model/status/kinds.ts";
 import { failedFences } from "../../model/status/problems/nodes.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
@@ -94,7 +95,8 @@ export class Verdict {
     const { judged, watched } = this.#scope;
     if (judged.some((id) => isActivating(now, id))) this.#observationMs = Math.max(this.#observationMs, STABLE_MS);
     const inFlight = new Set(pending?.resources.map((id) => now.primitiveOf(id)));
-    const isBusy = (id: string) => pending?.complete === false || inFlight.has(id) || hasWork(now, id);
+    const isBusy = (id: string) =>
+      pending?.complete === false || inFlight.has(id) || hasWork(now, id) || awaitsOwner(now, id);
     if (judged.some(isBusy)) return this.#busy(pendingText(now, judged));
 
     const problems = this.#problems(now);
@@ -284,7 +286,15 @@ export function isWork({ operation, attributes }: GraphAction): boolean {
 }
 
 export function hasWork(now: Snapshot, id: string): boolean {
-  return now.activities(id).some(({ pending, unclean }) => pending && !unclean) || now.planned(id).actions.some(isWork);
+  return (
+    now.activities(id).some((activity) => activity.pending && isObserved(activity)) ||
+    now.planned(id).actions.some(isWork)
+  );
+}
+
+/** A member is about to connect to a node on which the resource was active, and will tell its state. */
+function awaitsOwner(now: Snapshot, id: string): boolean {
+  return now.activities(id).some(({ node }) => now.reconnectingNodes.has(node) && hasWork(now, node));
 }
 
 function pendingText(now: Snapshot, ids: readonly string[]): string {

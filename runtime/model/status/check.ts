@@ -1,6 +1,6 @@
 // `systole status --check`: the problems as findings, and the counts, for monitoring systems.
 
-import { isLeaf, isRemote, promotablePrimitives } from "./kinds.ts";
+import { countsAsRunning, isLeaf, isRemote, promotablePrimitives } from "./kinds.ts";
 import { problemsOf } from "./problems/problems.ts";
 import { problemLine } from "./problems/table.ts";
 import type { ClusterStatus, NodeStatus, ResourceStatus } from "./schema.ts";
@@ -54,7 +54,7 @@ export function countRunning(resources: readonly ResourceStatus[]): { readonly r
   let all = 0;
   for (const { kind, activities, members } of resources) {
     const below = countRunning(members);
-    const runs = activities.some((one) => one.role !== "Stopped" && !one.failed && (!one.unclean || one.leftRunning));
+    const runs = activities.some((one) => countsAsRunning(one) && !one.failed);
     const counts = isLeaf({ kind, members });
     running += below.running + (counts && runs ? 1 : 0);
     all += below.all + (counts ? 1 : 0);

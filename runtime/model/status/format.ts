@@ -156,6 +156,7 @@ export function resourceLabel(resource: ResourceStatus): StatusLabel {
   const text = whereText(activities) + flags;
   const isUnclean = activities.some(({ unclean, leftRunning }) => unclean && !leftRunning);
   if (failed || isUnclean) return { sign: "bad", nameTone: "bad", text, tone: "bad" };
+  if (activities.some(({ unknown }) => unknown)) return { sign: "busy", nameTone: "warn", text, tone: "warn" };
   const running = activities.some((activity) => activity.role !== "Stopped");
   if (running) return { sign: "good", nameTone: "good", text, tone: activities.some(isDegraded) ? "warn" : "plain" };
   const tone = disabled ? "dim" : "warn";
@@ -186,8 +187,7 @@ function resourceFlags(resource: ResourceStatus): string {
 function whereText(activities: readonly Activity[]): string {
   const byRole = new Map<string, string[]>();
   for (const activity of activities) {
-    const isUnclean = activity.unclean && !activity.leftRunning;
-    const role = activity.failed ? "FAILED" : isUnclean ? "UNCLEAN" : (activity.pending ?? activity.role);
+    const role = roleText(activity);
     if (role === "Stopped") continue;
     append(byRole, role, activity.instance === undefined ? activity.node : `${activity.node} [${activity.instance}]`);
   }
@@ -198,6 +198,13 @@ function whereText(activities: readonly Activity[]): string {
     .sort(([a], [b]) => rank(a) - rank(b) || (a < b ? -1 : 1))
     .map(([role, nodes]) => `${role} ${nodes.join(" ")}`)
     .join("; ");
+}
+
+function roleText({ role, failed, unclean, leftRunning, unknown, pending }: Activity): string {
+  if (failed) return "FAILED";
+  if (unclean && !leftRunning) return "UNCLEAN";
+  if (unknown) return role === "Promoted" ? "Unknown, last promoted on" : "Unknown, last on";
+  return pending ?? role;
 }
 
 export function failureText(failure: Failure): string {

@@ -17,6 +17,16 @@ export function isDisabledNode({ connection }: NodeStatus): boolean {
   return connection?.state === "disabled" || connection?.state === "deleted";
 }
 
+/** False if its role is only the last that was known. */
+export function isObserved({ unclean, unknown }: Activity): boolean {
+  return !unclean && !unknown;
+}
+
+/** For counts and metrics. What was left running on purpose keeps its last role, so that an upgrade raises no alarm. */
+export function countsAsRunning(activity: Activity): boolean {
+  return activity.role !== "Stopped" && (isObserved(activity) || activity.leftRunning === true);
+}
+
 /** Its own activities tell whether it serves: a primitive, or a bundle that has none inside. */
 export function isLeaf({ kind, members }: Pick<ResourceStatus, "kind" | "members">): boolean {
   return kind === "primitive" || (kind === "bundle" && members.length === 0);

@@ -14,6 +14,12 @@ import type { ConnectionStatus, NodeState, NodeStatus } from "./schema.ts";
 /** The <node_state> attribute with the node's release. */
 export const RELEASE = "systole-version";
 
+/** Of a remote node: MEMBER.INCARNATION.EPOCH of the attached owner. */
+export const OWNER = "systole-owner";
+
+/** Of a remote node: the last epoch that a coordinator has issued. */
+export const ISSUED_EPOCH = "systole-epoch";
+
 /** The <node_state> attribute with the incarnation that it describes. */
 export const INCARNATION = "systole-incarnation";
 /**
@@ -39,6 +45,8 @@ export interface NodeFacts {
   readonly restartedUnclean?: true;
   readonly leftRunning?: NonNullable<NodeStatus["leftRunning"]>;
   readonly connection?: ConnectionStatus;
+  /** A remote or guest node that may run services, although no member is connected to it and no fence is due. */
+  readonly isUnobserved?: true;
 }
 
 export interface NodeContext {

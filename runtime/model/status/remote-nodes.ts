@@ -1,5 +1,5 @@
 // The state of remote, guest and bundle nodes. It follows from that of their connection and their host, as in the
-// scheduler.
+// scheduler. This also decides whether the state of their resources is known.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given, groupBy } from "../../kernel/objects.ts";
@@ -9,7 +9,7 @@ import { awaitsKey, lacksKey, mayRunServices } from "../records/remote-access.ts
 import { isTrue } from "../values/text.ts";
 import type { Configured } from "./configured.ts";
 import type { ResourceOnNode } from "./history.ts";
-import { INCARNATION, LEFT_RUNNING, type NodeFacts } from "./nodes.ts";
+import { INCARNATION, ISSUED_EPOCH, LEFT_RUNNING, type NodeFacts, OWNER } from "./nodes.ts";
 import type { ConnectionStatus, NodeState } from "./schema.ts";
 
 export interface RemoteContext {
@@ -20,6 +20,7 @@ export interface RemoteContext {
   readonly isClusterInMaintenance: boolean;
   /** ACLs hide a part of the CIB, so what seems deleted may only be hidden. */
   readonly isPartial: boolean;
+  readonly epochMs: number | undefined;
 }
 
 interface Evidence extends RemoteContext {
@@ -29,7 +30,7 @@ interface Evidence extends RemoteContext {
   readonly judged: Map<string, NodeFacts>;
 }
 
-interface Verdict extends Pick<NodeFacts, "leftRunning"> {
+interface Verdict extends Pick<NodeFacts, "leftRunning" | "isUnobserved"> {
   readonly state: NodeState;
   readonly connection: ConnectionStatus["state"];
   readonly reason?: string;
@@ -39,12 +40,19 @@ const RECONNECTING: Verdict = {
   state: "pending",
   connection: "reconnecting",
   reason: "no member holds its connection at the moment",
+  isUnobserved: true,
 };
+const HANDOVER: Verdict = { state: "online", connection: "reconnecting" };
+/** Maintenance keeps the cluster from fencing it. */
+const LOST_UNMANAGED: Verdict = { state: "offline", connection: "lost", isUnobserved: true };
+
+/** A change of the owner takes milliseconds. For this long, the last results count, as they do between two monitors. */
+export const HANDOVER_MS = 3_000;
 
 /** A guest's machine may run on a remote node, and a bundle's container on either. */
 const HOSTS_FIRST = ["remote", "guest", "bundle"];
 
-/** The members must be judged already. The histories of the nodes that are offline are dropped. */
+/** The members must be judged already. The histories of the nodes that count as off are dropped. */
 export function withRemoteStates(
   nodes: readonly NodeFacts[],
   histories: readonly ResourceOnNode[],
@@ -67,13 +75,23 @@ export function withRemoteStates(
     nodeState?.attributes[INCARNATION] !== undefined &&
     awaitsKey(context.configuration, name);
   const isGone = (node: NodeFacts | undefined): boolean =>
-    node?.type === "remote" && node.state === "offline" && node.leftRunning === undefined;
+    node?.type === "remote" && node.state === "offline" && !node.isUnobserved;
   return {
     nodes: nodes
       .map((node) => (node.type === "remote" ? (judged.get(node.name) ?? node) : node))
       .filter((node) => !isForgotten(node)),
-    histories: histories.filter(({ node }) => !isGone(judged.get(node))),
+    histories: histories
+      .filter(({ node }) => !isGone(judged.get(node)))
+      .map((history) => withUnknownMark(history, judged)),
   };
+}
+
+/** Marks what was last active on an unobserved node, and the connection of that node. */
+function withUnknownMark(history: ResourceOnNode, nodes: ReadonlyMap<string, NodeFacts>): ResourceOnNode {
+  const { node, base, activity } = history;
+  const isActive = activity.role !== "Stopped" || activity.pending !== undefined;
+  const isUnobserved = nodes.get(node)?.isUnobserved || (nodes.get(base)?.isUnobserved && !activity.pending);
+  return isActive && isUnobserved ? { ...history, activity: { ...activity, unknown: true } } : history;
 }
 
 function judge(node: NodeFacts, evidence: Evidence): NodeFacts {
@@ -88,7 +106,7 @@ function judge(node: NodeFacts, evidence: Evidence): NodeFacts {
   const connection = {
     state,
     ...given({
-      owner: state === "connected" ? activeOf(node.name, evidence)[0]?.node : undefined,
+      owner: state === "connected" ? ownerOf(node, evidence) : undefined,
       server: remote?.server,
       port: remote?.port,
       host,
@@ -125,21 +143,21 @@ function judgeRemote(node: NodeFacts, evidence: Evidence): Verdict {
   const isManaged = managed(node.name, evidence);
   const isFenced = Number(node.nodeState?.attributes["node_fenced"]) > 0;
   const failed = connections.filter(({ activity }) => activity.failed);
-  const isBroken = failed.some(({ failedOperations }) => failedOperations.some(breaksConnection));
-  const isAttached = activeOf(node.name, evidence).some((one) => isReachable(one.node, evidence));
-  if (isAttached && !isBroken) return connected(node, evidence);
+  const isBroken =
+    isSilent(node.nodeState) || failed.some(({ failedOperations }) => failedOperations.some(breaksConnection));
+  if (ownerOf(node, evidence) !== undefined && !isBroken) return connected(node, evidence);
   if (isFenced) return absent(node, "fenced", evidence);
+  if (failed.length === 0 && isInHandover(node, evidence)) return HANDOVER;
 
   const resources = servicesOn(node, evidence);
   const isLeftAlone = !isManaged || isTrue(node.attributes.get("maintenance")) || awaitsConnection(node);
-  if (resources > 0 && isLeftAlone)
-    return { state: "offline", connection: "stopped", leftRunning: { resources, upgrade: false } };
+  if (resources > 0 && isLeftAlone) return isBroken ? lostUnmanaged(node, evidence) : leftRunning(node, evidence);
 
   // The failed connection may have been stopped since.
   const hasBroken = node.state === "offline" && connections.some((one) => one.failedOperations.some(breaksConnection));
   if (isBroken || ((failed.length > 0 || hasBroken) && resources > 0)) {
     const reason = "its connection was lost, and it is not confirmed off";
-    return evidence.fencing && isManaged
+    return evidence.fencing && isManaged && !(isLeftAlone && failed.length === 0)
       ? { state: "unclean", connection: "lost", reason }
       : { state: "offline", connection: "lost" };
   }
@@ -149,16 +167,52 @@ function judgeRemote(node: NodeFacts, evidence: Evidence): Verdict {
   return absent(node, failed.length > 0 ? "unreachable" : "stopped", evidence);
 }
 
+/** The online member on which the connection runs. */
+function ownerOf({ name }: NodeFacts, evidence: Evidence): string | undefined {
+  return activeOf(name, evidence).find(({ node }) => isReachable(node, evidence))?.node;
+}
+
+/**
+ * Whether this <node_state> records a loss, which the history of the connection need not show. A coordinator of 0.2.0
+ * records it only by keeping the owner of a node that is not connected.
+ */
+export function isSilent(state: Element | undefined): boolean {
+  const { in_ccm: isUp, node_fenced: fenced, "systole-lost": lost, [OWNER]: owner } = state?.attributes ?? {};
+  return !isTrue(isUp) && !(Number(fenced) > 0) && (isTrue(lost) || owner !== undefined);
+}
+
+/** The next owner has just been chosen, or the present one probes the connection again, as after a cleanup. */
+function isInHandover({ state, nodeState }: NodeFacts, { epochMs, judged }: Evidence): boolean {
+  const record = nodeState?.attributes ?? {};
+  if (record["expected"] !== "member" || isTrue(record[LEFT_RUNNING]) || isSilent(nodeState)) return false;
+
+  const isOwner = (member: NodeFacts): boolean =>
+    member.state === "online" &&
+    record[OWNER]?.startsWith(`${member.id}.${member.nodeState?.attributes[INCARNATION]}.`) === true;
+  if (state === "online" && [...judged.values()].some(isOwner)) return true;
+
+  // An epoch is a time by the coordinator's clock, which may be ahead.
+  const isRecent = epochMs !== undefined && Math.abs(epochMs - Number(record[ISSUED_EPOCH])) < HANDOVER_MS;
+  return isRecent && record["systole-heard"] === undefined;
+}
+
+/** A daemon that has announced its stop has left its services running. */
+function lostUnmanaged(node: NodeFacts, evidence: Evidence): Verdict {
+  return node.attributes.has("shutdown") || awaitsConnection(node) ? leftRunning(node, evidence) : LOST_UNMANAGED;
+}
+
 /** As in the scheduler, its services stay unmanaged until the cluster connects again. */
 function awaitsConnection({ nodeState, attributes }: NodeFacts): boolean {
   return isTrue(nodeState?.attributes[LEFT_RUNNING]) && !attributes.has("shutdown");
 }
 
 function judgeGuest(node: NodeFacts, host: string, evidence: Evidence): Verdict {
-  // No other member takes over a connection that was left running.
+  const hasOwner = ownerOf(node, evidence) !== undefined;
+  const isMoving = !hasOwner && isInHandover(node, evidence);
   const isLeft = (member: string): boolean => evidence.judged.get(member)?.leftRunning !== undefined;
   const left = activeOf(node.name, evidence).find((one) => isLeft(one.node));
-  if (left !== undefined) return leftWith(left.node, node, evidence);
+  if (left !== undefined && !hasOwner && !isMoving)
+    return leftRunning(node, evidence, evidence.judged.get(left.node)?.leftRunning?.upgrade);
 
   const isDown = (id: string): boolean =>
     (evidence.byResource.get(id) ?? []).some(
@@ -167,30 +221,35 @@ function judgeGuest(node: NodeFacts, host: string, evidence: Evidence): Verdict 
     );
   const runs = activeOf(host, evidence).length > 0;
 
-  const hasFailed = (evidence.byResource.get(node.name) ?? []).some(({ activity }) => activity.failed);
-  const hasOwner = activeOf(node.name, evidence).some((one) => evidence.judged.get(one.node)?.state !== "unclean");
+  const hasFailed =
+    isSilent(node.nodeState) || (evidence.byResource.get(node.name) ?? []).some(({ activity }) => activity.failed);
   const isExpected = node.nodeState?.attributes["expected"] === "member";
-  if (isExpected && runs && !isDown(host) && !hasFailed && !hasOwner) return RECONNECTING;
+  if (isExpected && runs && !isDown(host) && !hasFailed && !hasOwner) return isMoving ? HANDOVER : RECONNECTING;
 
-  if (isDown(host) || isDown(node.name)) {
+  if (isDown(host) || (isDown(node.name) && !hasOwner) || hasFailed) {
+    const isManaged = managed(host, evidence);
+    if (servicesOn(node, evidence) === 0 || (!runs && !isManaged))
+      return absent(node, runs ? "unreachable" : "stopped", evidence);
+
+    const isSpared = isTrue(node.attributes.get("maintenance")) && !isDown(host) && !isDown(node.name);
+    if (!isManaged || isSpared) return lostUnmanaged(node, evidence);
+
     const reason = isDown(host) ? `${host} has failed, or its node is lost` : "its connection was lost";
-    const isInDoubt = servicesOn(node, evidence) > 0 && managed(host, evidence);
-    if (isInDoubt) return { state: "unclean", connection: "lost", reason };
-    return absent(node, runs ? "unreachable" : "stopped", evidence);
+    return { state: "unclean", connection: "lost", reason };
   }
 
   if (!runs) return absent(node, "stopped", evidence);
-  if (activeOf(node.name, evidence).length > 0) return connected(node, evidence);
+  if (hasOwner) return connected(node, evidence);
   if (hasNoKey(node, evidence)) return absent(node, "stopped", evidence);
-  return { state: "pending", connection: "connecting", reason: `${host} runs, but no member is connected yet` };
+
+  const reason = `${host} runs, but no member is connected yet`;
+  return { state: "pending", connection: "connecting", reason, isUnobserved: true };
 }
 
-function leftWith(member: string, node: NodeFacts, evidence: Evidence): Verdict {
+function leftRunning(node: NodeFacts, evidence: Evidence, upgrade = false): Verdict {
   const resources = servicesOn(node, evidence);
   if (resources === 0) return absent(node, "stopped", evidence);
-
-  const upgrade = evidence.judged.get(member)?.leftRunning?.upgrade === true;
-  return { state: "offline", connection: "stopped", leftRunning: { resources, upgrade } };
+  return { state: "offline", connection: "stopped", leftRunning: { resources, upgrade }, isUnobserved: true };
 }
 
 /** A connection that could not be made has started nothing. */

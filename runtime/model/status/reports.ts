@@ -2,6 +2,7 @@
 
 import { readReport, reportAttribute } from "../records/resource-report.ts";
 import type { ResourceOnNode } from "./history.ts";
+import { isObserved } from "./kinds.ts";
 import type { NodeFacts } from "./nodes.ts";
 import type { Activity, ResourceStatus } from "./schema.ts";
 
@@ -9,8 +10,9 @@ import type { Activity, ResourceStatus } from "./schema.ts";
  * Whether the instance is known to run. The report of any other is stale: the attribute and the history are not written
  * together.
  */
-export function isReporting({ role, failed, unclean, pending }: Activity): boolean {
-  return role !== "Stopped" && !failed && unclean !== true && pending !== "stopping";
+export function isReporting(activity: Activity): boolean {
+  const { role, failed, pending } = activity;
+  return role !== "Stopped" && !failed && isObserved(activity) && pending !== "stopping";
 }
 
 export function isDegraded(activity: Activity): boolean {

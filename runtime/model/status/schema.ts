@@ -105,6 +105,11 @@ const ActivitySchema = Type.Object({
   leftRunning: Type.Optional(
     Type.Boolean({ description: "True when the node has left cleanly without stopping it; no fence is due." }),
   ),
+  unknown: Type.Optional(
+    Type.Boolean({
+      description: "True when no member observes its remote or guest node: the role is only the last known.",
+    }),
+  ),
   blocked: Type.Boolean({ description: "Recovery is blocked, as after a failed stop without fencing." }),
 });
 export type Activity = Static<typeof ActivitySchema>;

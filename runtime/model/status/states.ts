@@ -43,9 +43,12 @@ const NODE_STATES = {
   unclean: { tone: "bad", meaning: "It has to be fenced. Until then, its resources may still be running." },
   joining: { tone: "busy", meaning: "It is a member, but runs no resources yet." },
   connecting: { tone: "busy", meaning: "Its machine runs, but no member is connected to it yet." },
-  reconnecting: { tone: "busy", meaning: "No member holds its connection at the moment. Its resources keep running." },
+  reconnecting: {
+    tone: "busy",
+    meaning: "No member holds its connection at the moment. Its resources are not monitored.",
+  },
   "shutting down": { tone: "busy", meaning: "It is about to leave the cluster." },
-  offline: { tone: "neutral", meaning: "It has left the cluster, or was fenced." },
+  offline: { tone: "neutral", meaning: "It has left the cluster, was fenced, or is not connected." },
   "left running": { tone: "warn", meaning: "It is offline, and has left its resources running, unmonitored." },
   "no quorum": { tone: "warn", meaning: "It is online, in a partition without quorum." },
   maintenance: { tone: "warn", meaning: "It is online. Its resources are not started, stopped or monitored." },
@@ -113,7 +116,7 @@ function instanceWord(resource: ResourceStatus, activity: Activity, context: Con
   if (activity.blocked) return "blocked";
   if (activity.failed) return "failed";
   if (activity.unclean) return "unclean";
-  if (!context.established || node?.state === "pending") return "unknown";
+  if (activity.unknown || !context.established || node?.state === "pending") return "unknown";
   const pending = PENDING.find((word) => word === activity.pending);
   if (pending !== undefined) return pending;
   if (context.maintenance || resource.maintenance || node?.maintenance) return "maintenance";

@@ -14,8 +14,8 @@ export function concerning(resource: ResourceStatus): (failure: { readonly resou
 export function resourceKey(status: ClusterStatus, resource: ResourceStatus): string {
   const activities = treeRows([resource]).map(({ resource: { activities, unprobedOn } }) => [
     unprobedOn === undefined,
-    activities.flatMap(({ node, role, failed, blocked, unclean, pending }) =>
-      pending === "starting" ? [] : [node, role, failed, blocked, unclean],
+    activities.flatMap(({ node, role, failed, blocked, unclean, unknown, pending }) =>
+      pending === "starting" ? [] : [node, role, failed, blocked, unclean, unknown],
     ),
   ]);
   const { adminEpoch, epoch } = status.version;

@@ -1,6 +1,6 @@
 // Finds the problems of nodes: lost, not fenced, offline, impossible to fence, or short of disk space.
 
-import { isDisabledNode } from "../kinds.ts";
+import { isDisabledNode, isRemote, withMembers } from "../kinds.ts";
 import { needsFence } from "../nodes.ts";
 import type { ClusterStatus, FenceAdvice, FencingRecord, NodeStatus, ResourceStatus } from "../schema.ts";
 import { isKnownToRun, lacksQuorum } from "./cluster.ts";
@@ -25,8 +25,12 @@ function stateProblems(status: ClusterStatus, node: NodeStatus): Problem[] {
   const { state, leftRunning, connection } = node;
   const isGuest = connection?.host !== undefined;
   // A guest returns with the member that has left it, which has its own problem.
-  if (leftRunning !== undefined) return isGuest ? [] : [problem("node-left-running", node, leftRunning)];
+  const isLeftByHost = isGuest && status.nodes.some((other) => other.kind === "member" && other.leftRunning);
+  if (leftRunning !== undefined) return isLeftByHost ? [] : [problem("node-left-running", node, leftRunning)];
   if (state === "online") return restrictions(status, node);
+
+  const unknown = isRemote(node) && !lacksQuorum(status) ? unknownOn(status.resources, node.name) : [];
+  if (unknown.length > 0) return [problem("remote-unobserved", node, unknown)];
   if (state === "pending" && needsFence(node) && !lacksQuorum(status)) return [uncleanProblem(status, node)];
   if (state === "pending" || state === "shutting-down") return [problem("node-changing", node)];
 
@@ -85,6 +89,13 @@ function waitingFor(resources: readonly ResourceStatus[], node: string): string[
     const isHeld = unprobedOn === node || activities.some((one) => one.node === node && one.unclean);
     return [...(isHeld ? [id] : []), ...waitingFor(members, node)];
   });
+}
+
+function unknownOn(resources: readonly ResourceStatus[], node: string): string[] {
+  return resources
+    .flatMap(withMembers)
+    .filter(({ activities }) => activities.some((activity) => activity.node === node && activity.unknown))
+    .map(({ id }) => id);
 }
 
 /** Nodes with the same gap share a problem. Without any device, the cluster as a whole is reported. */

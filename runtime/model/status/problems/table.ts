@@ -213,6 +213,18 @@ const PROBLEMS = {
       node: name,
     };
   },
+  "remote-unobserved": ({ name, connection }: NodeStatus, ids: Names) => {
+    const row = { ...critical(`The state of ${named(ids)} on ${name} is unknown`), node: name };
+    if (connection?.state === "lost") {
+      const cause = `${name} does not answer. It is not fenced while it is in maintenance or unmanaged.`;
+      const fix = `Start its daemon, or let the cluster manage ${name} again, which recovers its services.`;
+      return { ...row, cause, fix, command: START_DAEMON };
+    }
+
+    const fix = "The cluster reconnects by itself. If this lasts, this command tells what prevents it.";
+    const command = commandLine("resource", "why", connection?.bundle ?? connection?.host ?? name);
+    return { ...row, cause: `No member is connected to ${name}.`, fix, command };
+  },
   "remote-stopped": (node: string, { host, bundle }: ConnectionStatus) => {
     const row = { ...offline(node), command: commandLine("resource", "why", bundle ?? node) };
     if (host !== undefined) return { ...row, cause: `${host} does not run.` };

@@ -1,20 +1,25 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { renderStatus } from "../../../../runtime/cli/render/status.ts";
+import { unmet } from "../../../../runtime/client/wait/goal.ts";
+import { Snapshot } from "../../../../runtime/client/wait/snapshot.ts";
 import { lastWritten } from "../../../../runtime/model/cib/moment.ts";
-import { findingsOf } from "../../../../runtime/model/status/check.ts";
+import { countRunning, findingsOf } from "../../../../runtime/model/status/check.ts";
+import { resourceLabel } from "../../../../runtime/model/status/format.ts";
 import { clusterNodes, runningInstances } from "../../../../runtime/model/status/instances.ts";
+import { withMembers } from "../../../../runtime/model/status/kinds.ts";
 import { problemsOf } from "../../../../runtime/model/status/problems/problems.ts";
+import { HANDOVER_MS } from "../../../../runtime/model/status/remote-nodes.ts";
 import { statesOf } from "../../../../runtime/model/status/states.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { runToCompletion } from "../../../../runtime/model/steps.ts";
 import { unfenceableNodes } from "../../../../runtime/services/fence-coverage.ts";
 import { BUNDLE, GUEST, member, type Parts, pairs, power, R1, remote, remoteCib, resource } from "./remote-cibs.ts";
 
-function examine(parts: Parts, name = "r1") {
+function examine(parts: Parts, name = "r1", epochMs = 0) {
   const cib = remoteCib(parts);
   const unfenceable = runToCompletion(unfenceableNodes(cib, lastWritten(cib), ["n1", "n2", "n3"]));
-  const status = clusterStatus(cib, undefined, { unfenceable });
+  const status = clusterStatus(cib, undefined, { unfenceable, epochMs });
   const node = status.nodes.find((one) => one.name === name);
   const states = statesOf(status);
   const problems = problemsOf(status).map((one) => `${one.code} ${one.node ?? one.resource}`);
@@ -137,4 +142,75 @@ test("agents see remote nodes, and the instances there", () => {
   assert.deepEqual(runningInstances(remoteCib({ states: LOST }), "web"), [
     { instance: "web", node: "r1", role: "running" },
   ]);
+});
+
+const ISSUED_MS = 1_000_000;
+const SESSION = `node_fenced="0" expected="member" systole-epoch="${ISSUED_MS}"`;
+const KINDS = [
+  { name: "r1", service: "web", resources: [R1, resource("web")], host: [] },
+  { name: "g1", service: "web", resources: [GUEST, resource("web")], host: ["vm"] },
+  { name: "box-0", service: "inner", resources: [BUNDLE], host: ["box-podman-0"] },
+];
+
+for (const { name, service, resources, host } of KINDS) {
+  /** What each reader makes of the service. */
+  const shown = (owner: string, state: string, epochMs: number, properties = {}) => {
+    const states = [owner, member(2, ["power", ...host]), member(3), state];
+    const parts = { resources: [power("n1 n2 n3 r1"), ...resources], constraints: "", states, properties };
+    const { status, states: words, problems } = examine(parts, name, epochMs);
+    const found = status.resources.flatMap(withMembers).find(({ id }) => id === service) ?? assert.fail();
+    return {
+      isStarted: resourceLabel(found).text.includes("Started"),
+      word: words.resources[service],
+      count: countRunning([found]).running,
+      isReached: unmet({ kind: "running", resources: [service] }, new Snapshot(remoteCib(parts), status)).length === 0,
+      problems: problems.filter((text) => text.endsWith(name)).map((text) => text.split(" ")[0]),
+    };
+  };
+  const unknown = { isStarted: false, word: "unknown", count: 0, isReached: false, problems: ["remote-unobserved"] };
+  const silent = `in_ccm="false" systole-owner="1.1.7" ${SESSION}`;
+  const maintenance = { "maintenance-mode": "true" };
+
+  test(`${name}: a handover alarms nobody, but after it a service without an owner is unknown`, () => {
+    const ownerless = remote(name, [service], `in_ccm="false" ${SESSION}`);
+    const running = { isStarted: true, word: "running", count: 1, isReached: true, problems: [] };
+    assert.deepEqual(shown(member(1), ownerless, ISSUED_MS + HANDOVER_MS - 1), running);
+    assert.deepEqual(shown(member(1), ownerless, ISSUED_MS + HANDOVER_MS), unknown);
+
+    const reprobed = remote(name, [service], `in_ccm="true" systole-owner="1.1.7" ${SESSION}`);
+    assert.deepEqual(shown(member(1), reprobed, 2 * ISSUED_MS), running, "a cleanup of the connection");
+
+    const retried = remote(name, [service], `in_ccm="false" systole-heard="1" ${SESSION}`);
+    assert.deepEqual(shown(member(1), retried, ISSUED_MS), unknown, "an attempt after a loss");
+  });
+
+  test(`${name}: a service whose owner is gone is unknown`, () => {
+    const attached = remote(name, [service], `in_ccm="true" systole-owner="1.1.7" ${SESSION}`);
+    assert.deepEqual(shown(member(1, [name], true), attached, 2 * ISSUED_MS), unknown);
+  });
+
+  test(`${name}: a loss shows although the connection has no failure`, () => {
+    const lost = remote(name, [service], silent);
+    assert.deepEqual(shown(member(1, [name]), lost, ISSUED_MS, maintenance), unknown);
+    assert.deepEqual(shown(member(1, [name]), lost, ISSUED_MS), {
+      ...unknown,
+      word: "unclean",
+      problems: ["node-unclean"],
+    });
+  });
+
+  test(`${name}: a service that was left running is unknown, but only a warning`, () => {
+    const shutdown = `<transient_attributes id="t">${pairs("instance_attributes", "s", { shutdown: "1" })}</transient_attributes>`;
+    const left = { ...unknown, word: "left running", count: 1, problems: ["node-left-running"] };
+    assert.deepEqual(shown(member(1, [name]), remote(name, [service], silent, shutdown), ISSUED_MS, maintenance), left);
+  });
+}
+
+test("a standby does not wait for a connection", () => {
+  const cib = remoteCib();
+  const snapshot = new Snapshot(cib, clusterStatus(cib));
+  assert.deepEqual(
+    ["n1", "r1"].map((node) => unmet({ kind: "vacated", node }, snapshot).length),
+    [0, 1],
+  );
 });
