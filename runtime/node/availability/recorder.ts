@@ -95,7 +95,7 @@ export class Recorder {
     scope.listen({
       changed,
       event(event) {
-        write(witness.event(event));
+        witness.event(event);
         // A fence that fails changes nothing in the CIB.
         if (event.code === "fence-failed") changed();
       },

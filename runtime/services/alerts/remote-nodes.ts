@@ -2,7 +2,8 @@
 // tell.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { OWNER, remoteStates } from "../remote/node-state.ts";
+import { isSilent } from "../../model/status/remote-nodes.ts";
+import { remoteStates } from "../remote/node-state.ts";
 import { type AlertEvent, nodeJoined } from "./events.ts";
 
 /** As in Pacemaker's alerts. */
@@ -21,15 +22,15 @@ export class RemoteNodeAlerts {
     const connected = new Set<string>();
     const alerts: AlertEvent[] = [];
 
-    for (const { attributes } of remoteStates(cib)) {
-      const { id: node = "", in_ccm: isUp, expected, node_fenced: fenced, [OWNER]: owner } = attributes;
+    for (const state of remoteStates(cib)) {
+      const { id: node = "", in_ccm: isUp, expected, node_fenced: fenced } = state.attributes;
       const wasUp = before?.has(node) === true;
       // Between two owners, it is neither connected nor lost.
-      const isMoving = owner === undefined && expected !== "down";
+      const isMoving = !isSilent(state) && expected !== "down";
       if (isUp === "true" || (wasUp && isMoving)) connected.add(node);
       if (before === undefined || connected.has(node) === wasUp) continue;
 
-      const hasLeft = owner === undefined && !(Number(fenced) > 0);
+      const hasLeft = !isSilent(state) && !(Number(fenced) > 0);
       alerts.push(wasUp ? lost(node, hasLeft) : joined(node));
     }
     this.#connected = connected;

@@ -1,5 +1,4 @@
-// Marks about remote and guest nodes. They keep no record: the owner of a connection and the coordinator note its loss,
-// and one member reads their histories.
+// Marks about remote and guest nodes. They keep no record, so members read their losses and histories from the CIB.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -7,11 +6,9 @@ import type { Mark, MarkOf } from "../../model/availability/marks.ts";
 import { isConnected, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { historiesOf } from "../../model/history/entries.ts";
+import { isSilent } from "../../model/status/remote-nodes.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
 import { activeResources } from "../controller/status/history.ts";
-import { isFailure } from "../executor/history.ts";
-import type { ClusterEvent } from "../messages.ts";
-import type { OperationResult } from "../operation.ts";
 import { remoteStates } from "../remote/node-state.ts";
 import { shortestIntervalMs } from "./members.ts";
 
@@ -24,28 +21,50 @@ interface Viewpoint {
   readonly isQuorate: boolean;
 }
 
-/** What a result of its connection shows about a node. The connection itself is no service. */
-export function connectionMarks(result: OperationResult, viewpoint: Viewpoint): Mark[] {
-  const by = viewpoint.name;
-  const { action, intervalMs, timeoutMs, resource } = result.operation;
-  const node = resource.id;
-  const epochMs = Math.round(result.startedEpochMs + result.execTimeMs);
-  if (result.status === "cancelled" || action !== "monitor" || intervalMs === 0) return [];
-  if (!isFailure(result)) return [{ kind: "joined", node, by, earliestEpochMs: epochMs, epochMs }];
+/** Follows the losses that the coordinator records. */
+export class RemoteLosses {
+  readonly #states = new Map<string, Element>();
 
-  const text = `${by} lost the connection to ${node}: ${result.reason}`;
-  return lossMarks({ node, text, epochMs }, viewpoint, timeoutMs);
+  reset(): void {
+    this.#states.clear();
+  }
+
+  read(viewpoint: Viewpoint, epochMs: number): Mark[] {
+    return remoteStates(viewpoint.cib).flatMap((state) => {
+      const node = state.attributes["id"] ?? "";
+      const before = this.#states.get(node);
+      this.#states.set(node, state);
+      if (before === state) return [];
+
+      // The last sign of life outlasts the fence, which may arrive in the same CIB as the loss.
+      const heardMs = newSignOfLife(before, state);
+      const isLost = isSilent(state) || (before !== undefined && heardMs !== undefined);
+      if (isLost && !isSilent(before)) return lossMark(node, heardMs, viewpoint, epochMs);
+
+      const isBack = state.attributes["in_ccm"] === "true" && before?.attributes["in_ccm"] !== "true";
+      return isBack ? { kind: "joined", node, by: viewpoint.name, earliestEpochMs: epochMs, epochMs } : [];
+    });
+  }
 }
 
-/** A connection is lost when its daemon has been silent for the timeout, or sooner, also while it has no monitor. */
-export function lossMarks(
-  { node = "", text, epochMs }: Pick<ClusterEvent, "node" | "text" | "epochMs">,
+/** The time of the last sign of life, if a loss between these states has recorded one. */
+function newSignOfLife(before: Element | undefined, state: Element): number | undefined {
+  const [earlier, heard] = [before, state].map((element) => element?.attributes["systole-heard"]);
+  return heard === earlier ? undefined : Math.round(Number(heard)) || undefined;
+}
+
+/** A coordinator of 0.2.0 does not record the last sign of life. It was then one timeout ago. */
+function lossMark(
+  node: string,
+  heardMs: number | undefined,
   { name: by, cib, isQuorate }: Viewpoint,
-  timeoutMs = silenceTimeoutMs(cib, node),
-): Mark[] {
-  const times = { earliestEpochMs: Math.max(0, Math.round(epochMs - timeoutMs)), epochMs: Math.round(epochMs) };
-  const overdueEpochMs = times.epochMs + shortestIntervalMs(cib, node);
-  return [{ kind: "lost", node, by, text, ...times, overdueEpochMs, ...given({ isQuorate: isQuorate || undefined }) }];
+  epochMs: number,
+): Mark {
+  const earliestEpochMs = Math.max(0, Math.min(heardMs ?? epochMs - silenceTimeoutMs(cib, node), epochMs));
+  const times = { earliestEpochMs, epochMs, overdueEpochMs: epochMs + shortestIntervalMs(cib, node) };
+
+  const text = `The cluster lost the connection to ${node}`;
+  return { kind: "lost", node, by, text, ...times, ...given({ isQuorate: isQuorate || undefined }) };
 }
 
 /** The guest node that a resource runs, if any. */
@@ -98,7 +117,8 @@ export class RemoteHistories {
       const read = new Set(wasConnected ? historiesOf(before) : []);
       const unread =
         state.attributes["in_ccm"] === "true" ? historiesOf(state).filter((one) => !read.has(one)) : undefined;
-      const isOff = wasConnected && Number(state.attributes["node_fenced"]) > 0;
+      const isOff =
+        wasConnected && Number(state.attributes["node_fenced"]) > 0 && newSignOfLife(before, state) === undefined;
       return { node, unread, marks: isOff ? [offMark(cib, node, epochMs)] : [] };
     });
   }

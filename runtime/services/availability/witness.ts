@@ -28,7 +28,7 @@ import type { FenceRecord } from "../fencer/types.ts";
 import type { ClusterEvent } from "../messages.ts";
 import type { OperationResult } from "../operation.ts";
 import { MemberWitness, type MemberWitnessConfig } from "./members.ts";
-import { connectionMarks, guestOf, lossMarks, RemoteHistories, withLostGuests } from "./remote-nodes.ts";
+import { guestOf, RemoteHistories, RemoteLosses, withLostGuests } from "./remote-nodes.ts";
 import { recordedSighting, type Sighting, sightingOf } from "./sightings.ts";
 import { Triggers } from "./triggers.ts";
 
@@ -66,6 +66,7 @@ export class Witness {
   readonly #members: MemberWitness;
   readonly #triggers = new Triggers();
   readonly #remotes = new RemoteHistories();
+  readonly #losses = new RemoteLosses();
   readonly #instances = new Map<string, Instance>();
   /** Why resources on this node do not serve, by their base id. */
   readonly #blocked = new Map<string, string>();
@@ -85,10 +86,9 @@ export class Witness {
     this.#state = { cib, standing: undefined, fencingHistory: [] };
   }
 
-  event(event: ClusterEvent): Mark[] {
+  event(event: ClusterEvent): void {
     this.#isStopping ||= event.code === "shutdown";
     this.#members.event(event);
-    return event.code === "remote-lost" ? this.#withGuests(lossMarks(event, this.#viewpoint)) : [];
   }
 
   changed(state: ClusterState, epochMs: number): Mark[] {
@@ -101,7 +101,8 @@ export class Witness {
     if (ofMembers.some(({ kind }) => kind === "joined"))
       this.#triggers.set({ epochMs, isPlanned: true, text: "the return of a node" });
     const ofFences = this.#members.fencesChanged(fencingHistory);
-    return [...this.#withGuests(ofMembers), ...ofFences, ...this.#remoteNodes(epochMs)];
+    const ofNodes = this.#withGuests([...ofMembers, ...this.#remoteLosses(epochMs)]);
+    return [...ofNodes, ...ofFences, ...this.#remoteNodes(epochMs)];
   }
 
   /** Of this node. A result that is sent again counts once. */
@@ -110,8 +111,7 @@ export class Witness {
     this.#lastCallId = result.callId;
 
     const { class: agentClass, provider, type } = result.operation.resource;
-    if (`${agentClass}:${provider}:${type}` === REMOTE_AGENT)
-      return this.#withGuests(connectionMarks(result, this.#viewpoint));
+    if (`${agentClass}:${provider}:${type}` === REMOTE_AGENT) return [];
 
     const sighting = sightingOf(result, this.#config.name);
     if (sighting === undefined) return [];
@@ -213,6 +213,16 @@ export class Witness {
     const { standing } = this.#state;
     const ids = standing?.view.members.map(({ id }) => id);
     return standing?.established === true && Math.min(...(ids ?? [])) === this.#config.self;
+  }
+
+  /** The coordinator notes them too, because the speaker may run an earlier release. */
+  #remoteLosses(epochMs: number): Mark[] {
+    const { standing } = this.#state;
+    const isCoordinator = standing?.established === true && standing.coordinator === this.#config.self;
+    if (this.#isSpeaker || isCoordinator) return this.#losses.read(this.#viewpoint, epochMs);
+
+    if (standing?.established) this.#losses.reset();
+    return [];
   }
 
   #remoteNodes(epochMs: number): Mark[] {

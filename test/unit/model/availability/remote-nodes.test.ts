@@ -59,10 +59,6 @@ function witnessed(...states: string[]) {
     } as const;
     marks.add(witness.result({ ...result, operation, node: 1, incarnation: 1 }));
   };
-  const announceLoss = (seconds: number): void => {
-    const event = { kind: "view", code: "remote-lost", severity: "error", text: "", node: "r1" } as const;
-    marks.add(witness.event({ ...event, epochMs: seconds * 1_000 }));
-  };
   const summary = () => {
     const { incidents, services } = replayer.record;
     const outages = services.flatMap(({ id, outages }) =>
@@ -75,22 +71,20 @@ function witnessed(...states: string[]) {
   };
 
   show(10, states);
-  return { show, perform, announceLoss, summary };
+  return { show, perform, summary };
 }
 
 test("a lost remote node is one incident, with the downtime of its services", () => {
-  const { show, perform, announceLoss, summary } = witnessed(member(1, ["r1"]), remote("r1", ["web"]));
+  const { show, perform, summary } = witnessed(member(1, ["r1"]), remote("r1", ["web"]));
   perform(100, "r1", "monitor", 1);
-  announceLoss(100.01);
-  show(100, [member(1, ["r1!"]), remote("r1", ["web"], LOST)]);
+  show(100, [member(1, ["r1!"]), remote("r1", ["web"], `${LOST} systole-heard="95000"`)]);
   show(102, [member(1), remote("r1", [], OFF)]);
   perform(103, "web", "start");
   assert.deepEqual(summary(), { faults: [["node-lost r1"]], outages: ["web 95-103 unplanned"] });
 });
 
-test("a node that is lost while its connection has no monitor is recorded as lost", () => {
-  const { show, perform, announceLoss, summary } = witnessed(member(1, ["r1"]), remote("r1", ["web"]));
-  announceLoss(100);
+test("without a last sign of life on record, an outage begins one timeout before the loss", () => {
+  const { show, perform, summary } = witnessed(member(1, ["r1"]), remote("r1", ["web"]));
   show(100, [member(1, ["r1!"]), remote("r1", ["web"], LOST)]);
   show(102, [member(1), remote("r1", [], OFF)]);
   perform(103, "web", "start");
@@ -148,4 +142,24 @@ test("alerts tell when a remote node connects, is lost or leaves, but not when i
       .join(),
   );
   assert.deepEqual(seen, ["", "member", "", "", "silent", "", "member", "left"]);
+});
+
+test("an outage counts from the last sign of life, also without an owner, and if the fence is read with the loss", () => {
+  const heard = 'systole-lost="true" systole-heard="20000"';
+  for (const state of ['in_ccm="false" expected="member"', OFF]) {
+    const { show, perform, summary } = witnessed(member(1, ["r1"]), remote("r1", ["web"]));
+    show(100, [member(1), remote("r1", [], `${state} ${heard}`)]);
+    perform(103, "web", "start");
+    assert.deepEqual(summary(), { faults: [["node-lost r1"]], outages: ["web 20-103 unplanned"] });
+  }
+});
+
+test("an alert tells of a node that is lost while it has no owner", () => {
+  const alerts = new RemoteNodeAlerts();
+  alerts.changes(remoteCib());
+  const lost = remote("r1", [], 'in_ccm="false" expected="member" systole-lost="true"');
+  assert.deepEqual(
+    alerts.changes(remoteCib({ states: [lost] })).map((alert) => "cause" in alert && alert.cause),
+    ["silent"],
+  );
 });

@@ -78,7 +78,7 @@ export async function witnessedCluster(t: TestContext, setup: ClusterSetup): Pro
           if (effect.type === "event") {
             events.push(effect.event);
             if (effect.event.code === "stop-done") crashed.delete(effect.event.resource);
-            write(node.witness.event(effect.event));
+            node.witness.event(effect.event);
             node.lastEpochMs = now();
           } else if (effect.type === "operation-result") write(node.witness.result(effect.result));
           else if (effect.type === "plugin-call" && effect.kind === "resource-agent" && effect.call.intervalMs > 0)
