@@ -5,6 +5,7 @@ import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeId } from "../kernel/membership/view.ts";
 import { given } from "../kernel/objects.ts";
+import { type Intent, memberOnlyText } from "../model/cib/member-only.ts";
 import { didYouMean } from "../model/nearest.ts";
 import {
   endpointsOf,
@@ -101,9 +102,13 @@ function nodeNamed(deps: MembersDeps, name: string): NodeEntry | undefined {
   return clusterNodes(deps).find((node) => node.name === name);
 }
 
-export function existingNode(deps: MembersDeps, name: string): NodeEntry {
+export function existingNode(deps: MembersDeps, name: string, intent: Intent = "replace"): NodeEntry {
   const node = nodeNamed(deps, name);
   if (node !== undefined) return node;
+
+  const refusal = memberOnlyText(deps.host.cib, name, intent);
+  if (refusal !== undefined) throw refused(`Nothing was changed: ${refusal}`);
+
   const names = clusterNodes(deps).map((one) => one.name);
   throw refused(
     `There is no node ${name}, so nothing was changed.${didYouMean(name, names)} The nodes: ${names.join(", ")}.`,
@@ -193,7 +198,7 @@ export async function removeMember(
 ): Promise<ApiResult<"member-remove">> {
   const { host, config } = deps;
   if (name === config.self.name) throw refused(`${name} is this node. Run the command on another one.`);
-  const node = existingNode(deps, name);
+  const node = existingNode(deps, name, "remove");
   const others = clusterNodes(deps).filter((one) => one !== node);
   if (!memberIds(deps).includes(node.id)) await checkList(deps, others);
   await commit(deps, who, { command: "remove", node: name });
@@ -216,9 +221,9 @@ export async function changeAddresses(
   { who, nodes: requests }: ApiParams<"member-address">,
 ): Promise<ApiResult<"member-address">> {
   const { host, config } = deps;
-  const before = requests.map(({ name }) => existingNode(deps, name));
+  const before = requests.map(({ name }) => existingNode(deps, name, "address"));
   const wanted = requests.map((request) => {
-    const node = existingNode(deps, request.name);
+    const node = existingNode(deps, request.name, "address");
     return { ...node, links: completeLinks(request, node.links) };
   });
   await checkAddresses(deps, wanted);

@@ -73,6 +73,20 @@ test("a remote node is added, gets a new key, is fenced, and is removed", async 
     assert.ok(!existsSync(join(directory, "cluster.key")));
   });
 
+  await t.test("the commands for members refuse it, and name those for a remote node", async () => {
+    const [backup, restored] = ["backup", "restored.json"].map((name) => join(cluster.directory, name));
+    await json(one, `backup ${backup}`);
+
+    for (const [command, advice] of [
+      [`member add r1 --address ${ADDRESS}`, /remote node r1/],
+      [`member address r1 ${ADDRESS}`, /systole resource update r1/],
+      ["member replace r1", /systole remote invite r1/],
+      ["member remove r1", /systole remote remove r1/],
+      [`restore ${backup} ${restored} --node r1`, /systole remote invite r1/],
+    ] as const)
+      assert.match(JSON.parse((await cluster.attempt(one, `systole ${command} --json`)).out).error.message, advice);
+  });
+
   await t.test("the cluster is unchanged until the daemon runs, and then the token is spent", async () => {
     assert.equal((await joinWith(token, `--no-start --set listen.address=${ADDRESS}`)).state, "written");
     assert.equal((await json(two, "remote list")).nodes[0].keyChangedEpochMs, undefined);

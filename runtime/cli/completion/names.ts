@@ -4,10 +4,9 @@
 import type { Agent } from "../../client/agents.ts";
 import type { Connection } from "../../client/connection.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { remoteNodes } from "../../model/cib/remote-nodes.ts";
-import { configSection, configuredNodes, constraintsOf } from "../../model/cib/sections.ts";
+import { configSection, constraintsOf } from "../../model/cib/sections.ts";
 import { OPERATION_NAMES } from "../../model/edits/operation-syntax.ts";
-import { resourcePlaces } from "../../model/edits/plan.ts";
+import { allNodes, resourcePlaces } from "../../model/edits/plan.ts";
 import { reportOf } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { type SessionOptions, withClient } from "../session.ts";
@@ -90,8 +89,7 @@ async function queryNames(client: Connection, what: string, at: CompletionContex
 }
 
 function nodesOf(cib: Element): string[] {
-  const listed = configuredNodes(cib).flatMap(({ attributes }) => attributes["uname"] ?? []);
-  return [...new Set([...listed, ...remoteNodes(cib).keys()])];
+  return allNodes(cib).map(({ name }) => name);
 }
 
 /** `name=` for each parameter that is not given yet. */

@@ -1,6 +1,7 @@
 // The node that a restore is for: its existing configuration file, or a new one from the backup.
 
 import { dirname, resolve } from "node:path";
+import { memberOnlyText } from "../../model/cib/member-only.ts";
 import { rosterOf } from "../../model/records/roster.ts";
 import { type NodeConfig, parseConfig, parseConfigFile, readConfigText } from "../../node/config/config.ts";
 import { formatNodeFile } from "../../node/config/node-file.ts";
@@ -39,6 +40,8 @@ export function newTarget(path: string, node: string, backup: Backup, keys: Back
   const original = parseConfigFile(saved, "in the backup");
   const { nodes } = rosterOf(backup.snapshot.cib) ?? original;
   const names = nodes.map(({ name }) => name);
+  const refusal = memberOnlyText(backup.snapshot.cib, node, "replace");
+  if (refusal !== undefined) throw refused("not-found", `Nothing was restored: ${refusal}`);
   if (!names.includes(node))
     throw refused("not-found", `The backup has no node ${node}, so nothing was restored. It has ${names.join(", ")}.`);
 

@@ -1,8 +1,7 @@
 // Finds the running services that a change sends to a node whose preflight says that they cannot start there.
 
-import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
-import { configuredNodes } from "../../model/cib/sections.ts";
+import { allNodes } from "../../model/edits/plan.ts";
 import { hasNotReady, preflightOf } from "../../model/records/preflight.ts";
 import type { Snapshot } from "../wait/snapshot.ts";
 import type { CibPair } from "./types.ts";
@@ -25,9 +24,7 @@ function arrivals(snapshot: Snapshot, id: string): { part: string; node: string;
 
 /** One warning for each service and node. */
 export async function unreadyTargets(change: CibPair): Promise<string[]> {
-  const listed = configuredNodes(change.after).flatMap(({ attributes }) => attributes["uname"] ?? []);
-  const nodes = [...listed, ...remoteNodes(change.after).keys()];
-  if (!nodes.some((node) => hasNotReady(change.after, node))) return [];
+  if (!allNodes(change.after).some(({ name }) => hasNotReady(change.after, name))) return [];
 
   // The scheduler is large.
   const { snapshotOf } = await import("../wait/snapshot.ts");

@@ -2,7 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { releaseEdits } from "../../model/edits/cluster-stop.ts";
-import { findNode } from "../../model/edits/plan.ts";
+import { findAnyNode } from "../../model/edits/plan.ts";
 import { attributesSetBy } from "../../model/pending-attributes.ts";
 import { holdOf, missingRemoteNodes, nodesBefore, ranBefore } from "../../model/records/cluster-stop.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
@@ -27,7 +27,7 @@ export async function startCluster(
 ): Promise<Change> {
   const { cib } = await queryCib(session);
   const skipped = without.map((name) => {
-    const node = findNode(cib, name);
+    const node = findAnyNode(cib, name);
     if ("refused" in node) throw refused("not-found", `${node.refused} Nothing was started.`);
     return node.id;
   });
@@ -37,7 +37,8 @@ export async function startCluster(
     },
     edit: (now) => releaseEdits(now, [...new Set(skipped)]),
     check: async (_before, after) => pendingAttributeWarnings(after),
-    goal: (before) => ({ kind: "running", resources: servicesToStart(before) }),
+    // The id of a remote node is also that of its connection.
+    goal: (before) => ({ kind: "running", resources: servicesToStart(before).filter((id) => !skipped.includes(id)) }),
   });
 }
 

@@ -7,10 +7,9 @@ import {
   onlineEdits,
   standbyEdits,
 } from "../../model/edits/cluster.ts";
-import { findAnyNode } from "../../model/edits/plan.ts";
-import { didYouMean } from "../../model/nearest.ts";
+import { findAnyNode, findNodeAmong } from "../../model/edits/plan.ts";
 import type { NodeStatus } from "../../model/status/schema.ts";
-import { orThrow, refused } from "../../os/errors.ts";
+import { orThrow } from "../../os/errors.ts";
 import type { Binder } from "../binding/binder.ts";
 import { Change } from "../change/change.ts";
 import type { Connection } from "../connection.ts";
@@ -37,11 +36,7 @@ export function setMaintenance(session: Session, enabled: boolean, node?: string
 /** The status of one node, with its permanent and transient attributes. */
 export async function getNode(connection: Connection, nameOrId: string): Promise<NodeStatus> {
   const { nodes } = await readStatus(connection);
-  const node = nodes.find(({ name, id }) => name.toLowerCase() === nameOrId.toLowerCase() || id === nameOrId);
-  if (node !== undefined) return node;
-  const names = nodes.map(({ name }) => name);
-  const hint = didYouMean(nameOrId, names) || ` The nodes are ${names.join(", ")}.`;
-  throw refused("not-found", `There is no node "${nameOrId}".${hint}`);
+  return orThrow(findNodeAmong(nodes, nameOrId));
 }
 
 export async function getUtilization(connection: Connection, node: string): Promise<Readonly<Record<string, string>>> {

@@ -13,6 +13,8 @@ import { formatXml } from "../../formats/xml.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { subtree } from "../../model/cib/elements.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { commandLine } from "../../model/command-line.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { parseInstant } from "../../model/values/iso8601.ts";
 import { parseBoolean } from "../../model/values/text.ts";
@@ -97,7 +99,7 @@ export function simulateDocument(
   return {
     result,
     problems: [...found, ...(result.schedule?.problems ?? [])],
-    warnings: ineffectiveOptions(injections, result),
+    warnings: [...ineffectiveOptions(injections, result), ...remoteNodeWarnings(cib, injections)],
     files: filesOf(source, options, result),
   };
 }
@@ -124,9 +126,21 @@ function injectionsOf(options: SimulationOptions): Injections {
   };
 }
 
+/** As in crm_simulate, these options edit only the membership. */
+function remoteNodeWarnings(cib: Element, { nodesUp, nodesDown, nodesFailed }: Injections): string[] {
+  const names = [...nodesUp, ...nodesDown, ...nodesFailed].filter((name) => remoteNodes(cib).has(name));
+  return [...new Set(names)].map(
+    (name) =>
+      `${name} is not a member, so only its connection decides whether it is online. To see its loss, fail the connection's monitor with --op-inject, or run: ${commandLine("what-if", name)}`,
+  );
+}
+
 function refuseUnknownNodes(cib: Element, injections: Injections): void {
   const [name] = unknownNodes(cib, injections);
   if (name === undefined) return;
+  if (remoteNodes(cib).has(name))
+    throw invalidData("unknown-node", `${name} has never been connected in this CIB. Use one in which it is online.`);
+
   const known = subtree(cib).flatMap((part) => (part.name === "node" ? (part.attributes["uname"] ?? []) : []));
   const remedy = "Name a node of the CIB, or add this one with --node-up.";
   const message = `There is no node "${name}" in this CIB.${didYouMean(name, known)} ${remedy}`;

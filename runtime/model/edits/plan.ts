@@ -124,9 +124,7 @@ export function findResource(cib: Element, id: string): ResourcePlace | Refused 
   return { refused: `There is no resource "${id}".${didYouMean(id, ids) || hint}` };
 }
 
-export type NodePlace = Required<AnyNode>;
-
-function nodePlaces(cib: Element): NodePlace[] {
+function nodePlaces(cib: Element): AnyNode[] {
   return configuredNodes(cib).map((element) => {
     const id = element.attributes["id"] ?? "";
     return { element, id, name: element.attributes["uname"] ?? id };
@@ -158,9 +156,9 @@ export function allNodes(cib: Element): AnyNode[] {
   return [...places, ...others.map((name) => ({ id: name, name }))];
 }
 
-/** Like `findNode`, including remote and guest nodes. */
+/** Resolves the node argument of a command: a member, or a remote or guest node. */
 export function findAnyNode(cib: Element, name: string): AnyNode | Refused {
-  return nodePlaces(cib).find((place) => place.name === name) ?? nearest(allNodes(cib), name);
+  return nodePlaces(cib).find((place) => place.name === name) ?? findNodeAmong(allNodes(cib), name);
 }
 
 /** A remote or guest node gets its <node> with its first permanent attribute. */
@@ -173,14 +171,10 @@ export function nodeEntryEdits(node: AnyNode): CibEdit[] {
   return node.element === undefined ? [{ edit: "put", parent: NODES, element: nodeEntry(node) }] : [];
 }
 
-/** Finds a node by name (case-insensitive) or id, or suggests the nearest name. */
-export function findNode(cib: Element, name: string): NodePlace | Refused {
-  return nearest(nodePlaces(cib), name);
-}
-
 const MAX_LISTED_NODES = 16;
 
-function nearest<Place extends AnyNode>(places: readonly Place[], name: string): Place | Refused {
+/** Finds a node by name (case-insensitive) or id, or suggests the nearest name. */
+export function findNodeAmong<Place extends AnyNode>(places: readonly Place[], name: string): Place | Refused {
   const wanted = name.toLowerCase();
   const found = places.find((node) => node.name.toLowerCase() === wanted) ?? places.find((node) => node.id === name);
   if (found !== undefined) return found;

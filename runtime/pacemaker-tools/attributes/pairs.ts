@@ -6,7 +6,7 @@ import { elementAt } from "../../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { nodeStatePath } from "../../model/cib/status-section.ts";
 import type { OptionTarget } from "../../model/edits/options.ts";
-import { type AnyNode, findAnyNode, findNode, freshId, nodeEntryEdits, stepTo } from "../../model/edits/plan.ts";
+import { type AnyNode, findAnyNode, freshId, nodeEntryEdits, stepTo } from "../../model/edits/plan.ts";
 import { isAgentWritten } from "../../model/records/agent-written.ts";
 import { ToolError } from "../exit-codes.ts";
 
@@ -37,8 +37,7 @@ export interface Pair {
 
 /** @throws ToolError if the CIB has no such node */
 export function requireNode(cib: Element, name: string): AnyNode {
-  const listed = findNode(cib, name);
-  const node = "refused" in listed ? findAnyNode(cib, name) : listed;
+  const node = findAnyNode(cib, name);
   if ("refused" in node) throw new ToolError("noSuchObject", `The cluster has no node ${name}.`);
   return node;
 }

@@ -4,6 +4,7 @@ import { readFencingBoard } from "../../client/fencing.ts";
 import { clockText, zonedText } from "../../formats/status/results.ts";
 import { escapeXml } from "../../formats/xml.ts";
 import { element } from "../../kernel/cib/element.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { counted } from "../../model/values/wording.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { rateReading } from "../../protocol/peer/power-status.ts";
@@ -51,7 +52,8 @@ export async function printHistory(output: Output, node: string, form: "all" | "
 
 export async function printLastFenced(output: Output, target: string, isId: boolean): Promise<void> {
   const { nodes } = await output.localNode();
-  const node = isId ? nodes.find(({ id }) => `${id}` === target)?.name : target;
+  const isMemberId = isId && !remoteNodes(await output.cib.read()).has(target);
+  const node = isMemberId ? nodes.find(({ id }) => `${id}` === target)?.name : target;
   const events = node === undefined ? [] : await eventsOf(output, node);
   const last = events.find(({ state, action }) => state === "done" && action !== "on");
   if (last === undefined) {

@@ -2,9 +2,10 @@
 
 import { removeMember } from "../../client/members.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { memberOnlyText } from "../../model/cib/member-only.ts";
 import { NODES } from "../../model/cib/sections.ts";
 import { nodeStatePath } from "../../model/cib/status-section.ts";
-import { findNode, plan } from "../../model/edits/plan.ts";
+import { findAnyNode, plan } from "../../model/edits/plan.ts";
 import { sameText } from "../../model/values/text.ts";
 import type { LocalNode, ToolContext } from "../context.ts";
 import { ToolError } from "../exit-codes.ts";
@@ -65,7 +66,12 @@ async function remove(context: ToolContext, wanted: string): Promise<void> {
   const member = nodes.find(({ name }) => sameText(name, wanted)) ?? nodes.find(({ id }) => `${id}` === wanted);
   if (member?.member) throw new ToolError("unsafe", `${member.name} is online. Run "systole stop" there first.`);
   if (member !== undefined) return void (await removeMember(await context.process().session(), member.name));
-  const node = findNode(await context.cib.read(), wanted);
+
+  const cib = await context.cib.read();
+  const refusal = memberOnlyText(cib, wanted, "remove");
+  if (refusal !== undefined) throw new ToolError("unsafe", refusal);
+
+  const node = findAnyNode(cib, wanted);
   // pcs calls this for each remote node that it deletes, whether the CIB lists it or not.
   if ("refused" in node) return context.printError(`crm_node: Nothing to remove. ${node.refused}\n`);
   const edits: CibEdit[] = [

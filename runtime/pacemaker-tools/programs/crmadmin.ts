@@ -1,6 +1,7 @@
 // crmadmin: the coordinator, the state of a node's controller, and the list of nodes.
 
 import { type Element, element } from "../../kernel/cib/element.ts";
+import { memberOnlyText } from "../../model/cib/member-only.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { configuredNodes } from "../../model/cib/sections.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
@@ -64,13 +65,23 @@ async function coordinator(context: ToolContext): Promise<Answer> {
 
 async function status(context: ToolContext, name: string, timeoutMs: number): Promise<Answer> {
   const session = await context.process().session();
+  const noReply = (reason: string) =>
+    new ToolError("timeout", `No reply received from controller on ${name}: ${reason}`);
+  const ask = async (signal: AbortSignal) => {
+    const found = await controllerState(session, name, signal);
+    if (found !== undefined) return found;
+
+    const refusal = memberOnlyText((await session.call("status", {}, { signal })).cib, name, "show");
+    if (refusal !== undefined) throw noReply(refusal);
+    return undefined;
+  };
+
   const state = await withDeadline(timeoutMs, (signal) =>
-    controllerState(session, name, signal).catch((error: unknown) => {
+    ask(signal).catch((error: unknown) => {
       if (!signal.aborted) throw error;
     }),
   );
-  if (state === undefined)
-    throw new ToolError("timeout", `No reply received from controller on ${name}: the node is offline or unknown.`);
+  if (state === undefined) throw noReply("the node is offline or unknown.");
   const xml = element("crmd", { node_name: name, state, result: "ok" });
   return { text: [`Controller on ${name} in state ${state}: ok`], quiet: [state], xml };
 }

@@ -5,6 +5,7 @@ import { confirmFenced } from "../../client/fencing.ts";
 import { plan } from "../../model/edits/plan.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
 import type { FenceAction } from "../../services/fencer/types.ts";
+import { remoteState } from "../../services/remote/node-state.ts";
 import { type Exit, ToolError, toToolError } from "../exit-codes.ts";
 import { cleanupEdits, completedEpochMs, hasTarget } from "../fencing/events.ts";
 import { deregisterLevel, registerLevel } from "../fencing/levels.ts";
@@ -101,10 +102,13 @@ async function runFence(action: FenceAction, node: string, options: Given, outpu
 /** A node that has rejoined since is not fenced any more. */
 async function isFencedRecently(output: Output, node: string, action: FenceAction, withinMs: number): Promise<boolean> {
   const local = await output.localNode();
-  const { fencingHistory, epochMs } = await local.report();
+  const { cib, fencingHistory, epochMs } = await local.report();
   const last = fencingHistory.findLast((record) => record.state === "done" && hasTarget(record, node));
   if (last === undefined || !fulfils(last, { node, action })) return false;
-  const isBack = action !== "on" && local.nodes.some(({ name, member }) => member && name === last.target);
+  const isMember = local.nodes.some(({ name, member }) => member && name === last.target);
+  // A remote node's mark of the fence ends with its next connection, even if that is lost again.
+  const hasReconnected = remoteState(cib, last.target)?.attributes["node_fenced"] === "0";
+  const isBack = action !== "on" && (isMember || hasReconnected);
   return !isBack && Math.abs(epochMs - completedEpochMs(last)) < withinMs;
 }
 
