@@ -78,7 +78,7 @@ test("a remote node is added, gets a new key, is fenced, and is removed", async 
     await json(one, `backup ${backup}`);
 
     for (const [command, advice] of [
-      [`member add r1 --address ${ADDRESS}`, /remote node r1/],
+      [`member add r1 --address ${ADDRESS} --address 127.31.0.21`, /remote node r1/],
       [`member address r1 ${ADDRESS}`, /systole resource update r1/],
       ["member replace r1", /systole remote invite r1/],
       ["member remove r1", /systole remote remove r1/],

@@ -43,7 +43,7 @@ const RECONNECTING: Verdict = {
   isUnobserved: true,
 };
 const HANDOVER: Verdict = { state: "online", connection: "reconnecting" };
-/** Maintenance keeps the cluster from fencing it. */
+/** It is not fenced while its connection is unmanaged, as in the maintenance of the cluster. */
 const LOST_UNMANAGED: Verdict = { state: "offline", connection: "lost", isUnobserved: true };
 
 /** A change of the owner takes milliseconds. For this long, the last results count, as they do between two monitors. */
@@ -149,15 +149,18 @@ function judgeRemote(node: NodeFacts, evidence: Evidence): Verdict {
   if (isFenced) return absent(node, "fenced", evidence);
   if (failed.length === 0 && isInHandover(node, evidence)) return HANDOVER;
 
-  const resources = servicesOn(node, evidence);
-  const isLeftAlone = !isManaged || isTrue(node.attributes.get("maintenance")) || awaitsConnection(node);
-  if (resources > 0 && isLeftAlone) return isBroken ? lostUnmanaged(node, evidence) : leftRunning(node, evidence);
-
   // The failed connection may have been stopped since.
   const hasBroken = node.state === "offline" && connections.some((one) => one.failedOperations.some(breaksConnection));
+  const resources = servicesOn(node, evidence);
+  const isLeftAlone = !isManaged || isTrue(node.attributes.get("maintenance")) || awaitsConnection(node);
+  if (resources > 0 && isLeftAlone) {
+    if (!(isBroken || hasBroken) || hasLeft(node)) return leftRunning(node, evidence);
+    if (!isManaged) return LOST_UNMANAGED;
+  }
+
   if (isBroken || ((failed.length > 0 || hasBroken) && resources > 0)) {
     const reason = "its connection was lost, and it is not confirmed off";
-    return evidence.fencing && isManaged && !(isLeftAlone && failed.length === 0)
+    return evidence.fencing && isManaged && !(isLeftAlone && hasLeft(node))
       ? { state: "unclean", connection: "lost", reason }
       : { state: "offline", connection: "lost" };
   }
@@ -196,9 +199,9 @@ function isInHandover({ state, nodeState }: NodeFacts, { epochMs, judged }: Evid
   return isRecent && record["systole-heard"] === undefined;
 }
 
-/** A daemon that has announced its stop has left its services running. */
-function lostUnmanaged(node: NodeFacts, evidence: Evidence): Verdict {
-  return node.attributes.has("shutdown") || awaitsConnection(node) ? leftRunning(node, evidence) : LOST_UNMANAGED;
+/** Its daemon has announced its stop, or the cluster has disconnected it. */
+function hasLeft(node: NodeFacts): boolean {
+  return node.attributes.has("shutdown") || awaitsConnection(node);
 }
 
 /** As in the scheduler, its services stay unmanaged until the cluster connects again. */
@@ -232,7 +235,8 @@ function judgeGuest(node: NodeFacts, host: string, evidence: Evidence): Verdict 
       return absent(node, runs ? "unreachable" : "stopped", evidence);
 
     const isSpared = isTrue(node.attributes.get("maintenance")) && !isDown(host) && !isDown(node.name);
-    if (!isManaged || isSpared) return lostUnmanaged(node, evidence);
+    if ((!isManaged || isSpared) && hasLeft(node)) return leftRunning(node, evidence);
+    if (!isManaged) return LOST_UNMANAGED;
 
     const reason = isDown(host) ? `${host} has failed, or its node is lost` : "its connection was lost";
     return { state: "unclean", connection: "lost", reason };

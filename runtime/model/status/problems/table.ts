@@ -216,7 +216,7 @@ const PROBLEMS = {
   "remote-unobserved": ({ name, connection }: NodeStatus, ids: Names) => {
     const row = { ...critical(`The state of ${named(ids)} on ${name} is unknown`), node: name };
     if (connection?.state === "lost") {
-      const cause = `${name} does not answer. It is not fenced while it is in maintenance or unmanaged.`;
+      const cause = `${name} does not answer. It is not fenced while the cluster is in maintenance, or its connection is unmanaged.`;
       const fix = `Start its daemon, or let the cluster manage ${name} again, which recovers its services.`;
       return { ...row, cause, fix, command: START_DAEMON };
     }
