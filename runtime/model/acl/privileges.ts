@@ -12,9 +12,11 @@ import { metaTarget } from "../edits/meta.ts";
 import { readOption, setOption } from "../edits/options.ts";
 import { resourcePlaces } from "../edits/plan.ts";
 import { restartedResource } from "../edits/restart.ts";
+import type { ResourceStatus } from "../status/schema.ts";
 import { GRAMMAR } from "../validate/grammar.ts";
 import { withHiddenParts } from "./hidden.ts";
 import { markedPartial } from "./partial.ts";
+import { spreadsRemoteGrant } from "./remote-grants.ts";
 import { type Rights, rightsIn } from "./rights.ts";
 import type { Rule } from "./rules.ts";
 import { spreadsSecretReference } from "./secret-references.ts";
@@ -47,9 +49,11 @@ export class Privileges {
 
   /** A denial that matches nothing now may match in the history, so none is allowed. */
   get readsAll(): boolean {
-    return (
-      this.#rights.inherited !== undefined && this.readsSomething && this.rules.every(({ kind }) => kind !== "deny")
-    );
+    return this.#rights.inherited !== undefined && this.readsSomething && !this.hasDenial;
+  }
+
+  get hasDenial(): boolean {
+    return this.rules.some(({ kind }) => kind === "deny");
   }
 
   /** Something of the present CIB is hidden. */
@@ -111,6 +115,11 @@ export class Privileges {
     return this.#resource(resource)?.inherited !== undefined && !this.mentionsHidden(baseId(resource));
   }
 
+  /** A hidden group, clone or bundle stays in the view, with its id alone, if it encloses something readable. */
+  seesOnlyMembers({ id, kind }: Pick<ResourceStatus, "id" | "kind">): boolean {
+    return kind !== "primitive" && this.#resource(id) === undefined;
+  }
+
   /** Whether the user may start and stop the resource. */
   operates(resource: string): boolean {
     const place = resourcePlaces(this.cib).get(baseId(resource));
@@ -129,11 +138,7 @@ export class Privileges {
 
   mentionsHidden(text: string): boolean {
     this.#hiddenIds ??= new Set(hiddenIds(this.#rights));
-    const hidden = this.#hiddenIds;
-    // An operation key is the id followed by `_monitor_0`, and a sentence may end after an id.
-    const isHidden = (word: string): boolean =>
-      hidden.has(word) || [...word.matchAll(/[_.]/g)].some(({ index }) => hidden.has(word.slice(0, index)));
-    return text.split(/[^\p{L}\p{N}_.-]+/u).some(isHidden);
+    return mentions(text, this.#hiddenIds).length > 0;
   }
 
   /**
@@ -153,11 +158,11 @@ export class Privileges {
 
     const denial = deniedWrite(this.cib, edited.cib, this.rules);
     if (denial !== undefined) return judgementOf(denial);
-    // The refusal names no element, because the reference may be hidden from the user.
-    if (!this.writesAll && spreadsSecretReference(this.cib, edited.cib))
-      return {
-        denied: "add a secret reference, or change one or what receives it: that needs write access to the whole CIB",
-      };
+
+    // The refusal names no element, because the setting may be hidden from the user.
+    const setting = this.writesAll ? undefined : spreadSetting(this.cib, edited.cib);
+    if (setting !== undefined)
+      return { denied: `add ${setting}, or change one or what receives it: that needs write access to the whole CIB` };
     return { edits: [...whole.edits, ...ofStatus] };
   }
 
@@ -198,6 +203,22 @@ export class Privileges {
     const found = path?.reduce<Rights | undefined>((parent, step) => parent?.child(step.name, step.id), this.#rights);
     return found?.access === "deny" ? undefined : found;
   }
+}
+
+/** Those of the names that occur in the text. */
+export function mentions(text: string, names: ReadonlySet<string>): string[] {
+  // An operation key is the id followed by `_monitor_0`, and a sentence may end after an id.
+  const withPrefixes = (word: string): string[] => [
+    word,
+    ...[...word.matchAll(/[_.]/g)].map(({ index }) => word.slice(0, index)),
+  ];
+  const words = text.split(/[^\p{L}\p{N}_.-]+/u).flatMap(withPrefixes);
+  return words.filter((word) => names.has(word));
+}
+
+function spreadSetting(before: Element, after: Element): string | undefined {
+  if (spreadsSecretReference(before, after)) return "a secret reference";
+  return spreadsRemoteGrant(before, after) ? "a grant for an agent (remote-grants)" : undefined;
 }
 
 function judgementOf({ action, path }: Denial): Judgement {

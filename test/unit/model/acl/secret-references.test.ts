@@ -1,4 +1,4 @@
-// Only a user who may write the whole CIB can make a secret reference reach a new place.
+// Only a user who may write the whole CIB can make a secret reference, or a grant for an agent, reach a new place.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -119,4 +119,50 @@ test("a remote node cannot put a reference into its permanent attributes", () =>
     requireOwnAttributes(cibWith(SECTIONS, "/cib"), plan(editsFor(["east", value], "/cib"), "test"), "r1");
   write("west");
   assert.throws(() => write("secret:env:T"), { exit: "insufficientPrivileges" });
+});
+
+const meta = (id: string, inner: string) => `<meta_attributes id="${id}">${inner}</meta_attributes>`;
+const grant = (id: string, value: string) => meta(id, pair(`${id}-g`, "remote-grants", value));
+
+const GRANTED = `<resources>
+  <template id="base" ${AGENT}>${grant("base-m", "property:base")}</template>
+  <primitive id="kv" class="ocf" provider="p" type="Kv">${grant("kv-m", "property:kv")}<!--kv--></primitive>
+  <primitive id="flag" ${AGENT}>${meta("flag-m", COLOUR)}<!--flag--></primitive>
+  <group id="site">${grant("site-m", "property:wide")}<primitive id="member" ${AGENT}>${grant("member-m", "")}</primitive></group>
+</resources>`;
+const DEFAULT_GRANT = `<rsc_defaults>${grant("defaults", "property:all")}</rsc_defaults>`;
+const NEW_RESOURCE: Change = ["</resources>", `<primitive id="new" ${AGENT}/></resources>`];
+const REVOCATION: Change = [grant("kv-m", "property:kv"), ""];
+const STOP: Change = ["<!--kv-->", meta("stop", pair("stop-r", "target-role", "Stopped"))];
+
+function mayChange(sections: string, [from, to]: Change, writable = "/cib/configuration"): boolean {
+  assert.ok(sections.includes(from), from);
+  const cib = cibWith(sections, writable);
+  const element = configurationOf(cibWith(sections.replace(from, to), writable));
+  const privileges = new Privileges(cib, rulesOf(cib, { name: "ann", groups: [] }));
+  return "edits" in privileges.judge([{ edit: "replace-configuration", element }]);
+}
+
+const GRANTING: Record<string, Change> = {
+  "a new pair": ["<!--flag-->", grant("new", "property:x")],
+  "a renamed pair": ['name="colour"', 'name="remote-grants"'],
+  "an XML attribute": ['id="flag"', 'id="flag" remote-grants="property:x"'],
+  "another value": ["property:kv", "property:x"],
+  "another agent": ['type="Kv"', 'type="Other"'],
+  "an id-ref to a pair": [COLOUR, '<nvpair id-ref="kv-m-g"/>'],
+  "an id-ref to a set": ["<!--flag-->", '<meta_attributes id-ref="kv-m"/>'],
+  "a template": [`id="flag" ${AGENT}`, 'id="flag" template="base"'],
+  "a group": ["</group>", `<primitive id="new" ${AGENT}/></group>`],
+  "the removal of a narrower one": [grant("member-m", ""), ""],
+  "the defaults": ["</resources>", `</resources>${DEFAULT_GRANT}`],
+};
+
+for (const [title, change] of Object.entries(GRANTING))
+  test(`a grant by ${title} needs write access to the whole CIB`, () =>
+    assert.deepEqual([mayChange(GRANTED, change), mayChange(GRANTED, change, "/cib")], [false, true]));
+
+test("a limited user can work beside grants, but cannot inherit one from the defaults", () => {
+  const outcomes = (sections: string) => [STOP, NEW_RESOURCE, REVOCATION].map((change) => mayChange(sections, change));
+  assert.deepEqual(outcomes(GRANTED), [true, true, true]);
+  assert.deepEqual(outcomes(GRANTED + DEFAULT_GRANT), [true, false, false]);
 });
