@@ -38,7 +38,8 @@ export async function limitedChange(
 
   const edited = privileges.isPartial ? applyEdits(privileges.cib, judgement.edits) : undefined;
   if (edited?.ok) {
-    const { requireConsent } = await import("./veto.ts");
+    const { requireConsent, requireStartable } = await import("./veto.ts");
+    requireStartable(limited, judgement.edits);
     await requireConsent(limited, edited.cib);
   }
 

@@ -1,10 +1,8 @@
 // Enforces the `acl` of each method of the control API. A `custom` one without a policy here does not compile.
 
-import { stepsOfReport } from "../../client/status-of-report.ts";
 import { assert } from "../../kernel/assert.ts";
 import { childNamed } from "../../kernel/cib/element.ts";
 import type { Privileges } from "../../model/acl/privileges.ts";
-import { runInSlices } from "../../os/concurrency.ts";
 import type { MethodAccess } from "../../protocol/control/method.ts";
 import { API, type ApiParams, type ApiResult } from "../../protocol/control/schema.ts";
 import { checkChange, limitedChange } from "./change.ts";
@@ -38,10 +36,7 @@ const OPERATES = "the right to start and stop the resource";
 
 const CUSTOM_POLICIES: { readonly [Method in CustomMethod]: Policy<Method> } = {
   status: { ...READS_ALL, otherwise: limitedStatus },
-  overview: {
-    ...READS_ALL,
-    otherwise: async (limited) => await runInSlices(stepsOfReport(await limitedStatus(limited, {}))),
-  },
+  overview: { ...READS_ALL, otherwise: async (limited) => (await limitedStatus(limited, {})).overview },
   "cib-query": {
     ...READS_ALL,
     otherwise: async ({ privileges, name, call }, { section }) => {

@@ -1,25 +1,38 @@
 // The status and the events for a user who may read only a part of the CIB.
 
+import { stepsOfReport } from "../../client/status-of-report.ts";
 import { given } from "../../kernel/objects.ts";
 import { withHiddenHistory } from "../../model/acl/histories.ts";
-import type { Privileges } from "../../model/acl/privileges.ts";
+import { Privileges } from "../../model/acl/privileges.ts";
+import type { ClusterStatus } from "../../model/status/schema.ts";
+import { runInSlices } from "../../os/concurrency.ts";
 import type { ApiParams, StatusReport } from "../../protocol/control/schema.ts";
 import { denial, type Limited } from "./limited.ts";
 
-/** It names each member that it passes on, so that a new one stays hidden. */
+/** A client cannot derive health from a partial CIB, so the report comes with its overview. */
 export async function limitedStatus(
-  { name, privileges, call }: Limited,
+  { name, privileges: earlier, call }: Limited,
   params: ApiParams<"status">,
-): Promise<StatusReport> {
-  if (!privileges.readsMembership)
-    throw denial(name, privileges, "read the status: it needs read access to <cib>, the nodes and their states");
+): Promise<StatusReport & { readonly overview: ClusterStatus }> {
+  if (!earlier.readsMembership)
+    throw denial(name, earlier, "read the status: it needs read access to <cib>, the nodes and their states");
 
   const report = await call("status", params);
-  const cib = privileges.markedView(report.cib);
-  const obscured = withHiddenHistory(report.cib, cib);
+  // The report may be redacted, or have a later CIB.
+  const privileges = report.cib === earlier.cib ? earlier : new Privileges(report.cib, earlier.rules);
+  const visible = visibleReport(privileges, report);
+  const obscured = withHiddenHistory(report.cib, visible.cib);
   if (obscured !== undefined)
     throw denial(name, privileges, `read the status: it needs read access to the operation history of ${obscured}`);
 
+  const { filterStatus } = await import("../../model/acl/status-filter.ts");
+  const wholeStatus = await runInSlices(stepsOfReport(report));
+  const visibleStatus = await runInSlices(stepsOfReport(visible));
+  return { ...visible, overview: await runInSlices(filterStatus(wholeStatus, visibleStatus, privileges)) };
+}
+
+/** It names each member that it passes on, so that a new one stays hidden. */
+function visibleReport(privileges: Privileges, report: StatusReport): StatusReport {
   const { cluster, node, epochMs, nodes, standing, quorum, pending, acceptsLoss, longestLagMs, stopping } = report;
   return {
     cluster,
@@ -36,7 +49,7 @@ export async function limitedStatus(
       disabledObservers: report.disabledObservers?.map((observer) => ({ ...observer, error: "hidden by ACLs" })),
       pending: pending && visibleWork(privileges, pending, report),
     }),
-    cib,
+    cib: privileges.markedView(report.cib),
     transport: { name: report.transport.name, links: [], peers: [] },
     plugins: { confinement: report.plugins.confinement, held: report.plugins.held, used: [] },
     inFlight: [],

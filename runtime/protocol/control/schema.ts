@@ -358,8 +358,12 @@ export type ApiMethod = keyof typeof API;
 export type ApiParams<Method extends ApiMethod> = Immutable<Static<(typeof API)[Method]["params"]>>;
 export type ApiResult<Method extends ApiMethod> = Method extends "overview"
   ? ClusterStatus
-  : Immutable<Static<(typeof API)[Method]["result"]>>;
-export type StatusReport = ApiResult<"status">;
+  : Method extends "status"
+    ? StatusReport
+    : Immutable<Static<(typeof API)[Method]["result"]>>;
+export type StatusReport = Immutable<Omit<Static<typeof statusSchema>, "overview">> & {
+  readonly overview?: ClusterStatus;
+};
 
 /** One line from a client. `params` is validated against the method's schema. */
 export const requestLineSchema = Type.Object({

@@ -4,7 +4,7 @@ import type { Static } from "typebox";
 import * as Type from "typebox";
 import { KINDS, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
 import { ReadinessSchema } from "../../model/status/readiness-schema.ts";
-import { MoveSchema, PluginsSchema } from "../../model/status/schema.ts";
+import { ClusterStatusSchema, MoveSchema, PluginsSchema } from "../../model/status/schema.ts";
 import { closed } from "../../model/values/schema.ts";
 import type { CallInFlight } from "../../plugin-host/contracts.ts";
 import { fenceRecordSchema } from "../../services/wire/fencer.ts";
@@ -81,6 +81,8 @@ export const statusSchema = closed({
   /** Absent in earlier releases, and if the backend detects failures itself. */
   detectionTimeoutMs: Type.Optional(milliseconds),
   cib: elementSchema,
+  /** The result of `overview`, if ACLs limit `cib`: health cannot be derived from a part of it. */
+  overview: Type.Optional(ClusterStatusSchema),
   transport: closed({
     name: Type.String(),
     /** Listen addresses, one for each link. */

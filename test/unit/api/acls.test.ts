@@ -8,10 +8,12 @@ import type { Call } from "../../../runtime/api/acl/limited.ts";
 import { type ApiHandlers, openApiServer } from "../../../runtime/api/server.ts";
 import { grantTag, listAcls, revokeRoles } from "../../../runtime/client/acls.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
+import { checkStatus } from "../../../runtime/client/diagnostics/check.ts";
 import { setProperty } from "../../../runtime/client/options.ts";
-import { stopResources } from "../../../runtime/client/resources/control.ts";
+import { restartResources, stopResources } from "../../../runtime/client/resources/control.ts";
 import { deleteResources } from "../../../runtime/client/resources/delete.ts";
 import { createSession, type Session } from "../../../runtime/client/session.ts";
+import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
 import { formatXml, parseXml } from "../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
@@ -19,6 +21,7 @@ import { versionOf } from "../../../runtime/kernel/cib/version.ts";
 import { grantEdits } from "../../../runtime/model/acl/tag-role.ts";
 import { configSection } from "../../../runtime/model/cib/sections.ts";
 import { type MoveOptions, moveEdits } from "../../../runtime/model/edits/move.ts";
+import { type Report, reportText, UNSTARTABLE } from "../../../runtime/model/records/resource-report.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { processContext } from "../../../runtime/pacemaker-tools/process-context.ts";
 import { isMethod } from "../../../runtime/protocol/control/request-line.ts";
@@ -279,6 +282,33 @@ test("the role of a tag sees the true state of bundles, and of services on remot
     ),
   );
   assert.ok(!clusterStatus((await session.call("status", {})).cib).resources.some(({ orphan }) => orphan));
+});
+
+/** The agent of `web` has reported this. */
+function reporting(report: Report): Element {
+  const pair = `<nvpair id="report" name="systole-report-web" value='${reportText(report)}'/>`;
+  const xml = formatXml(sampleCib())
+    .replace('<nvpair id="s1"', `${pair}$&`)
+    .replaceAll('rc-code="0"', '$& op-status="0" call-id="1" transition-key="1:1:0:x"')
+    .replace('in_ccm="true"', '$& crmd="online" join="member"');
+  return withTag(parseXml(xml));
+}
+
+test("the check and a wait of a limited user see that her service does not serve", async (t) => {
+  const { session } = await sessionOfAnn(t, reporting({ degraded: "it is full", unavailable: "it is full" }));
+
+  const { status, findings } = await checkStatus(session);
+  assert.equal(findings.find(({ text }) => text.includes("it is full"))?.level, 2);
+  assert.deepEqual(statusOfReport(await session.call("status", {})), status);
+});
+
+test("a limited user cannot restart a service that could not start again", async (t) => {
+  const { node, session } = await sessionOfAnn(t, reporting({ degraded: `${UNSTARTABLE} a file is missing` }));
+  const restart = async () => await (await restartResources(session, "web")).apply();
+  await assert.rejects(restart(), { code: "not-allowed" });
+
+  node.cib = reporting({ degraded: "it is slow" });
+  assert.equal((await restart()).changed, true);
 });
 
 test("a user who cannot read the roles is not told that there are none", async (t) => {
