@@ -197,8 +197,8 @@ export class NodeHost {
   }
 
   /** A value that is not in the CIB yet; null for a pending removal. */
-  pendingAttribute(name: string): string | null | undefined {
-    return this.#deps.machine.pendingAttribute(name);
+  pendingAttribute(name: string, remoteNode?: string): string | null | undefined {
+    return this.#deps.machine.pendingAttribute(name, remoteNode);
   }
 
   /**

@@ -1,4 +1,4 @@
-// A real Redis that is replicated between a member and a remote node.
+// A real Redis that is replicated on remote nodes, by the bundled agent and by Debian's.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,6 +9,7 @@ import { overlayMachines } from "../lab/machines/overlay.ts";
 import { recipeMachines } from "../lab/recipes.ts";
 import { RemoteNodes } from "../lab/remote-nodes.ts";
 import { requires } from "../lab/requires.ts";
+import { agentsMissing, promotable, promoted } from "./ocf-cluster.ts";
 
 const skip = requires("namespaces", "overlays", { "redis-server": "redis-server", "redis-cli": "redis-tools" });
 
@@ -64,4 +65,49 @@ test("redis ignores an offline node that cannot run it, switches over to a remot
   await answers(n1, "SET third kept", /OK/);
   assert.deepEqual(await remotes.machine(r1).processes(), []);
   assert.equal((await cli(n1, "MGET first second")).out, "kept\nkept\n");
+});
+
+test("Debian's agent is not promoted without its grant, and with it keeps the data in a switchover and a failover", {
+  skip: skip || agentsMissing("heartbeat/redis"),
+}, async (t) => {
+  const cluster = await recipeMachines(t, 1);
+  const remotes = await RemoteNodes.create(cluster, { count: 2, machines: overlayMachines });
+  const n1 = cluster.node("n1");
+  const state = () => cluster.sh(n1, "systole status || true");
+  const cli = async (node: ClusterNode, command: string) =>
+    (await cluster.attempt("client", `timeout 20 redis-cli -h ${addressOf(node)} ${command}`)).out;
+  const replicate = async (key: string, from: ClusterNode, to: ClusterNode) => {
+    assert.equal(await cli(from, `SET ${key} kept`), "OK\n");
+    await eventually(async () => (await cli(to, `GET ${key}`)) === "kept\n", `${to.name} has ${key}`, { state });
+  };
+
+  const hosts = remotes.nodes.map((node) => `${addressOf(node)} ${node.name}\n`).join("");
+  const setUp = `printf 'bind *\nprotected-mode no\nrepl-diskless-sync-delay 0\n' >> /etc/redis/redis.conf; printf '${hosts}' >> /etc/hosts`;
+  for (const machine of remotes.machines) outputOf(await attempt([...machine.enter(), "sh", "-c", setUp]), setUp);
+  await cluster.startAll();
+  const resources =
+    remotes.connections({ timeout: "10s" }) + promotable("keys", "heartbeat:redis", {}, { notify: "true" });
+  const constraints = '<rsc_location id="off-n1" rsc="keys-clone" node="n1" score="-INFINITY"/>';
+  await cluster.give(n1, configuration(cluster, { resources, constraints, options: { "stonith-action": "off" } }));
+  await remotes.joinAll(n1);
+
+  const failures = await cluster.until("both promotions have failed", () => {
+    const failed = cluster.status(n1)?.failedOperations.filter(({ operation }) => operation === "promote");
+    return failed?.length === 2 && cluster.status(n1)?.transition === undefined ? failed : undefined;
+  });
+  const [grant] = /systole resource update [^"]+/.exec(JSON.stringify(failures)) ?? assert.fail(await state());
+  await cluster.sh(n1, `${grant}; systole resource cleanup keys`);
+
+  const first = remotes.machine({ name: await promoted(cluster, n1, "keys") }).node;
+  const second = remotes.nodes.find((node) => node !== first) ?? assert.fail();
+  await replicate("first", first, second);
+
+  await cluster.sh(n1, `systole standby ${first.name} --yes --wait`);
+  await promoted(cluster, n1, "keys", (on) => on === second.name);
+  await cluster.sh(n1, `systole online ${first.name} --wait`);
+  await replicate("second", second, first);
+
+  await remotes.machine(second).freeze();
+  await promoted(cluster, n1, "keys", (on) => on === first.name);
+  assert.equal(await cli(first, "MGET first second"), "kept\nkept\n");
 });

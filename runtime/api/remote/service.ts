@@ -15,6 +15,7 @@ import { MAX_RPC_TEXT, RPC_METHODS } from "../../protocol/peer/rpc.ts";
 import type { AgentCall } from "../../services/calls.ts";
 import type { LinkEffect } from "../../services/remote/contract.ts";
 import { reachableEndpoint } from "../../services/remote/endpoint.ts";
+import { Refusals } from "./refusals.ts";
 import type { RemoteToolDeps, RemoteTools } from "./tools.ts";
 
 export interface RemoteServiceDeps extends RemoteToolDeps, Pick<RemoteLinksDeps, "cluster" | "redact"> {
@@ -36,13 +37,14 @@ export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
   let tools: Promise<RemoteTools> | undefined;
   const replicas = new ReplicaKeys({ self: config.self.id, host, keys: secrets.remoteKeys });
   const accessOf = (container: string) => replicas.accessOf(container);
+  const refusals = new Refusals(host);
   const links = new RemoteLinks({
     cluster,
     redact,
     clusterName: config.cluster,
     keys: secrets.remoteKeys,
     cib: () => host.cib,
-    input: (input) => host.linkInput(input),
+    input: (input) => host.linkInput(refusals.review(input)),
     onBug: (error) => host.bug(error),
     emit: (event) => host.emit(event),
     secretValue: (name) => secrets.replica.value(name),
@@ -50,7 +52,7 @@ export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
     bundle: async (sha512) => plugins.trust.bundle(sha512) ?? (await host.fetchBundle(sha512)),
     replaceRecord: (resource, expected, value, node) => host.agents.replaceRecord(resource, expected, value, node),
     runTool: async (params, caller) => {
-      tools ??= import("./tools.ts").then(({ RemoteTools }) => new RemoteTools(deps));
+      tools ??= import("./tools.ts").then(({ RemoteTools }) => new RemoteTools(deps, refusals));
       return await (await tools).run(params, caller);
     },
   });
@@ -67,6 +69,7 @@ export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
 
   return {
     perform(effect) {
+      refusals.observe(effect);
       links.perform(addressed(effect));
       if (effect.type === "link-attached") deps.observers.notify((listener) => listener.changed?.());
     },

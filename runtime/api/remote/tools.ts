@@ -1,29 +1,29 @@
-// Runs Pacemaker's tools for the agents of a remote node. They see a part of the CIB, and can change only the
-// attributes of that node.
+// Runs Pacemaker's tools for the agents of a remote node. They see a part of the CIB, and can change only what
+// write-policy.ts allows.
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { recordedWho } from "../../client/caller.ts";
 import { BugError } from "../../kernel/assert.ts";
 import { agentAuthor } from "../../kernel/cib/authors.ts";
-import { applyEdits } from "../../kernel/cib/edits.ts";
-import { childNamed, childrenNamed, type Element, sameElement, sameElements } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
 import { runsServices } from "../../kernel/quorum/unfenced.ts";
-import { spreadsSecretReference } from "../../model/acl/secret-references.ts";
-import { configuredNode, configuredNodes, mapChildren } from "../../model/cib/sections.ts";
+import { grantCommand } from "../../model/cib/remote-grants.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { mapChildren } from "../../model/cib/sections.ts";
 import type { EditResult } from "../../model/edits/plan.ts";
 import type { NodeConfig } from "../../node/config/config.ts";
 import type { Redactor } from "../../node/diagnostics/redactor.ts";
 import type { NodeHost } from "../../node/node-host.ts";
-import { attributeRefusal } from "../../node/remote/own-attributes.ts";
 import type { ToolCaller } from "../../node/remote/session.ts";
-import { attributesOf } from "../../node/remote/view.ts";
 import { nowMs } from "../../os/clock.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { refused } from "../../os/errors.ts";
 import { withClusterProperties } from "../../pacemaker-tools/cib/presentation.ts";
 import type { LocalNode, ToolContext } from "../../pacemaker-tools/context.ts";
 import { ToolError } from "../../pacemaker-tools/exit-codes.ts";
+import { failing } from "../../pacemaker-tools/tool.ts";
 import { loadTool } from "../../pacemaker-tools/tools.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { LinkParams, LinkResult } from "../../protocol/remote/methods.ts";
@@ -31,20 +31,24 @@ import type { RemoteAttribute } from "../../services/remote/contract.ts";
 import { AgentChanges } from "../agent-changes.ts";
 import { hasAtMost } from "../cluster-tool.ts";
 import { takeTurn } from "../turns.ts";
-import { mayWriteOnHost } from "./host-attributes.ts";
-import { visibleConfiguration } from "./visible-cib.ts";
+import { editedValues } from "./edited-values.ts";
+import type { Refusals } from "./refusals.ts";
+import { visibleConfiguration, withAgentValues } from "./visible-cib.ts";
+import type { Target } from "./write-policy.ts";
+import { type Refusal, refusalOf, subjectOf, type Write, type Writer } from "./write-policy.ts";
 
-/** The tools that agents use. The others administer the cluster, or run on files. */
-const TOOLS: ReadonlySet<string> = new Set([
-  "attrd_updater",
-  "cibadmin",
-  "crm_attribute",
-  "crm_failcount",
-  "crm_master",
-  "crm_mon",
-  "crm_node",
-  "crm_resource",
-  "crm_standby",
+/** The tools that agents use, with the options that write. The others administer the cluster, or run on files. */
+const TOOLS: ReadonlyMap<string, readonly string[]> = new Map([
+  ["attrd_updater", ["update", "delete"]],
+  ["cibadmin", ["create", "modify", "replace", "delete", "delete-all", "patch", "erase", "upgrade", "bump"]],
+  ["crm_attribute", ["update", "delete"]],
+  ["crm_failcount", ["delete", "attr-value"]],
+  ["crm_master", ["update", "delete"]],
+  ["crm_mon", []],
+  ["crm_node", ["remove"]],
+  ["crm_resource", "set-parameter delete-parameter move ban clear cleanup refresh delete fail restart".split(" ")],
+  ["crm_standby", ["update", "delete"]],
+  ["crm_ticket", ["grant", "revoke", "standby", "activate", "set-attr", "delete-attr", "cleanup"]],
 ]);
 
 /**
@@ -64,13 +68,26 @@ export interface RemoteToolDeps {
   readonly report: () => Promise<StatusReport>;
 }
 
+/** One call of a tool. */
+interface Invocation {
+  readonly params: LinkParams<"tool">;
+  readonly caller: ToolCaller;
+  readonly writer: Writer;
+  readonly output: { out: string; err: string; readonly writes: RemoteAttribute[] };
+  /** Names a change of anything but properties and attributes. */
+  readonly subject: string;
+  refusal?: Refusal | undefined;
+}
+
 export class RemoteTools {
   readonly #deps: RemoteToolDeps;
+  readonly #refusals: Refusals;
   readonly #changes: AgentChanges;
   readonly #expensive = concurrencyLimit(1);
   readonly #visible = new WeakMap<ToolCaller["entitlements"], { readonly of: Element; readonly shown: Element }>();
 
-  constructor(deps: RemoteToolDeps) {
+  constructor(deps: RemoteToolDeps, refusals: Refusals) {
+    this.#refusals = refusals;
     this.#deps = deps;
     this.#changes = new AgentChanges(deps.host);
   }
@@ -82,35 +99,53 @@ export class RemoteTools {
     const tool = await loadTool(name);
     await takeTurn("agents");
     const call = tool(name, args);
+    const option = TOOLS.get(name)?.find((writing) => call.options?.includes(writing));
     const isExpensive = call.placement === "node-if-small";
-    if (call.placement === "process" || (isExpensive && !hasAtMost(this.#deps.host.cib, MAX_CIB_ELEMENTS)))
-      return NEEDS_PROCESS;
+    const needsProcess =
+      call.placement === "process" || (isExpensive && !hasAtMost(this.#deps.host.cib, MAX_CIB_ELEMENTS));
+    if (needsProcess && option === undefined) return NEEDS_PROCESS;
 
-    let out = "";
-    let err = "";
-    const writes: RemoteAttribute[] = [];
-    const context: ToolContext = {
+    const { node, entitlements } = caller;
+    const instance = resource !== undefined && entitlements.covers(resource) ? resource : undefined;
+    const action = this.#refusals.actionOf(node, resource ?? "");
+    const writer = { node, instance, isMonitor: action === "monitor" };
+    const subject = `the CIB with ${name}${option === undefined ? "" : ` --${option}`}`;
+    const output: Invocation["output"] = { out: "", err: "", writes: [] };
+    const invocation: Invocation = { params, caller, writer, output, subject };
+
+    // A process on the remote node has no access to the CIB.
+    const chosen = needsProcess ? failing(name, this.#refuse(invocation, { subject })) : call;
+    const run = () => chosen.run(this.#context(invocation));
+    const code = await (isExpensive ? this.#paced(run) : run());
+    if (invocation.refusal === undefined) return { code, ...output };
+
+    if (instance !== undefined) await this.#refusals.refused(node, instance, invocation.refusal);
+    // An agent that passes the error on would fail its stop, and get the node fenced.
+    return { code: action === "stop" ? 0 : code, ...output };
+  }
+
+  #context(invocation: Invocation): ToolContext {
+    const { params, writer, output } = invocation;
+    return {
       // An operator there counts as an agent: the tool cannot wait for a write that the daemon makes after it.
-      resource: resource ?? "",
+      resource: params.resource ?? "",
       cib: {
         isLive: true,
-        read: () => this.#read(caller),
+        read: () => this.#read(invocation),
         change: async (edit) => {
-          const author = agentAuthor(resource ?? name, caller.node);
-          await this.#changes.commit(author, (cib) => requireOwnAttributes(cib, edit(cib), caller.node));
-          return await this.#read(caller);
+          const author = agentAuthor(params.resource ?? params.name, writer.node);
+          await this.#changes.commit(author, (cib) => this.#checkEdits(invocation, cib, edit(cib)));
+          return await this.#read(invocation);
         },
       },
-      print: (text) => (out += text),
-      printError: (text) => (err += text),
-      localNode: async () => this.#localNode(params, caller, writes),
+      print: (text) => (output.out += text),
+      printError: (text) => (output.err += text),
+      localNode: async () => this.#localNode(invocation),
+      onWritten: (node, name) => this.#written(writer, { node, name }),
       process: () => {
-        throw new BugError(`This call of ${name} must be placed in a process`);
+        throw new BugError(`This call of ${params.name} must be placed in a process`);
       },
     };
-
-    const code = await (isExpensive ? this.#paced(() => call.run(context)) : call.run(context));
-    return { code, out, err, writes };
   }
 
   #paced(run: () => Promise<number>): Promise<number> {
@@ -123,9 +158,11 @@ export class RemoteTools {
     });
   }
 
-  async #read(caller: ToolCaller): Promise<Element> {
+  async #read({ caller, writer }: Invocation): Promise<Element> {
     const { host, config, redactor } = this.#deps;
-    return withClusterProperties(this.#restrict(await redactor.redactCib(host.cib), caller), config.cluster);
+    const { cib } = host;
+    const shown = this.#restrict(await redactor.redactCib(cib), caller);
+    return withClusterProperties(withAgentValues(shown, cib, writer), config.cluster);
   }
 
   #restrict(redacted: Element, { entitlements }: ToolCaller): Element {
@@ -140,7 +177,8 @@ export class RemoteTools {
     });
   }
 
-  #localNode({ pending, resource }: LinkParams<"tool">, caller: ToolCaller, writes: RemoteAttribute[]): LocalNode {
+  #localNode(invocation: Invocation): LocalNode {
+    const { params, caller, writer, output } = invocation;
     const { host, config, redactor, report } = this.#deps;
     const members = new Set(host.standing?.view.members.map(({ id }) => id));
     return {
@@ -151,73 +189,53 @@ export class RemoteTools {
         const whole = await report();
         return { ...whole, cib: this.#restrict(await redactor.redactCib(whole.cib), caller) };
       },
-      pendingAttribute: (name) => [...pending, ...writes].findLast((write) => write.name === name)?.value,
-      setAttribute: async (node, name, value, dampeningMs) => {
-        if (node !== caller.node) return await this.#setOnHost(caller, resource, node, { name, value, dampeningMs });
-        requireAllowed(host.cib, node, name, value);
-        writes.push({ name, value, dampeningMs });
+      pendingAttribute: (name) => [...params.pending, ...output.writes].findLast((write) => write.name === name)?.value,
+      setAttribute: async (node, name, value, dampeningMs, increment) => {
+        this.#check(invocation, host.cib, { node, name, value, isTransient: true });
+
+        if (node === caller.node) output.writes.push({ name, value, dampeningMs });
+        else {
+          const who = recordedWho(agentAuthor(writer.instance ?? params.name, caller.node));
+          const update = { node, name, value, dampeningMs, ...given({ increment }) };
+          const outcome = await host.request({ request: "attribute", id: randomUUID(), ...update, who });
+          if (outcome.outcome !== "done") throw refused({ relayed: outcome.code }, outcome.reason);
+        }
+        this.#written(writer, { node, name });
       },
     };
   }
 
-  async #setOnHost(caller: ToolCaller, resource: string | undefined, node: string, write: RemoteAttribute) {
-    const { host } = this.#deps;
-    const { node: guest, entitlements } = caller;
-    const { name, value } = write;
-    const isCovered = resource !== undefined && entitlements.covers(resource);
-    if (!isCovered || !mayWriteOnHost(host.cib, { guest, resource, node, name })) throw foreignChange(guest);
-    requireAllowed(host.cib, node, name, value);
-
-    const who = recordedWho(agentAuthor(resource, guest));
-    const outcome = await host.request({ request: "attribute", id: randomUUID(), node, ...write, who });
-    if (outcome.outcome !== "done") throw refused({ relayed: outcome.code }, outcome.reason);
-  }
-}
-
-function foreignChange(node: string): ToolError {
-  const text = `The remote node ${node} may change only its own attributes. Nothing was changed. Run this on a member.`;
-  return new ToolError("insufficientPrivileges", text);
-}
-
-function requireAllowed(cib: Element, node: string, name: string, value: string | null): void {
-  const refusal = attributeRefusal(attributesOf(cib, node), name, value);
-  if (refusal !== undefined) throw new ToolError("insufficientPrivileges", refusal);
-}
-
-/** Judges the edits by their result, whichever tool has made them. */
-export function requireOwnAttributes(cib: Element, result: EditResult, node: string): EditResult {
-  if ("refused" in result) return result;
-  const applied = applyEdits(cib, result.edits);
-  if (!applied.ok) throw foreignChange(node);
-
-  const before = configuredNode(cib, node);
-  const after = configuredNode(applied.cib, node);
-  const isOwnEntry = after === before || (after?.attributes["type"] === "remote" && after.attributes["uname"] === node);
-  if (!isOwnEntry || !sameElements(allBut(node, cib), allBut(node, applied.cib))) throw foreignChange(node);
-  if (spreadsSecretReference(cib, applied.cib)) {
-    const text = `The remote node ${node} may not write a secret reference. Nothing was changed. Run this on a member.`;
-    throw new ToolError("insufficientPrivileges", text);
+  #written({ node, instance }: Writer, target: Target): void {
+    if (instance !== undefined) this.#refusals.written(node, instance, subjectOf(target));
   }
 
-  const old = pairsOf(before);
-  const now = pairsOf(after);
-  const isUnchanged = (pair: Element, others: readonly Element[]) => others.some((one) => sameElement(one, pair));
-  for (const { attributes } of old.filter((pair) => !isUnchanged(pair, now)))
-    requireAllowed(cib, node, attributes["name"] ?? "", null);
-  for (const { attributes } of now.filter((pair) => !isUnchanged(pair, old)))
-    requireAllowed(cib, node, attributes["name"] ?? "", attributes["value"] ?? "");
-  return result;
-}
+  /** @throws ToolError */
+  #checkEdits(invocation: Invocation, cib: Element, result: EditResult): EditResult {
+    // A change may be computed several times, and only the last counts.
+    invocation.refusal = undefined;
+    if ("refused" in result) return result;
 
-/** Everything in the CIB apart from the entry of this node. */
-function allBut(node: string, cib: Element): Element[] {
-  return [
-    ...cib.children.filter(({ name }) => name !== "configuration"),
-    ...(childNamed(cib, "configuration")?.children.filter(({ name }) => name !== "nodes") ?? []),
-    ...configuredNodes(cib).filter(({ attributes }) => attributes["id"] !== node),
-  ];
-}
+    const writes = editedValues(cib, result.edits, invocation.writer.node);
+    if (writes === undefined) throw this.#refuse(invocation, { subject: invocation.subject });
+    for (const write of writes) this.#check(invocation, cib, write);
+    return result;
+  }
 
-function pairsOf(entry: Element | undefined): Element[] {
-  return entry?.children.flatMap((set) => childrenNamed(set, "nvpair")) ?? [];
+  /** @throws ToolError */
+  #check(invocation: Invocation, cib: Element, write: Write): void {
+    const refusal = refusalOf(cib, invocation.writer, write);
+    if (refusal !== undefined) throw this.#refuse(invocation, refusal);
+  }
+
+  #refuse(invocation: Invocation, refusal: Refusal): ToolError {
+    invocation.refusal = refusal;
+    const { node, instance = "" } = invocation.writer;
+    const { subject, grant, obstacle = "Run this on a member." } = refusal;
+    const command = grant && grantCommand(this.#deps.host.cib, baseId(instance), [grant]);
+    const advice = command === undefined ? obstacle : `To grant it: ${command}`;
+    return new ToolError(
+      "insufficientPrivileges",
+      `The remote node ${node} may not write ${subject}. Nothing was changed. ${advice}`,
+    );
+  }
 }

@@ -1,10 +1,13 @@
 // The CIB as the tools on a remote node see it. It starts from what a read-only user sees, and keeps only what agents
 // need.
 
-import { type Element, withChildren } from "../../kernel/cib/element.ts";
-import { isResource, primitiveIds } from "../../model/cib/resources.ts";
+import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
+import { grantsOf } from "../../model/cib/remote-grants.ts";
+import { baseId, isResource, primitiveIds } from "../../model/cib/resources.ts";
 import { filterChildren, mapChildren } from "../../model/cib/sections.ts";
 import { safetyKindOf } from "../../model/records/safety-state.ts";
+import { isSecretName } from "../../model/values/secret-name.ts";
+import { grantFor, isPeer, type Writer } from "./write-policy.ts";
 
 const VISIBLE_SECTIONS: ReadonlySet<string> = new Set([
   "crm_config",
@@ -15,6 +18,9 @@ const VISIBLE_SECTIONS: ReadonlySet<string> = new Set([
   "op_defaults",
   "tags",
 ]);
+
+/** The elements on the way to properties and node attributes. */
+const ABOVE_VALUES = /^(?:cib|configuration|crm_config|cluster_property_set|nodes?|status|node_state|\w+_attributes)$/;
 
 type Covers = (resource: string) => boolean;
 
@@ -27,6 +33,32 @@ export function visibleConfiguration(redacted: Element, covers: Covers): Element
     return section.name === "resources" ? withoutForeignParameters(section, covers) : section;
   };
   return withChildren(redacted, sections.map(visible));
+}
+
+/**
+ * Undoes the redaction of an agent's own values, whose names may look like those of secrets: `keydb_REPL_INFO`. They
+ * are those that it is granted, and the attributes that are secret only by the id of its resource.
+ */
+export function withAgentValues(shown: Element, cib: Element, { instance }: Writer): Element {
+  const id = baseId(instance ?? "");
+  const grants = grantsOf(cib, id);
+  if (!grants.some(isSecretName)) return shown;
+
+  const isReadable = (node: string | undefined, name: string): boolean => {
+    const isGranted = grants.includes(grantFor({ node, name }));
+    if (node === undefined) return isGranted;
+    const isOwn = isSecretName(id) && name.startsWith(`${id}-`) && !isSecretName(name.slice(id.length));
+    return (isGranted || isOwn) && isPeer(cib, id, node);
+  };
+  const restore = (part: Element, stored: Element | undefined, node: string | undefined): Element => {
+    if (stored === undefined || stored === part) return part;
+    if (part.name === "nvpair") return isReadable(node, stored.attributes["name"] ?? "") ? stored : part;
+    if (!ABOVE_VALUES.test(part.name)) return part;
+
+    const owner = stored.attributes["uname"] ?? node;
+    return mapChildren(part, (child) => restore(child, childNamed(stored, child.name, child.attributes["id"]), owner));
+  };
+  return restore(shown, cib, undefined);
 }
 
 /** Shared records, the plugin lock, and the records of secrets, keys and tokens. */

@@ -1,11 +1,12 @@
 // Lets promoted instances veto a planned switchover, or the stop of instances that they need, before anything is
-// changed.
+// changed. A refused write on a remote node vetoes a switchover too.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
 import { changesOnlyDrbdFences } from "../../model/records/drbd-fences.ts";
-import type { ResourceStatus } from "../../model/status/schema.ts";
+import { writeProblem } from "../../model/status/refused-writes.ts";
+import type { Activity, ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { PeerAgentRequest } from "../../protocol/peer/agent-requests.ts";
@@ -36,6 +37,11 @@ interface Vetoer extends Promoted {
   readonly verbs: readonly string[];
 }
 
+/** A promoted instance whose replicas may lack its data, because of a refused write. */
+interface Endangered extends Promoted {
+  readonly reason: string;
+}
+
 const VETOES = ["veto", "vetoStop"];
 
 interface VetoOptions extends PreviewOptions {
@@ -57,13 +63,23 @@ export async function checkVetoes(
   // The node asks in place of a client that cannot plan (api/acl/veto.ts).
   if (isPartialView(before)) return;
 
-  const promoted = await promotedWithVeto(session, clusterStatus(before).resources);
-  if (promoted.length === 0) return;
+  const { resources } = clusterStatus(before);
+  const promoted = await promotedWithVeto(session, resources);
+  const endangered = endangeredPrimaries(before, resources);
+  if (promoted.length + endangered.length === 0) return;
+
   // The scheduler is large.
   const { scheduleNow } = await import("./plan.ts");
   const target = goal?.kind === "moved" && goal.place === "promoted" ? goal : undefined;
   const plans = { running: scheduleNow(before), changed: scheduleNow(after) };
   const having = (verb: string) => promoted.filter(({ verbs }) => verbs.includes(verb));
+
+  for (const primary of endangered) {
+    const [switchover] = switchoversOf(before, plans, [primary], target);
+    if (switchover === undefined) continue;
+    const text = `"${primary.resource}" on ${primary.node} cannot safely ${formatDemotion(switchover)}, so nothing was changed. ${primary.reason}`;
+    throw new SystoleError("vetoed", text, { data: { risk: "losing data" } });
+  }
 
   // The stops come first, because an agent prepares for a switchover that it allows.
   const questions = [
@@ -97,12 +113,25 @@ export function isVeto({ code }: SystoleError): boolean {
   return code === "vetoed" || code === "veto-unknown";
 }
 
+function isHealthyPrimary({ role, failed, unclean }: Activity): boolean {
+  return role === "Promoted" && !failed && !unclean;
+}
+
+function endangeredPrimaries(cib: Element, resources: readonly ResourceStatus[]): Endangered[] {
+  return resources.flatMap(({ id: resource, activities, members }) => {
+    const primaries = activities.filter(isHealthyPrimary).map(({ node }) => node);
+    const [reason] = activities.flatMap((activity) => writeProblem(cib, resource, activity, primaries) ?? []);
+    const found = reason === undefined ? [] : primaries.map((node) => ({ resource, node, reason }));
+    return [...found, ...endangeredPrimaries(cib, members)];
+  });
+}
+
 /** Agents without a veto are not called, so a busy one delays nothing. */
 async function promotedWithVeto(session: AgentCaller, resources: readonly ResourceStatus[]): Promise<Vetoer[]> {
   const found: Vetoer[] = [];
   for (const { id, agent, activities, members } of resources) {
     found.push(...(await promotedWithVeto(session, members)));
-    const healthy = activities.filter(({ role, failed, unclean }) => role === "Promoted" && !failed && !unclean);
+    const healthy = activities.filter(isHealthyPrimary);
     if (healthy.length === 0 || !agent?.startsWith("ocf:systole:")) continue;
     const description = await describeAgent(session, agent);
     // An agent that this node cannot load may have a veto where it runs.

@@ -12,6 +12,10 @@ interface ForeignAgent extends KnownTraits {
   readonly needsPacemaker?: string;
   /** What to do if it is missing. */
   readonly replacement?: string;
+  /** The cluster property in which a promotion names the primary, before any "|". ID stands for the resource. */
+  readonly primaryProperty?: string;
+  /** The attributes that a promotable instance writes for other nodes. ID stands for the resource. */
+  readonly peerAttributes?: readonly string[];
 }
 
 /** Both patterns are regular expressions. Spaces separate the alternatives of `types`. */
@@ -66,6 +70,12 @@ const ROWS: readonly Row[] = [
   [HEARTBEAT, "IPv6addr", { addressParameter: "ipv6addr", interfaceParameter: "nic" }],
   [ANY, "File[Ss]ystem", { diskParameter: "device", mountParameter: "directory" }],
   [ANY, "ping pingd", { pingParameter: "name", defaults: { name: "pingd" } }],
+
+  // For resource-agents 4.12.
+  [HEARTBEAT, "redis mysql mariadb", { primaryProperty: "ID_REPL_INFO" }],
+  [HEARTBEAT, "mariadb", { peerAttributes: ["master-ID", "ID-gtid"] }],
+  [HEARTBEAT, "galera", { peerAttributes: ["master-ID", "ID-bootstrap"] }],
+  [HEARTBEAT, "pgsql", { peerAttributes: ["master-ID", "ID-status", "ID-data-status"] }],
 
   [FENCE, "ipmilan\\w* idrac drac5? ilo\\w* imm redfish amt\\w*", { failsWith: "power" }],
   // They use the same APIs as the bundled drivers.

@@ -155,6 +155,9 @@ export const RESOURCE_META_DESCRIPTIONS: Readonly<Record<ResourceMetaName, Optio
     "With remote-node: how long the guest may take to accept its first connection.",
     "60s",
   ),
+  "remote-grants": option(
+    "The cluster properties, and the attributes of other nodes, that its agent may write from a remote node.",
+  ),
   "remote-node": option("Makes the virtual machine that this resource runs a guest node with this name."),
   "remote-port": option("With remote-node: the port of the daemon in the guest.", "3121"),
   requires: option(

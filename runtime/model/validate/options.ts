@@ -101,6 +101,27 @@ const PROPERTIES = {
   "transition-delay": DURATION,
 } satisfies Readonly<Record<string, ValueKind>>;
 
+/** The node attributes by which the cluster stops, fences or rates a node. Those with a "#" are no valid grant. */
+const CONTROL_ATTRIBUTE =
+  /^(?:(?:standby|maintenance|shutdown|terminate|site-name|resource-discovery-enabled)$|fail-count-|last-failure-)/;
+
+export function splitGrants(value: string): string[] {
+  return value.split(/[\s,]+/).filter((grant) => grant !== "");
+}
+
+/** False for a malformed grant, and for a name that controls the cluster. */
+export function isGrantable(grant: string): boolean {
+  const [, kind, written] = /^(property|attribute):([\p{L}\p{N}_.:@-]{1,256})$/u.exec(grant) ?? [];
+  const name = written?.toLowerCase().replaceAll("_", "-");
+  if (name === undefined || name.startsWith("systole-") || CONTROL_ATTRIBUTE.test(name)) return false;
+  return kind === "attribute" || !Object.hasOwn(PROPERTIES, name);
+}
+
+const GRANTS: ValueKind = {
+  wanted: "a list of property:NAME and attribute:NAME, without names that control the cluster",
+  accepts: (value) => splitGrants(value).every(isGrantable),
+};
+
 /** Meta attributes of resources and of rsc_defaults. */
 const RESOURCE_OPTIONS = {
   "allow-migrate": LOOSE_BOOLEAN,
@@ -130,6 +151,7 @@ const RESOURCE_OPTIONS = {
   "remote-allow-migrate": LOOSE_BOOLEAN,
   "remote-addr": TEXT,
   "remote-connect-timeout": DURATION,
+  "remote-grants": GRANTS,
   "remote-node": TEXT,
   "remote-port": INTEGER,
   requires: anyCase(oneOf("nothing", "quorum", "fencing", "unfencing")),

@@ -4,7 +4,8 @@ const NAME = /pass|community|secret|token|credential|key|kg$/i;
 /**
  * Transient attributes whose name contains a resource id, which may look like the name of a secret: `master-keycloak`.
  */
-const PER_RESOURCE = /^(?:master|fail-count|last-failure|systole-(?:report|crashes|carrier)|replication)-([^#]+)/;
+const PER_RESOURCE =
+  /^(?:master|fail-count|last-failure|systole-(?:report|refused|crashes|carrier)|replication)-([^#]+)/;
 
 export function isSecretName(name: string): boolean {
   return NAME.test(name);

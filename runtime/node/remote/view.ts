@@ -5,6 +5,7 @@ import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { nodeAttributes } from "../../model/cib/node-attributes.ts";
 import { operationParameterNames } from "../../model/cib/operation-parameters.ts";
+import { nodeState } from "../../model/cib/status-section.ts";
 import { lockProperty, lockValue, readPluginLock } from "../../model/records/plugin-lock.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { resourcesOf, usedPlugins } from "../../plugin-host/cib-support.ts";
@@ -29,8 +30,8 @@ function pluginsOf(cib: Element, configuration: Element): ViewMessage {
   return plugins;
 }
 
-export function attributesOf(cib: Element, node: string): Map<string, string> {
-  return nodeAttributes(configurationAt(cib, momentNow()), node, remoteState(cib, node));
+export function attributesOf(cib: Element, nodeId: string): Map<string, string> {
+  return nodeAttributes(configurationAt(cib, momentNow()), nodeId, nodeState(cib, nodeId));
 }
 
 export class ViewPublisher {

@@ -1,5 +1,6 @@
 // What the options of a guest's machine do to the plan for its connection.
 
+import { refusalOf } from "../../../runtime/api/remote/write-policy.ts";
 import { runTransition } from "../../../runtime/formats/simulate/run-transition.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
@@ -55,6 +56,15 @@ function promotion(meta: Values): string {
   return promote?.action.attributes["CRM_meta_physical_host"] ?? "none";
 }
 
+function propertyWrite(meta: Values): string {
+  const refusal = refusalOf(
+    cibWith(meta),
+    { node: "r1", instance: "vm" },
+    { node: undefined, name: "leader", value: "r1" },
+  );
+  return refusal === undefined ? "allowed" : "refused";
+}
+
 export const GUEST_SCENARIOS: Scenarios = {
   "container-attribute-target": { run: promotion, unset: "none", values: { host: "n2" } },
   "remote-node": {
@@ -62,6 +72,7 @@ export const GUEST_SCENARIOS: Scenarios = {
     unset: "none",
     values: { g1: "g1" },
   },
+  "remote-grants": { run: propertyWrite, unset: "refused", values: { "property:leader": "allowed" } },
   "remote-addr": { run: startAttribute("addr"), unset: "none", values: { "192.0.2.9": "192.0.2.9" } },
   "remote-port": { run: startAttribute("port"), unset: "none", values: { "4000": "4000" } },
   "remote-connect-timeout": { run: startAttribute("CRM_meta_timeout"), unset: "60000", values: { "5s": "5000" } },

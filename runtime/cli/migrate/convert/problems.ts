@@ -64,7 +64,7 @@ export function problemFindings(draft: Draft, survey: Survey, surveyed: Element,
 
 /** The finding for a problem that does not block. */
 export function remark(code: string, text: string): Finding {
-  return code === "constraint-enforced" ? difference(code, text) : note(code, text);
+  return code === "constraint-enforced" || code === "grant-missing" ? difference(code, text) : note(code, text);
 }
 
 function packageNotes(primitives: readonly ConfiguredResource[]): Finding[] {

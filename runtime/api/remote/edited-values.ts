@@ -1,0 +1,82 @@
+// Finds the properties and node attributes that a tool's edits change. It compares their result, so neither the tool
+// nor its syntax matters.
+
+import { applyEdits } from "../../kernel/cib/edits.ts";
+import {
+  childNamed,
+  childrenNamed,
+  type Element,
+  sameElement,
+  sameElements,
+  withChildren,
+} from "../../kernel/cib/element.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { spreadsSecretReference } from "../../model/acl/secret-references.ts";
+import { idOf } from "../../model/cib/elements.ts";
+import { configSection, configuredNode, configuredNodes } from "../../model/cib/sections.ts";
+import type { Write } from "./write-policy.ts";
+
+/** Of empty sets, and of the copies of one name. With new ids, a single name could otherwise fill the CIB. */
+const MAX_LEFTOVERS = 16;
+
+/** Undefined if the edits change anything else. Only the capacities of `ownNode` count as attributes. */
+export function editedValues(cib: Element, edits: readonly CibEdit[], ownNode: string): Write[] | undefined {
+  const applied = applyEdits(cib, edits);
+  if (!applied.ok) return undefined;
+
+  const { cib: edited } = applied;
+  const keepsNodes = configuredNodes(cib).every((entry) => {
+    const kept = configuredNode(edited, idOf(entry));
+    return kept !== undefined && sameElement(withChildren(entry, []), withChildren(kept, []));
+  });
+  if (!keepsNodes || !sameElements(otherSections(cib), otherSections(edited))) return undefined;
+  if (spreadsSecretReference(cib, edited)) return undefined;
+
+  const owners = [
+    { node: undefined, before: configSection(cib, "crm_config"), after: configSection(edited, "crm_config") },
+    ...configuredNodes(edited).map((after) => ({
+      node: after.attributes["uname"] ?? idOf(after),
+      before: configuredNode(cib, idOf(after)),
+      after,
+    })),
+  ];
+
+  const writes: Write[] = [];
+  for (const { node, before, after } of owners.filter((owner) => owner.before !== owner.after)) {
+    const added = pairsOnlyIn(after, before);
+    for (const change of [...added, ...pairsOnlyIn(before, after)]) {
+      const { name = "", value = "" } = change.pair.attributes;
+      const isForeignCapacity = change.set.name === "utilization" && node !== ownNode;
+      const isExcess = leftovers(after, name) > Math.max(MAX_LEFTOVERS, leftovers(before, name));
+      if (isForeignCapacity || isExcess || entersClusterSet(before, change.set, name)) return undefined;
+      writes.push({ node, name, value: added.includes(change) ? value : null });
+    }
+  }
+  return writes;
+}
+
+function otherSections(cib: Element): Element[] {
+  const sections = [...cib.children, ...(childNamed(cib, "configuration")?.children ?? [])];
+  return sections.filter(({ name }) => !["configuration", "crm_config", "nodes"].includes(name));
+}
+
+function pairsOnlyIn(owner: Element | undefined, other: Element | undefined): { set: Element; pair: Element }[] {
+  const changed = owner?.children.filter((set) => !other?.children.includes(set)) ?? [];
+  return changed.flatMap((set) => {
+    const known = childNamed(other, set.name, idOf(set))?.children ?? [];
+    const isKnown = (pair: Element) => known.includes(pair) || known.some((old) => sameElement(old, pair));
+    return set.children.filter((pair) => !isKnown(pair)).map((pair) => ({ set, pair }));
+  });
+}
+
+/** The cluster creates and deletes its own sets as a whole. */
+function entersClusterSet(before: Element | undefined, set: Element, name: string): boolean {
+  const pairs = childNamed(before, set.name, idOf(set))?.children ?? [];
+  return idOf(set).startsWith("systole-") && !pairs.some(({ attributes }) => attributes["name"] === name);
+}
+
+function leftovers(owner: Element | undefined, name: string): number {
+  const sets = owner?.children ?? [];
+  const copies = sets.flatMap((set) => childrenNamed(set, "nvpair")).filter((pair) => pair.attributes["name"] === name);
+  return copies.length + sets.filter(({ children }) => children.length === 0).length;
+}
