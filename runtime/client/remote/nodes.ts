@@ -150,8 +150,8 @@ export async function inviteRemoteNode(
 }
 
 /**
- * Moves the node's services away and disables its connection. Then it erases the key and the token. A guest must be
- * stopped already.
+ * Moves the node's services away and disables its connection. Then it erases the key and the token. A guest or a
+ * replica must be stopped already.
  */
 export async function revokeRemoteKey(
   session: Session,
@@ -177,6 +177,9 @@ export async function revokeRemoteKey(
 export async function removeRemoteNode(session: Session, node: string, options: ApplyOptions = {}): Promise<Applied> {
   const { cib } = await queryCib(session);
   requireKnown(cib, node);
+  const bundle = remoteNodes(cib).get(node)?.bundle;
+  if (bundle !== undefined) throw refused("refused", `${node} is a replica of ${bundle}. Change or delete the bundle.`);
+
   // A removal that is refused must stop nothing.
   orThrow(removalEdits(cib, node));
 
@@ -198,8 +201,6 @@ function entryOf(cib: Element, node: string): Element | undefined {
 
 function requireKnown(cib: Element, node: string): void {
   const names = [...remoteNodes(cib).keys(), ...remoteKeyRecords(cib).keys()];
-  const bundle = remoteNodes(cib).get(node)?.bundle;
-  if (bundle !== undefined) throw refused("refused", `${node} is a replica of ${bundle}. Change or delete the bundle.`);
   if (names.includes(node) || (remoteState(cib, node) ?? entryOf(cib, node) ?? invitationOf(cib, node))) return;
   throw refused("not-found", `There is no remote or guest node ${node}.${didYouMean(node, names)}`);
 }
