@@ -163,6 +163,25 @@ test("bundles and a guest node", { skip }, async (t) => {
     assert.equal(await containerId(cluster, n1, `web-podman-${1 - index}`), other);
   });
 
+  await t.test("a revoked replica gets a new key", async () => {
+    const key = () => cluster.sh(n1, "podman exec web-podman-0 cat /.systole/replica/remote.key");
+    const before = await key();
+    await cluster.sh(n1, "! systole remote revoke web-0 --yes");
+
+    await cluster.sh(n1, "systole resource stop web --wait --yes");
+    await cluster.sh(n1, "systole remote revoke web-0 --yes");
+    await cluster.sh(n1, "systole resource start web --wait");
+    assert.notEqual(await key(), before);
+  });
+
+  await t.test("a running replica learns the name of a new one", async () => {
+    const before = await containerId(cluster, n1, "web-podman-0");
+    await apply(cluster, web.replace("replicas: 2", "replicas: 3"));
+
+    await eventually(() => cluster.sh(n1, "podman exec web-podman-0 grep '192.0.2.32.web-2' /etc/hosts"), "web-2");
+    assert.equal(await containerId(cluster, n1, "web-podman-0"), before);
+  });
+
   await t.test("a deleted bundle loses its keys, and an OCF agent in another is promoted", async () => {
     await cluster.sh(
       n1,

@@ -7,6 +7,8 @@ import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { given } from "../../kernel/objects.ts";
 import { PACEMAKER_DAEMON, PACEMAKER_KEY_FILE } from "../../model/cib/replicas.ts";
+import { errorText } from "../../os/errors.ts";
+import type { OcfContext } from "../../plugin-host/contracts.ts";
 import { releaseFile } from "../../plugin-host/release.ts";
 import type { RemoteConfigFile } from "../../protocol/config-schema.ts";
 import type { AgentCall } from "../../services/calls.ts";
@@ -29,6 +31,7 @@ const KEY_MOUNT = ` -v ${PACEMAKER_KEY_FILE}:${PACEMAKER_KEY_FILE}`;
 const DAEMON_OPTIONS = ["--entrypoint=/bin/sh", "--user=0", "--stop-signal=SIGKILL"];
 /** What `add-host=false` yields. Podman has no such option. */
 const HOSTS_ENTRY = / --hosts-entry=\S+/g;
+const PUBLISHED_PORT = / -p (\S+):(\d+):\d+/g;
 /** The agent hands its options to a shell. */
 const PLAIN_PATH = /^[\w@+./-]+$/;
 
@@ -43,15 +46,20 @@ export interface ReplicaContainersDeps {
   readonly config: Pick<MachineSettings, "cluster" | "stateDirectory" | "sandbox" | "pluginSignatures">;
   /** Undefined if this resource is not the container of a replica. */
   readonly accessOf: (container: string) => Promise<ReplicaAccess | undefined>;
+  /** On a remote node: makes its daemon give up a port at one address. */
+  readonly vacate?: (address: string, port: number) => Promise<void>;
 }
 
 /** The parameters with which an OCF agent is called. Rejects if a replica cannot be given its key or its program. */
 export async function containerParameters(
   { resource, verb, parameters }: AgentCall,
-  { config, accessOf }: ReplicaContainersDeps,
+  context: OcfContext,
+  { config, accessOf, vacate }: ReplicaContainersDeps,
 ): Promise<AgentCall["parameters"]> {
   const { run_opts: written, run_cmd: command } = parameters;
   if (resource.type !== "podman" || written === undefined) return parameters;
+
+  if (verb === "monitor" && context.configured !== undefined) await updateHosts(resource.id, written, context);
 
   const options = written.replace(HOSTS_ENTRY, "");
   const directory = join(config.stateDirectory, "replicas", encodeURIComponent(resource.id));
@@ -61,6 +69,7 @@ export async function containerParameters(
 
   const mounts = mountOptions(await installation(), directory);
   await writeReplicaFiles(directory, access, config);
+  for (const [, address = "", port] of options.matchAll(PUBLISHED_PORT)) await vacate?.(address, Number(port));
 
   // The user's options come later, and so take precedence.
   const runsDaemon = command === PACEMAKER_DAEMON;
@@ -70,6 +79,18 @@ export async function containerParameters(
     run_opts: options.replace(KEY_MOUNT, ` ${words.join(" ")}`),
     ...(runsDaemon && { run_cmd: join(INSIDE.replica, RUN_SCRIPT) }),
   };
+}
+
+/** A failure is no reason to restart the container. */
+async function updateHosts(container: string, started: string, context: OcfContext): Promise<void> {
+  try {
+    const { addNewHosts } = await import("./replica-hosts.ts");
+    await addNewHosts(container, started, context);
+  } catch (error) {
+    context.warn(
+      `The new replicas are not in the /etc/hosts of ${container}. Its next monitor tries again. ${errorText(error)}`,
+    );
+  }
 }
 
 function programFile(): string {

@@ -1,7 +1,7 @@
 // Tests what the container of a replica is given, and the life of its key.
 
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -15,6 +15,7 @@ import { containerParameters } from "../../../../runtime/node/remote/replica-con
 import { ReplicaKeys } from "../../../../runtime/node/remote/replica-keys.ts";
 import { SystoleError } from "../../../../runtime/os/errors.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
+import type { OcfContext } from "../../../../runtime/plugin-host/contracts.ts";
 import type { AgentVerb } from "../../../../runtime/services/calls.ts";
 import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
 import { BUNDLE, member, type Parts, power, remote, remoteCib } from "../../model/status/remote-cibs.ts";
@@ -37,9 +38,10 @@ function openContainer(t: TestContext, bundle: string, prefix = "replicas-") {
   const config = { cluster: "lab", stateDirectory, ...strictness };
   const accessOf = async () => ({ node: "box-0", port: 3200, key: KEY });
   const resource = { id: "box-podman-0", class: "ocf", provider: "heartbeat", type: "podman" };
-  const call = (verb: AgentVerb) =>
+  const call = (verb: AgentVerb, context: Partial<OcfContext> = {}) =>
     containerParameters(
       { id: 1, resource, verb, parameters, meta: {}, timeoutMs: 1, intervalMs: 0 },
+      { configured: undefined, run: () => assert.fail(), warn: assert.fail, ...context },
       { config, accessOf },
     );
   return { call, parameters, stateDirectory, directory: join(stateDirectory, "replicas", resource.id) };
@@ -82,6 +84,22 @@ test("add-host=false yields no option that Podman lacks", async (t) => {
   const { call, parameters } = openContainer(t, BUNDLE.replace("<network ", '<network add-host="false" '));
   assert.match(parameters["run_opts"] ?? "", /--hosts-entry/);
   assert.doesNotMatch((await call("start"))["run_opts"] ?? "", /--hosts-entry|--add-host/);
+});
+
+test("a monitor adds the names of new replicas once, and only warns if it cannot", async (t) => {
+  const { call, stateDirectory } = openContainer(t, BUNDLE);
+  const configured = openContainer(t, BUNDLE.replace('replicas="1"', 'replicas="2"')).parameters;
+  const file = join(stateDirectory, "hosts");
+  const run = async () => ({ code: 0, stdout: `${file}\n`, stderr: "" });
+
+  const warn = t.mock.fn();
+  await call("monitor", { configured, run, warn });
+  assert.equal(warn.mock.callCount(), 1);
+
+  writeFileSync(file, "192.0.2.20 box-0");
+  await call("monitor", { configured, run });
+  await call("monitor", { configured, run });
+  assert.equal(readFileSync(file, "utf8"), "192.0.2.20 box-0\n192.0.2.21\tbox-1\n");
 });
 
 test("a path that a shell would split fails the start", async (t) => {
