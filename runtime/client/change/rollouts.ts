@@ -1,0 +1,28 @@
+// The rollouts that a change is answerable for, in its preview and in its wait.
+
+import { type Element, sameElement } from "../../kernel/cib/element.ts";
+import { resourcePlaces } from "../../model/edits/plan.ts";
+import type { Rollout } from "../../model/status/problems/rollouts.ts";
+
+interface Planned {
+  readonly cib: Element;
+  readonly rollouts?: readonly Rollout[];
+}
+
+const CONTAINER_SECTIONS: ReadonlySet<string> = new Set(["podman", "network", "storage"]);
+
+/** Those that the change begins, alters or resumes. */
+export function causedRollouts(before: Planned, after: Planned): Rollout[] {
+  return (after.rollouts ?? []).filter(({ bundle, state }) => {
+    const wasHalted = before.rollouts?.some((earlier) => earlier.bundle === bundle && earlier.state === "halted");
+    return (wasHalted && state === "running") || hasNewContainers(before.cib, after.cib, bundle);
+  });
+}
+
+export function hasNewContainers(before: Element, after: Element, bundle: string): boolean {
+  const sectionsIn = (cib: Element): Element => {
+    const children = resourcePlaces(cib).get(bundle)?.element.children ?? [];
+    return { name: "bundle", attributes: {}, children: children.filter(({ name }) => CONTAINER_SECTIONS.has(name)) };
+  };
+  return !sameElement(sectionsIn(before), sectionsIn(after));
+}
