@@ -10,7 +10,7 @@ import type { Random } from "../../runtime/sim/random.ts";
 import type { Dials } from "./dials.ts";
 import { operation, pairs } from "./elements.ts";
 import { remoteSections } from "./remote/configuration.ts";
-import { ANCHOR, GUEST_MACHINE } from "./remote/dials.ts";
+import { ANCHOR, GUEST_MACHINE, nodesWithResidents, residentOf } from "./remote/dials.ts";
 import { agentsFor, PROMOTABLE, parametersElement } from "./resources/definitions.ts";
 
 /** A node of the cluster. */
@@ -44,7 +44,7 @@ export function primitiveNames(dials: Dials): string[] {
 export function singleResources(dials: Dials): string[] {
   const { remotes } = dials;
   const ofRemotes = remotes === undefined ? [] : [ANCHOR, ...(remotes.hasGuest ? [GUEST_MACHINE] : [])];
-  return [...primitiveNames(dials), ...GROUP_MEMBERS, ...ofRemotes];
+  return [...primitiveNames(dials), ...GROUP_MEMBERS, ...ofRemotes, ...nodesWithResidents(remotes).map(residentOf)];
 }
 
 function primitive(

@@ -372,6 +372,21 @@ export function withFailingOwners(dials: Dials): Dials {
   };
 }
 
+/** The same parameters, where nothing happens but drills. Agents and plans are fast, since the bound has no time for them. */
+export function withDrills(drawn: Dials): Dials {
+  const { remotes, planAsideMs, ...dials } = withoutFaults(drawn);
+  if (remotes === undefined) return drawn;
+
+  return {
+    ...dials,
+    ...(planAsideMs !== undefined && { planAsideMs: planAsideMs / 10 }),
+    operationWeights: NO_OPERATIONS,
+    agents: { ...dials.agents, durationMs: 10 },
+    devices: { ...dials.devices, durationMs: 50, rideThroughMs: 0, bannedNodes: 0 },
+    remotes: { ...remotes, hasDrills: true, allowsMigration: true, faultWeights: {} },
+  };
+}
+
 /** The same parameters with enable-startup-probes=false. */
 export function withoutProbes(dials: Dials): Dials {
   const operationWeights = { ...dials.operationWeights, "keep-services": 1 };

@@ -97,7 +97,7 @@ export class Operators {
 
   /** Applies the configuration of the new cluster, and goes on from there. */
   begin(): void {
-    this.#configure(() => {
+    this.configure(() => {
       this.#active = true;
       this.#later();
       // The services commit the list of voters.
@@ -131,7 +131,8 @@ export class Operators {
     });
   }
 
-  #configure(then: () => void): void {
+  /** Only applies the configuration. */
+  configure(then: () => void): void {
     const { dials, names, nodes } = this.#world;
     let shown: Element | undefined;
     const look = (): Element | undefined => {
@@ -140,7 +141,7 @@ export class Operators {
     };
     const running = look();
     if (running === undefined) {
-      this.#world.queue.after(RETRY_MS, () => this.#configure(then));
+      this.#world.queue.after(RETRY_MS, () => this.configure(then));
       return;
     }
     const edits = (): CibEdit[] => {
@@ -167,7 +168,7 @@ export class Operators {
     this.#world.queue.after(LATE_REQUESTS_MS, () => {
       this.#recover();
       if (this.#configured) this.#undo();
-      else this.#configure(() => this.#undo());
+      else this.configure(() => this.#undo());
     });
   }
 
@@ -322,6 +323,7 @@ export class Operators {
     const ask = (why: string, edit: CibEdit | undefined): void => {
       if (edit !== undefined) this.submit(why, [edit]);
     };
+    if (dials.remotes?.hasDrills === true && operatorAction !== "register") return;
     // Either could leave a connection without a member to run on.
     if (dials.remotes?.isOwnersOnly === true && (operatorAction === "standby" || operatorAction === "fence")) return;
     switch (operatorAction) {

@@ -7,6 +7,7 @@ import {
   type FaultKind,
   type OperationKind,
   reduced,
+  withDrills,
   withFailingOwners,
   withModeChanges,
   withoutFaults,
@@ -36,6 +37,8 @@ const WITHOUT_PROBES_SHARE = 0.1;
 const MODE_CHANGE_SHARE = 0.4;
 /** The share of the seeds with remote nodes in which only their owners fail. It takes a majority without the owner. */
 const OWNERS_ONLY_SHARE = 0.4;
+/** The share of the other such seeds that have drills. */
+const DRILLS_SHARE = 0.35;
 /** A run is aborted after this many violations: the first ones are the informative ones. */
 const MAX_VIOLATIONS = 5;
 
@@ -150,6 +153,7 @@ function dialsOf(options: RunOptions, random: Random): Dials {
     if (small === true) dials = withLeanMembers(dials, random.fork("lean"));
     const maySpareRemotes = ordinary !== true && !dials.calm && dials.nodes > 2;
     if (maySpareRemotes && random.fork("owners").chance(OWNERS_ONLY_SHARE)) dials = withFailingOwners(dials);
+    else if (maySpareRemotes && random.fork("drills").chance(DRILLS_SHARE)) dials = withDrills(dials);
   }
   return turn?.(dials) ?? dials;
 }
@@ -169,7 +173,7 @@ function settled(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-function everySecond(world: World): void {
+export function everySecond(world: World): void {
   world.queue.after(1_000, () => {
     world.observe({ seen: "second" });
     everySecond(world);

@@ -9,6 +9,7 @@ import { type Roster, rosterOf } from "../../runtime/model/records/roster.ts";
 import type { DeviceCall, DeviceOutcome } from "../../runtime/services/calls.ts";
 import { committedVoters } from "../../runtime/services/controller/voters.ts";
 import { HandleCodec, type MessageCodec } from "../../runtime/sim/codec.ts";
+import { DaemonProcess } from "../../runtime/sim/daemon-process.ts";
 import type { SimNode } from "../../runtime/sim/environment.ts";
 import { Links } from "../../runtime/sim/links.ts";
 import { Network } from "../../runtime/sim/network.ts";
@@ -107,7 +108,7 @@ export class World implements Facts {
     this.dials = dials;
     this.trace = trace;
     this.#onlyChecker = only;
-    this.#watchWith(layer.makeCheckers(dials.setup));
+    this.watchWith(layer.makeCheckers(dials.setup));
     this.#layer = layer;
     this.names = Array.from({ length: dials.nodes }, (_, index) => ({ id: index + 1, name: `n${index + 1}` }));
     const ids = Array.from(
@@ -143,7 +144,7 @@ export class World implements Facts {
   }
 
   /** Replaces the checkers of the same names. */
-  #watchWith(checkers: readonly Checker[]): void {
+  watchWith(checkers: readonly Checker[]): void {
     for (const checker of checkers) {
       if (this.#onlyChecker !== undefined && checker.name !== this.#onlyChecker) continue;
       for (const seen of checker.sees) {
@@ -158,7 +159,7 @@ export class World implements Facts {
    * forget that.
    */
   logRestored(): void {
-    this.#watchWith(logCheckers());
+    this.watchWith(logCheckers());
   }
 
   get nowMs(): number {
@@ -186,6 +187,10 @@ export class World implements Facts {
 
   createNode(computer: Computer, incarnation: Incarnation, initial: KernelInitial): SimNode {
     return this.#layer.createNode(this, computer, incarnation, initial);
+  }
+
+  createDaemon(computer: RemoteComputer, incarnation: Incarnation): DaemonProcess {
+    return new DaemonProcess(this, computer, incarnation);
   }
 
   callDevice(by: Computer, call: DeviceCall, answer: (outcome: DeviceOutcome) => void): void {

@@ -130,7 +130,7 @@ const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
     run: async (options) => (await import("./machines/machines.ts")).machines(options),
   },
   routine: {
-    options: "[--minutes N] [--seed N] [--only NAME,...] [--from-release] [--keep]",
+    options: "[--minutes N] [--seed N] [--only NAME,...] [--from-release] [--remote] [--keep]",
     run: async (options) => (await import("./routine/routine.ts")).routine(options),
   },
   output: {
@@ -145,6 +145,10 @@ const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
     options: "[--families NAME,...] [--clusters N] [--seed FIRST] [--upgrade] [--show NAME,...]",
     run: async (options) => (await import("./plans/plans.ts")).plans(options),
   },
+  drills: {
+    options: "[--only PATTERN] [--every N] [--seed N] [--trace]",
+    run: async (options) => (await import("../sim/remote/drills/drills.ts")).drills(options),
+  },
   procedures: {
     options:
       "[--workers N] [--only PATTERN] [--one-target] [--every N] [--minutes N] [--seed N] [--known] [--thorough] [--list] [--replay SEQUENCE [--trace]]",
@@ -158,7 +162,7 @@ if (campaign === undefined) {
   const list = Object.entries(CAMPAIGNS).map(([each, { options }]) => `  ${each.padEnd(12)} ${options}`.trimEnd());
   process.stderr.write(`usage: npm run soak -- NAME [OPTIONS]\n${list.join("\n")}\n`);
   process.exitCode = 64;
-} else if (!["plans", "procedures"].includes(name) && !existsSync(PROGRAM)) {
+} else if (!["drills", "plans", "procedures"].includes(name) && !existsSync(PROGRAM)) {
   process.stderr.write("There is no dist/systole.mjs to run. Build it first: npm run build\n");
   process.exitCode = 1;
 } else {

@@ -3,10 +3,11 @@
 
 import { maintenanceEdits } from "../../../runtime/model/edits/cluster.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
+import type { Computer } from "../computer.ts";
 import type { World } from "../world.ts";
 import { change, request, type Script, startNodes, stopNode } from "./script.ts";
 
-function setMaintenance(world: World, wanted: boolean, node?: string): Script {
+export function setMaintenance(world: World, wanted: boolean, node?: string): Script {
   const why = `maintenance ${wanted ? "on" : "off"}${node === undefined ? "" : ` for ${node}`}`;
   return change(world, why, (cib) => maintenanceEdits(cib, wanted, node));
 }
@@ -37,12 +38,20 @@ export function* keepServices(world: World, random: Random): Script {
   const busy = world.members.filter((node) => node.life !== undefined && node.active().length > 0);
   if (busy.length === 0) return false;
   const node = random.pick(busy);
-  const { life } = node;
-  const attribute = { node: node.name, name: "maintenance", value: "true", dampeningMs: 0, who: "operator" };
-  const isSet = yield* request(world, node, (id) => ({ id, request: "attribute", ...attribute }));
-  if (!isSet || node.life !== life) return false;
+  if (!(yield* announceKeptServices(world, node))) return false;
   const hasStopped = yield* stopNode(world, node);
   yield random.exponential(random.pick([1_000, 15_000]));
   yield* startNodes(world, random, [node]);
   return hasStopped;
+}
+
+export function* stopKeepingServices(world: World, node: Computer): Script {
+  return (yield* announceKeptServices(world, node)) && (yield* stopNode(world, node));
+}
+
+function* announceKeptServices(world: World, node: Computer): Script {
+  const { life } = node;
+  const attribute = { node: node.name, name: "maintenance", value: "true", dampeningMs: 0, who: "operator" };
+  const isSet = yield* request(world, node, (id) => ({ id, request: "attribute", ...attribute }));
+  return isSet && node.life === life;
 }

@@ -16,6 +16,7 @@ const ENTRY = `
   import { createValidator, quorumUnder, wantedVoters } from "./runtime/services/validation.ts";
 
   export { restoredSnapshot } from "./runtime/model/restore.ts";
+  export { DaemonProcess } from "./runtime/sim/daemon-process.ts";
   export { Process } from "./runtime/sim/process.ts";
   export const codec = createMessageCodec();
 

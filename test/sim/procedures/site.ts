@@ -10,9 +10,9 @@ import { isUnfenced } from "../../../runtime/model/cib/unfenced-mode.ts";
 import { rosterOf } from "../../../runtime/model/records/roster.ts";
 import type { restoredSnapshot } from "../../../runtime/model/restore.ts";
 import type { MessageCodec } from "../../../runtime/protocol/codec-message.ts";
-import type { Message } from "../../../runtime/services/messages.ts";
 import { createNode, type NodeMachine } from "../../../runtime/services/node.ts";
 import type { NodeMachineConfig } from "../../../runtime/services/node-config.ts";
+import type { DaemonProcess } from "../../../runtime/sim/daemon-process.ts";
 import type { Process } from "../../../runtime/sim/process.ts";
 import { Random } from "../../../runtime/sim/random.ts";
 import type { Computer } from "../computer.ts";
@@ -36,6 +36,7 @@ export const PATIENCE_MS = 70_000;
 /** The parts of the last release. */
 export interface Release {
   readonly Process: typeof Process;
+  readonly DaemonProcess: typeof DaemonProcess;
   readonly codec: MessageCodec;
   readonly restoredSnapshot: typeof restoredSnapshot;
   createNode(config: NodeMachineConfig, rules: QuorumRules, initial: KernelInitial): NodeMachine;
@@ -229,7 +230,7 @@ export class Site extends World {
 
     switch (seen.seen) {
       case "send":
-        this.#checkReadable(seen.node.id, seen.to, seen.message);
+        if (this.options.release !== undefined) checkReadable(this, this.options.release, seen);
         return;
       case "event":
         if (seen.event.code === "nodes-changed") this.listEvents.set(seen.node.id, seen.event.text);
@@ -328,14 +329,18 @@ export class Site extends World {
     if (serving.length > 1 && !(this.modes.includes("unfenced") && isUnfenced(this.cib)))
       this.violation("two-sides", `the service runs on ${names(serving)}`);
   }
+}
 
-  /** The simulated network passes messages as objects, where the last release would drop what it does not know. */
-  #checkReadable(from: number, to: number, message: Message): void {
-    const codec = this.releaseOf(this.node(to))?.codec;
-    if (codec === undefined || this.node(from).settings.isLastRelease) return;
+/** The simulated network passes messages as objects, where the last release would drop what it does not know. */
+export function checkReadable(
+  world: World,
+  { codec }: Release,
+  { node, to, message }: Extract<Observation, { seen: "send" }>,
+): void {
+  const isOld = (id: number) => world.nodes[id - 1]?.settings.isLastRelease === true;
+  if (!isOld(to) || isOld(node.id)) return;
 
-    const decoded = codec.decode(Buffer.from(JSON.stringify(message)));
-    if ("rejection" in decoded)
-      this.violation("unreadable", `the last release drops a message ${message.type}: ${decoded.rejection.text}`);
-  }
+  const decoded = codec.decode(Buffer.from(JSON.stringify(message)));
+  if ("rejection" in decoded)
+    world.violation("unreadable", `the last release drops a message ${message.type}: ${decoded.rejection.text}`);
 }

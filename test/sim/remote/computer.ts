@@ -1,8 +1,13 @@
 // A remote or guest node of the simulation, with the agents and start records that members have.
 
+import type { Incarnation } from "../../../runtime/kernel/membership/view.ts";
 import type { ResourceIdentity } from "../../../runtime/services/calls.ts";
+import { ownerOf } from "../../../runtime/services/remote/node-state.ts";
+import type { DaemonProcess } from "../../../runtime/sim/daemon-process.ts";
 import type { ResourceState } from "../../../runtime/sim/observations.ts";
 import { RemoteMachine } from "../../../runtime/sim/remote-machine.ts";
+import type { Computer } from "../computer.ts";
+import { newestCib } from "../operations/script.ts";
 import type { Agents } from "../resources/agents.ts";
 import type { SimulatedHost } from "../resources/host.ts";
 import type { Services } from "../resources/services.ts";
@@ -15,6 +20,7 @@ export class RemoteComputer extends RemoteMachine {
   readonly services: Services;
   readonly programs: Agents;
   readonly agents: SimulatedHost;
+  readonly #world: World;
 
   constructor(world: World, id: number, name: string) {
     const { clockDrift, restartMs, disk } = world.dials;
@@ -35,6 +41,15 @@ export class RemoteComputer extends RemoteMachine {
     this.services = services;
     this.programs = programs;
     this.agents = agents;
+    this.#world = world;
+  }
+
+  /** According to the newest CIB. */
+  get owner(): Computer | undefined {
+    const { members } = this.#world;
+    const cib = newestCib(members);
+    const owner = cib && ownerOf(cib, this.name);
+    return members.find(({ id }) => id === owner?.member);
   }
 
   state(resource: string): ResourceState {
@@ -47,5 +62,9 @@ export class RemoteComputer extends RemoteMachine {
 
   recorded(): readonly ResourceIdentity[] {
     return this.agents.recorded();
+  }
+
+  protected override createProcess(incarnation: Incarnation): DaemonProcess {
+    return this.#world.createDaemon(this, incarnation);
   }
 }

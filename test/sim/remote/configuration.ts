@@ -3,7 +3,16 @@
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
 import { operation, pairs } from "../elements.ts";
-import { ANCHOR, GUEST, GUEST_MACHINE, type RemoteDials, remoteAndGuestNames, remoteNames } from "./dials.ts";
+import {
+  ANCHOR,
+  GUEST,
+  GUEST_MACHINE,
+  nodesWithResidents,
+  type RemoteDials,
+  remoteAndGuestNames,
+  remoteNames,
+  residentOf,
+} from "./dials.ts";
 
 const DUMMY = { class: "ocf", provider: "systole", type: "dummy" } as const;
 
@@ -14,11 +23,15 @@ export interface RemoteSections {
 }
 
 export function connection(name: string, dials: RemoteDials): Element {
-  const { silenceSeconds, reconnectSeconds, allowsMigration } = dials;
+  const { silenceSeconds, reconnectSeconds, allowsMigration, hasDrills } = dials;
+  const meta = {
+    ...(!allowsMigration && { "allow-migrate": "false" }),
+    ...(hasDrills && { "resource-stickiness": "1" }),
+  };
   const parameters = { server: name, ...(reconnectSeconds > 0 && { reconnect_interval: `${reconnectSeconds}s` }) };
 
   return element("primitive", { id: name, class: "ocf", provider: "pacemaker", type: "remote" }, [
-    ...(allowsMigration ? [] : [pairs("meta_attributes", `${name}-meta`, { "allow-migrate": "false" })]),
+    ...(Object.keys(meta).length === 0 ? [] : [pairs("meta_attributes", `${name}-meta`, meta)]),
     pairs("instance_attributes", `${name}-parameters`, parameters),
     element("operations", {}, [
       operation(name, "monitor", 5, `${silenceSeconds}s`),
@@ -60,9 +73,11 @@ export function remoteSections(
       ...remoteNames(dials).map((name) => connection(name, dials)),
       ...(dials.hasGuest ? [dummy(GUEST_MACHINE, [pairs("meta_attributes", `${GUEST_MACHINE}-meta`, guestMeta)])] : []),
       dummy(ANCHOR),
+      ...nodesWithResidents(dials).map((name) => dummy(residentOf(name))),
     ],
     constraints: [
       location(ANCHOR, first, "INFINITY"),
+      ...nodesWithResidents(dials).map((name) => location(residentOf(name), name, "1000")),
       ...[...members, ...others].map((name) => location(ANCHOR, name, "-INFINITY")),
       ...(dials.hasGuest ? remoteNames(dials).map((name) => location(GUEST_MACHINE, name, "-INFINITY")) : []),
       ...drawn.plain.filter(() => random.chance(0.6)).map((id) => location(id, random.pick(names), "300")),

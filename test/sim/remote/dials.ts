@@ -40,6 +40,8 @@ export interface RemoteDials {
   readonly changeIntervalMs: number;
   /** Only owners fail, one at a time, and connections move. Nothing on a remote node may notice. */
   readonly isOwnersOnly: boolean;
+  /** Nothing happens but drills: see drills/drill.ts. */
+  readonly hasDrills: boolean;
 }
 
 export const GUEST = "g1";
@@ -47,6 +49,8 @@ export const GUEST = "g1";
 export const GUEST_MACHINE = "vm";
 /** A service that can only run on the first remote node, and that no operator touches. */
 export const ANCHOR = "anchor";
+/** As the manual states it. */
+const GUEST_SILENCE_SECONDS = 30;
 
 /** Their connections have the same names. */
 export function remoteNames(dials: RemoteDials | undefined): string[] {
@@ -55,6 +59,24 @@ export function remoteNames(dials: RemoteDials | undefined): string[] {
 
 export function remoteAndGuestNames(dials: RemoteDials | undefined): string[] {
   return [...remoteNames(dials), ...(dials?.hasGuest === true ? [GUEST] : [])];
+}
+
+/** The resource that provides a node. */
+export function providerOf(name: string): string {
+  return name === GUEST ? GUEST_MACHINE : name;
+}
+
+/** In drills: the service that runs on this node whenever it can, and elsewhere otherwise. */
+export function residentOf(name: string): string {
+  return `resident-${name}`;
+}
+
+export function nodesWithResidents(dials: RemoteDials | undefined): string[] {
+  return dials?.hasDrills === true ? remoteAndGuestNames(dials) : [];
+}
+
+export function detectionMsOf(dials: RemoteDials | undefined, name: string): number {
+  return 1_000 * (name === GUEST ? GUEST_SILENCE_SECONDS : (dials?.silenceSeconds ?? 0));
 }
 
 export function drawRemotes(random: Random): RemoteDials {
@@ -69,5 +91,6 @@ export function drawRemotes(random: Random): RemoteDials {
     faultWeights: Object.fromEntries(weights),
     changeIntervalMs: random.between(1_500, 6_000),
     isOwnersOnly: false,
+    hasDrills: false,
   };
 }

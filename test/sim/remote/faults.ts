@@ -1,12 +1,9 @@
 // Injects the faults of remote machines, of their daemons and of their links, beside those of the members.
 
-import { ownerOf } from "../../../runtime/services/remote/node-state.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
 import { membersMissing } from "../checkers/whole.ts";
-import type { Computer } from "../computer.ts";
 import { primitiveNames } from "../configuration.ts";
 import { tableOf } from "../dials.ts";
-import { newestCib } from "../operations/script.ts";
 import type { World } from "../world.ts";
 import type { RemoteComputer } from "./computer.ts";
 import { GUEST, GUEST_MACHINE, REMOTE_FAULT_KINDS, type RemoteDials, type RemoteFaultKind } from "./dials.ts";
@@ -33,6 +30,8 @@ export class RemoteFaults {
   }
 
   begin(): void {
+    if (this.#dials.hasDrills) return;
+
     this.#isActive = true;
     this.#later();
     this.#powerOnLater();
@@ -108,17 +107,10 @@ export class RemoteFaults {
     }
   }
 
-  #ownerOf({ name }: RemoteComputer): Computer | undefined {
-    const { members } = this.#world;
-    const cib = newestCib(members);
-    const owner = cib && ownerOf(cib, name);
-    return members.find(({ id }) => id === owner?.member);
-  }
-
   #disturbLink(kind: RemoteFaultKind, node: RemoteComputer): string | undefined {
     const { network, links, nodes, members } = this.#world;
     const random = this.#random;
-    const member = (random.chance(0.8) ? this.#ownerOf(node) : undefined) ?? random.pick(members);
+    const member = (random.chance(0.8) ? node.owner : undefined) ?? random.pick(members);
     const [from = node, to = member] = random.shuffled([node, member]);
     const meanMs = random.pick([1_000, 4_000, 12_000]);
 
@@ -185,7 +177,7 @@ export class RemoteFaults {
   }
 
   #loseOwner(node: RemoteComputer): string | undefined {
-    const owner = this.#ownerOf(node);
+    const { owner } = node;
     if (owner === undefined) return undefined;
     if (this.#dials.isOwnersOnly && membersMissing(this.#world) !== undefined) return undefined;
 

@@ -9,7 +9,8 @@ import { primitiveNames } from "../configuration.ts";
 import { moveEdit, property, standbyPath } from "../edits.ts";
 import { newestCib } from "../operations/script.ts";
 import type { World } from "../world.ts";
-import { GUEST, GUEST_MACHINE, type RemoteDials, remoteAndGuestNames } from "./dials.ts";
+import { providerOf, type RemoteDials, remoteAndGuestNames } from "./dials.ts";
+import { play, randomDrills } from "./drills/drill.ts";
 
 const HARMLESS = { "move-connection": 10, "clear-connection": 1, "move-service": 6 } as const;
 const DISTURBING = {
@@ -39,7 +40,8 @@ export class RemoteOperators {
 
   begin(): void {
     this.#isActive = true;
-    this.#later();
+    if (this.#dials.hasDrills) play(this.#world, randomDrills(this.#world, this.#random), () => this.#isActive);
+    else this.#later();
   }
 
   end(): void {
@@ -111,11 +113,6 @@ export class RemoteOperators {
       }
     }
   }
-}
-
-/** The resource that provides a node. */
-function providerOf(name: string): string {
-  return name === GUEST ? GUEST_MACHINE : name;
 }
 
 function standbyEdit(name: string, value: "on" | "off"): CibEdit {
