@@ -183,7 +183,8 @@ export class Cluster<Kind extends Machine = Machine> {
 
   /** The prefix that runs a command there. */
   enter(place: Place): Command {
-    return place === "client" ? (this.networks?.enter("hub") ?? []) : this.machine(place).enter();
+    if (place === "client") return this.networks?.enter("hub") ?? [];
+    return (this.others.find(({ node }) => node === place) ?? this.machine(place)).enter();
   }
 
   /** Runs a shell script there, which can call `systole`. */

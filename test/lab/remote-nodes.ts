@@ -110,11 +110,11 @@ export class RemoteNodes<Kind extends Machine = Machine> {
   }
 
   /** Powers the machine on, and resolves when its daemon listens. */
-  async start(node: ClusterNode, environment: Environment = {}): Promise<void> {
+  async start(node: ClusterNode, environment: Environment = {}, program = PROGRAM): Promise<void> {
     const machine = this.machine(node);
     const starts = () => machine.log(Number.MAX_SAFE_INTEGER).split('"code":"started"').length;
     const before = starts();
-    this.powerOn(node, environment);
+    this.powerOn(node, environment, program);
 
     await eventually(() => starts() > before || !machine.isRunning, `the daemon of ${node.name} listens`);
     if (!machine.isRunning) throw new Error(`the daemon of ${node.name} has ended\n${machine.log()}`);

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { lateness } from "../soak/routine/failovers.ts";
 import { type Observed, unplanned } from "../soak/routine/verdict.ts";
 
 const operation = (code: string, resource: string) => ({
@@ -26,4 +27,11 @@ test("no plan excuses a failure or a fence", () => {
   const events = [operation("start-failed", "web"), { kind: "fence", code: "done", text: "fenced" }];
   const found = unplanned([{ verb: "Restart", subject: "web" }], { events, replaced: [], clients: [] });
   assert.deepEqual(found, ["start-failed web", "fenced"]);
+});
+
+test("a failover may take the detection time, the fence and a second", () => {
+  const failover = { step: "", victim: "r1", detectionMs: 5_000, fenceMs: 300, residentMs: 6_300, clientsMs: {} };
+  assert.deepEqual(lateness(failover), []);
+  assert.equal(lateness({ ...failover, residentMs: 6_301 }).length, 1);
+  assert.equal(lateness({ ...failover, clientsMs: { writes: Number.POSITIVE_INFINITY } }).length, 1);
 });

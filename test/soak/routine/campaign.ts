@@ -11,6 +11,7 @@ import { type Scope, withScope } from "../../scope.ts";
 import { POSTGRESQL, requestScript, VIRTUAL_IP } from "../databases/database.ts";
 import { Journal } from "../databases/journal.ts";
 import { startClients } from "./clients.ts";
+import { Drills } from "./drills.ts";
 import { Operator } from "./operator.ts";
 import { type Plan, parsePlan } from "./plan.ts";
 import { upgradeFromRelease } from "./routines.ts";
@@ -21,10 +22,13 @@ const LAST_WATCH_MS = 25_000;
 
 /** Resolves with the statistics. */
 async function run(scope: Scope, plan: Plan, journal: Journal): Promise<string> {
-  const cluster = await startStack(scope, plan.fromRelease, journal.directory);
+  const { cluster, remotes } = await startStack(scope, plan, journal.directory);
   const { http, sql } = startClients(cluster);
   scope.after(() => Promise.all([http.writer.stop(), sql.writer.stop()]));
-  const operator = new Operator(cluster, [http, sql], journal);
+  const drills = remotes && new Drills(cluster, remotes, [http, sql], journal, new Random(`drills/${plan.seed}`));
+  if (drills !== undefined) scope.after(() => journal.note(`failovers:\n${drills.table}`));
+
+  const operator = new Operator(cluster, [http, sql], journal, drills);
   if (plan.fromRelease) {
     useCommandLine(cluster, PROGRAM);
     await upgradeFromRelease(operator, new Random(`routine/${plan.seed}`));
@@ -35,7 +39,7 @@ async function run(scope: Scope, plan: Plan, journal: Journal): Promise<string> 
     journal.round += 1;
     const random = new Random(`routine/${plan.seed}/${journal.round}`);
     for (const routine of random.shuffled(plan.routines)) {
-      await replicating(cluster);
+      await (drills === undefined ? replicating(cluster) : drills.restore());
       await routine(operator, random);
     }
   } while (performance.now() < endMs);

@@ -19,15 +19,16 @@ const HTTP_CLIENT = `readline.createInterface(process.stdin).on("line", (url) =>
 export interface Workload {
   /** What it sends, in the plural. */
   readonly name: string;
-  /** The services whose interruption it may notice. */
+  /** The services whose interruption it may notice, in the order of their starts. */
   readonly needs: readonly string[];
   readonly writer: Client;
+  readonly session: Session;
 }
 
 export function startClients(cluster: Cluster): { readonly http: Workload; readonly sql: Workload } {
-  const start = (command: readonly string[], request: typeof POSTGRESQL.write): Client => {
+  const start = (command: readonly string[], request: typeof POSTGRESQL.write) => {
     const session = new Session([...cluster.enter("client"), ...command], TIMEOUT_MS);
-    return new Client([session.channel(request)], { pauseMs: PAUSE_MS });
+    return { session, writer: new Client([session.channel(request)], { pauseMs: PAUSE_MS }) };
   };
   const fetchPage = async (session: Session) =>
     (await session.ask(`http://${WEB_IP}/page`, /./)) === PAGE ? PAGE : undefined;
@@ -35,7 +36,7 @@ export function startClients(cluster: Cluster): { readonly http: Workload; reado
   const http = start([process.execPath, "-e", HTTP_CLIENT], fetchPage);
   const sql = start(POSTGRESQL.client(VIRTUAL_IP, "application"), POSTGRESQL.write);
   return {
-    http: { name: "HTTP requests", needs: WEB_SERVICES, writer: http },
-    sql: { name: "SQL writes", needs: DATABASE_SERVICES, writer: sql },
+    http: { name: "HTTP requests", needs: WEB_SERVICES, ...http },
+    sql: { name: "SQL writes", needs: DATABASE_SERVICES, ...sql },
   };
 }

@@ -1,19 +1,22 @@
 // Runs one command at a time, waits until the cluster has settled, and compares what was touched with the command's
-// plan.
+// plan. With remote nodes, a drill follows each command.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { eventually } from "../../eventually.ts";
 import type { Cluster, ClusterNode } from "../../lab/cluster.ts";
 import type { Journal } from "../databases/journal.ts";
 import type { Workload } from "./clients.ts";
-import { identities, settled } from "./stack.ts";
-import { type Planned, unplanned } from "./verdict.ts";
+import type { Drills } from "./drills.ts";
+import type { RemoteHosts } from "./remote-hosts.ts";
+import { identities, isInMaintenance, settled } from "./stack.ts";
+import { type Observed, type Planned, unplanned } from "./verdict.ts";
 
 /**
  * Some commands return before the coordinator has begun its transition. Anything later than this is caught by the next
  * step.
  */
 const REACTION_MS = 1_000;
+const KEEP_SERVICES = "systole stop --keep-services";
 
 export class Operator {
   steps = 0;
@@ -22,11 +25,15 @@ export class Operator {
   readonly #cluster: Cluster;
   readonly #clients: readonly Workload[];
   readonly #journal: Journal;
+  readonly #drills: Drills | undefined;
+  /** The member that a step has stopped. */
+  #stopped: ClusterNode | undefined;
   #seenEvents: number;
   #seenErrors: readonly number[];
   #identities: Promise<ReadonlyMap<string, string>>;
 
-  constructor(cluster: Cluster, clients: readonly Workload[], journal: Journal) {
+  constructor(cluster: Cluster, clients: readonly Workload[], journal: Journal, drills: Drills | undefined) {
+    this.#drills = drills;
     this.#cluster = cluster;
     this.#clients = clients;
     this.#journal = journal;
@@ -39,9 +46,18 @@ export class Operator {
     return this.#cluster.nodes;
   }
 
+  get remotes(): RemoteHosts | undefined {
+    return this.#drills?.hosts;
+  }
+
+  /** The members that own a remote node; without any, all members. */
+  get owners(): readonly ClusterNode[] {
+    return this.nodes.filter((node) => this.remotes?.ownedBy(node).length !== 0);
+  }
+
   /** A command that has no `--plan`: it may touch nothing. */
   run(node: ClusterNode, command: string): Promise<void> {
-    return this.step(`${node.name}: ${command}`, [], () => this.#attempt(node, command));
+    return this.#stepOn(node, command, [], () => this.#attempt(node, command));
   }
 
   /** A command that has `--plan`, `--yes` and `--wait`. */
@@ -50,41 +66,100 @@ export class Operator {
       await this.#cluster.sh(node, `${command} --plan --json`),
     );
     this.planned += actions.length;
-    await this.step(`${node.name}: ${command}`, actions, () => this.#attempt(node, `${command} --yes --wait`));
+    await this.#stepOn(node, command, actions, () => this.#attempt(node, `${command} --yes --wait`));
   }
 
   /** Restarts the node with the program under test while its services keep running. */
   upgrade(node: ClusterNode): Promise<void> {
-    const cluster = this.#cluster;
-    return this.step(`${node.name}: systole stop --keep-services, and a start`, [], async () => {
-      await cluster.sh(node, "systole stop --keep-services");
-      await cluster.ended(node);
-      cluster.start(node);
+    if (this.#drills !== undefined) return this.stopAndStart(node, KEEP_SERVICES);
+
+    return this.#stepOn(node, `${KEEP_SERVICES}, and a start`, [], async () => {
+      await this.#stop(node, KEEP_SERVICES);
+      this.#start(node);
     });
   }
 
+  async stopAndStart(node: ClusterNode, command: string): Promise<void> {
+    await this.#stepOn(node, command, [], () => this.#stop(node, command));
+    await this.#stepOn(node, "a start", [], async () => this.#start(node));
+  }
+
+  upgradeDaemon(node: ClusterNode): Promise<void> {
+    return this.#stepOn(node, "a restart of the daemon", [], async () => this.remotes?.upgrade(node));
+  }
+
   async step(what: string, plan: readonly Planned[], act: () => Promise<unknown>): Promise<void> {
-    const before = await this.#identities;
     this.steps += 1;
     const named = plan.map(({ verb, subject }) => `${verb} ${subject}`).join(", ");
+    await this.#identities;
     this.#journal.note(named === "" ? what : `${what} (plan: ${named})`);
     await act();
     await sleep(REACTION_MS);
-    await settled(this.#cluster);
+
+    // The late recovery from the last drill is no effect of this step.
+    const isRecovering = this.#drills?.isNodeMissing === true;
+    if (isRecovering) await this.#drills?.restore();
+    const observed = await this.#observe();
+    if (!isRecovering) for (const finding of unplanned(plan, observed)) this.#journal.finding(`${what}: ${finding}`);
+  }
+
+  /** The drill prefers the node itself if it is remote, and otherwise those that it has owned before the step. */
+  async #stepOn(
+    node: ClusterNode,
+    command: string,
+    plan: readonly Planned[],
+    act: () => Promise<unknown>,
+  ): Promise<void> {
+    const what = `${node.name}: ${command}`;
+    const preferred = this.nodes.includes(node) ? (this.remotes?.ownedBy(node) ?? []) : [node];
+    await this.step(what, plan, act);
+
+    const drills = this.#drills;
+    if (drills === undefined || drills.isNodeMissing || isInMaintenance(this.#cluster)) return;
+    const victim = await drills.run(what, preferred);
+    if (drills.isNodeMissing) return;
+
+    const { events } = await this.#observe();
+    for (const { kind, node: target, text } of events)
+      if (kind === "fence" && target !== victim.name)
+        this.#journal.finding(`${what}, then ${victim.name} lost: ${text}`);
+  }
+
+  /** Waits until the cluster has settled, and returns what has happened since the last call. */
+  async #observe(): Promise<Observed> {
+    await settled(
+      this.#cluster,
+      this.nodes.filter((node) => node !== this.#stopped),
+    );
     await this.#served();
+
+    const before = await this.#identities;
     this.#identities = identities(this.#cluster);
     const after = await this.#identities;
-    const events = this.#cluster.watch.events.slice(this.#seenEvents);
-    this.#seenEvents += events.length;
     const services = [...new Set([...before.keys(), ...after.keys()])];
     const replaced = services.filter((service) => before.get(service) !== after.get(service));
+
+    const events = this.#cluster.watch.events.slice(this.#seenEvents);
+    this.#seenEvents += events.length;
+
     const clients = this.#clients.map(({ name, needs, writer }, at) => ({
       name,
       needs,
       errors: writer.failed - (this.#seenErrors[at] ?? 0),
     }));
     this.#seenErrors = this.#clients.map(({ writer }) => writer.failed);
-    for (const finding of unplanned(plan, { events, replaced, clients })) this.#journal.finding(`${what}: ${finding}`);
+    return { events, replaced, clients };
+  }
+
+  async #stop(node: ClusterNode, command: string): Promise<void> {
+    await this.#cluster.sh(node, command);
+    await this.#cluster.ended(node);
+    this.#stopped = node;
+  }
+
+  #start(node: ClusterNode): void {
+    this.#cluster.start(node);
+    this.#stopped = undefined;
   }
 
   async #attempt(node: ClusterNode, command: string): Promise<void> {

@@ -19,13 +19,15 @@ function probing(verb: string): Routine {
 }
 
 export const ROUTINES: Readonly<Record<string, Routine>> = {
-  upgrade: (operator, random) => operator.upgrade(random.pick(operator.nodes)),
+  upgrade: (operator, random) => operator.upgrade(random.pick(operator.owners)),
   cleanup: probing("cleanup"),
   refresh: probing("refresh"),
   reload: (operator, random) =>
     operator.change(random.pick(operator.nodes), `systole resource update web --param revision=${operator.steps}`),
   async maintenance(operator, random) {
-    const where = random.chance(0.5) ? `--node ${random.pick(operator.nodes).name}` : "";
+    // With remote nodes, `owner-maintenance` covers a single member.
+    const isOneNode = random.chance(0.5) && operator.remotes === undefined;
+    const where = isOneNode ? `--node ${random.pick(operator.nodes).name}` : "";
     await operator.change(random.pick(operator.nodes), `systole maintenance on ${where}`);
     const meanwhile = random.pick(["nothing", "cleanup", "upgrade"]);
     await ROUTINES[meanwhile]?.(operator, random);
@@ -54,17 +56,40 @@ export const ROUTINES: Readonly<Record<string, Routine>> = {
   async move(operator, random) {
     await operator.change(
       random.pick(operator.nodes),
-      `systole resource move site ${random.pick(operator.nodes).name}`,
+      `systole resource move site ${random.pick(operator.remotes?.nodes ?? operator.nodes).name}`,
     );
     await operator.change(random.pick(operator.nodes), "systole resource clear site");
   },
+};
+
+/** Commands on a member that owns a remote node. Whatever their plans say, they may touch no service. */
+function onOwner(commandsOf: (member: string, remote: string) => readonly string[]): Routine {
+  return async (operator, random) => {
+    const member = random.pick(operator.owners);
+    const remote = random.pick(operator.remotes?.ownedBy(member) ?? []);
+    for (const command of commandsOf(member.name, remote.name))
+      await operator.run(member, `systole ${command} --yes --wait`);
+  };
+}
+
+export const REMOTE_ROUTINES: Readonly<Record<string, Routine>> = {
+  ...ROUTINES,
+  "owner-maintenance": onOwner((member) => [`maintenance on --node ${member}`, `maintenance off --node ${member}`]),
+  "owner-standby": onOwner((member) => [`standby ${member}`, `unstandby ${member}`]),
+  "owner-move": onOwner((member, remote) => [
+    `resource move ${remote} ${member === "n1" ? "n2" : "n1"}`,
+    `resource clear ${remote}`,
+  ]),
+  "owner-stop": (operator, random) => operator.stopAndStart(random.pick(operator.owners), "systole stop"),
+  daemon: (operator, random) => operator.upgradeDaemon(random.pick(operator.remotes?.nodes ?? [])),
 };
 
 /** The first upgrade from the latest release, as docs/upgrade.md describes it. The stack has its default stickiness. */
 export async function upgradeFromRelease(operator: Operator, random: Random): Promise<void> {
   await operator.run(
     random.pick(operator.nodes),
-    "systole cib query > /srv/cib.xml; systole simulate --xml-file /srv/cib.xml --run",
+    "systole cib query | systole cib verify -; systole cib query > /srv/cib.xml; systole simulate --xml-file /srv/cib.xml --run",
   );
   for (const node of random.shuffled(operator.nodes)) await operator.upgrade(node);
+  for (const node of operator.remotes?.nodes ?? []) await operator.upgradeDaemon(node);
 }

@@ -1,17 +1,22 @@
 // The stack of the routine campaign: replicated PostgreSQL behind a virtual IP, and a group of a disk, a virtual IP, an
-// installed plugin and nginx. The group starts after the database, and runs only where a ping is answered.
+// installed plugin and nginx. The group starts after the database, and runs only where a ping is answered. With
+// remote nodes, all of it runs on those.
 
-import { copyFileSync } from "node:fs";
+import { copyFileSync, existsSync } from "node:fs";
 import { join } from "node:path";
-import { change } from "../../../runtime/cli/demo/operator.ts";
+import { change, runsOn } from "../../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
+import { propertiesOf } from "../../../runtime/model/cib/properties.ts";
+import { momentNow } from "../../../runtime/os/time-zone.ts";
+import { readPage } from "../../docs/pages.ts";
 import { FilesystemFixture } from "../../interop/filesystem-fixture.ts";
 import { promotedOn } from "../../interop/replicated.ts";
-import { type Cluster, PROGRAM } from "../../lab/cluster.ts";
+import { type Cluster, type ClusterNode, PROGRAM } from "../../lab/cluster.ts";
 import { followRecipe, recipeCluster } from "../../lab/recipes.ts";
 import { LATEST_RELEASE, releaseProgram } from "../../releases.ts";
 import type { Scope } from "../../scope.ts";
 import { POSTGRESQL, requestScript, VIRTUAL_IP } from "../databases/database.ts";
+import { RemoteHosts, residentOf } from "./remote-hosts.ts";
 
 export const WEB_IP = "192.0.2.11";
 export const PAGE = "served from the disk";
@@ -53,10 +58,25 @@ head -1 /var/lib/postgresql/15/main/postmaster.pid 2>/dev/null | sed 's/^/db /'
 sed 's/^/web /' /run/nginx.pid 2>/dev/null
 findmnt -n -o ID /srv/site | sed 's/^/web-disk /'
 stat -c 'web-marker %.Y' /run/marker 2>/dev/null
+(cd /run; stat -c '%n %.Y' resident-* 2>/dev/null)
 ip -o -4 address show dev eth0 | sed -n 's|.* ${VIRTUAL_IP}/.*|db-ip up|p; s|.* ${WEB_IP}/.*|web-ip up|p'`;
 
+export interface StackOptions {
+  readonly fromRelease: boolean;
+  readonly remote: boolean;
+}
+
+export interface Stack {
+  readonly cluster: Cluster;
+  readonly remotes: RemoteHosts | undefined;
+}
+
 /** Resolves when everything runs. When the scope ends, the logs of the nodes are copied to `logDirectory`. */
-export async function startStack(scope: Scope, fromRelease: boolean, logDirectory: string): Promise<Cluster> {
+export async function startStack(
+  scope: Scope,
+  { fromRelease, remote }: StackOptions,
+  logDirectory: string,
+): Promise<Stack> {
   const scene = new FilesystemFixture();
   scope.after(() => scene.close());
   scene.sh(`mkdir files; echo '${PAGE}' > files/page; truncate --size 16M site.img; mkfs.ext4 -q -d files site.img`);
@@ -69,19 +89,77 @@ export async function startStack(scope: Scope, fromRelease: boolean, logDirector
     return program;
   };
   const cluster = await recipeCluster(scope, 3, { keyFile: KEY_FILE }, install);
-  for (const { name, logPath } of cluster.nodes)
-    scope.after(() => copyFileSync(logPath, join(logDirectory, `${name}.log`)));
+  scope.after(() => {
+    for (const { name, logPath } of allNodes(cluster))
+      if (existsSync(logPath)) copyFileSync(logPath, join(logDirectory, `${name}.log`));
+  });
+  const remotes = remote ? await RemoteHosts.add(cluster, program) : undefined;
+
   const first = cluster.node("n1");
-  for (const node of cluster.nodes) await cluster.sh(node, ON_EVERY_NODE);
-  await followRecipe(cluster, POSTGRESQL.page);
+  for (const node of allNodes(cluster)) await cluster.sh(node, ON_EVERY_NODE);
+  await (remotes === undefined ? followRecipe(cluster, POSTGRESQL.page) : followRecipeOn(cluster, remotes.nodes));
   await cluster.sh(first, webScript(disk));
+  if (remotes !== undefined) await cluster.sh(first, remoteScript(remotes.nodes));
+
   const parent = [{ name: "configuration" }, { name: "constraints" }];
   await change(cluster.client(first), [{ edit: "put", parent, element: parseXml(PING_RULE) }], "the ping rule");
   await cluster.sh(first, "systole resource start web-disk web-ip web-marker web");
-  await replicating(cluster);
+  await (remote
+    ? cluster.until("the stack is complete", () => isComplete(cluster) || undefined)
+    : replicating(cluster));
   await settled(cluster);
   await cluster.sh("client", requestScript(POSTGRESQL, VIRTUAL_IP, POSTGRESQL.requests.prepare));
-  return cluster;
+  return { cluster, remotes };
+}
+
+function allNodes({ nodes, others }: Cluster): ClusterNode[] {
+  return [...nodes, ...others.map(({ node }) => node)];
+}
+
+function keepOffMembers(resource: string): string {
+  return `systole constraint add ${resource} never-on nodes where '#kind' ne remote --yes`;
+}
+
+function remoteScript(remotes: readonly ClusterNode[]): string {
+  const residents = remotes.flatMap((node) => [
+    `systole resource create ${residentOf(node)} marker --param file=/run/${residentOf(node)}`,
+    `systole constraint add ${residentOf(node)} prefers ${node.name} 1000 --yes`,
+  ]);
+  return [...residents, ...["ping-clone", "site"].map(keepOffMembers)].join("\n");
+}
+
+/** The database's recipe for remote nodes. Its `systole` commands still run on a member. */
+async function followRecipeOn(cluster: Cluster, remotes: readonly ClusterNode[]): Promise<void> {
+  const { blocks } = readPage(POSTGRESQL.page);
+  const script = (place: string) => blocks.find(({ note }) => note?.value === `recipe, on ${place}`)?.text ?? "false";
+  for (const node of allNodes(cluster)) await cluster.sh(node, script("every node"));
+
+  const addresses = remotes.map(({ id, name }) => `${name}=192.0.2.${id}`).join(" ");
+  const [seed = "", ...commands] = script("one node")
+    .replace(/addresses=[^"]*/, `addresses=${addresses}`)
+    .replace("systole resource start", `${keepOffMembers("db-clone")}\n$&`)
+    .split(/^(?=systole )/m);
+  for (const node of remotes.slice(0, 1)) await cluster.sh(node, seed);
+  await cluster.sh(cluster.node("n1"), commands.join(""));
+}
+
+/** With remote nodes: each runs its resident and could take the database over, all else runs, and the cluster is idle. */
+export function isComplete(cluster: Cluster): boolean {
+  const coordinator = cluster.watch.reports().find(({ node, report }) => report.standing?.coordinator === node.id);
+  const status = coordinator && cluster.status(cluster.node(coordinator.node.name));
+  if (status === undefined || status.transition !== undefined) return false;
+
+  const isReady = (node: ClusterNode) => {
+    const attributes = status.nodes.find(({ name }) => name === node.name)?.attributes ?? {};
+    const isEligible = Number(attributes["master-db"]) >= 100 && Number(attributes["pingd"]) > 0;
+    return isEligible && runsOn(status.resources, residentOf(node)) === node.name;
+  };
+  return cluster.others.every(({ node }) => isReady(node)) && runsOn(status.resources, "web") !== undefined;
+}
+
+/** Nothing fails over while the whole cluster is in maintenance. */
+export function isInMaintenance({ watch }: Cluster): boolean {
+  return watch.reports().some(({ report }) => propertiesOf(report.cib, momentNow()).maintenance);
 }
 
 /** Selects the build that `systole` is in scripts, as the installation of a package does. */
@@ -89,10 +167,10 @@ export function useCommandLine(cluster: Cluster, program: string): void {
   cluster.addProgram("systole", `exec "${process.execPath}" "${program}" "$@"`);
 }
 
-/** Resolves when all nodes are members, everything runs, and no transition is in progress. */
-export async function settled(cluster: Cluster): Promise<void> {
-  const witness = cluster.node("n1");
-  await cluster.together(...cluster.nodes);
+/** Resolves when exactly these nodes are members, everything runs, and no transition is in progress. */
+export async function settled(cluster: Cluster, members = cluster.nodes): Promise<void> {
+  const [witness = cluster.node("n1")] = members;
+  await cluster.together(...members);
   await cluster.runs(witness, "db-ip");
   await cluster.runs(witness, "web");
 }
@@ -105,7 +183,7 @@ export async function replicating(cluster: Cluster): Promise<void> {
 /** By service: where it runs and as which process, read from the machines and not from the cluster. */
 export async function identities(cluster: Cluster): Promise<ReadonlyMap<string, string>> {
   const found = new Map<string, string>();
-  for (const node of cluster.nodes) {
+  for (const node of allNodes(cluster)) {
     for (const line of (await cluster.sh(node, IDENTITIES)).split("\n").filter(Boolean)) {
       const [service = "", identity] = line.split(/ +/);
       found.set(service, `${found.get(service) ?? ""}${node.name}:${identity} `);
