@@ -324,8 +324,8 @@ export class Operators {
       if (edit !== undefined) this.submit(why, [edit]);
     };
     if (dials.remotes?.hasDrills === true && operatorAction !== "register") return;
-    // Either could leave a connection without a member to run on.
-    if (dials.remotes?.isOwnersOnly === true && (operatorAction === "standby" || operatorAction === "fence")) return;
+    // Beside a lost owner, a fence could leave no majority.
+    if (dials.remotes?.isOwnersOnly === true && operatorAction === "fence") return;
     switch (operatorAction) {
       case "register":
         this.#writeRegister();

@@ -3,7 +3,6 @@
 // enough.)
 
 import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
-import { memberEntries } from "../../../runtime/model/cib/remote-nodes.ts";
 import { isUnseen, remoteState } from "../../../runtime/services/remote/node-state.ts";
 import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
 import { GUEST } from "../remote/dials.ts";
@@ -19,11 +18,7 @@ export class NeedlessFence implements Checker {
   see(seen: Observation, { dials }: Facts): string | undefined {
     this.#isOver ||= seen.seen === "healed";
     if (!dials.calm || this.#isOver) return undefined;
-    if (
-      seen.seen === "event" &&
-      seen.event.code === "fence-begins" &&
-      isUnreachableAndUnseen(seen.event.node, seen.node)
-    )
+    if (seen.seen === "event" && seen.event.code === "fence-begins" && isDisabledAndUnseen(seen.event.node, seen.node))
       this.#unseen.add(seen.event.node);
     if (seen.seen === "access" && !seen.hasAccess) return `${seen.node.name} is cut off, and nothing has failed`;
     if (seen.seen !== "power" || seen.power === "on" || seen.why.startsWith("by an operator")) return undefined;
@@ -33,18 +28,14 @@ export class NeedlessFence implements Checker {
   }
 }
 
-/**
- * All members have restarted, so nobody knows what runs on the node, and its connection is disabled or all members are
- * in standby.
- */
-function isUnreachableAndUnseen(name = "", { life }: NodeFacts): boolean {
+/** All members have restarted, so nobody knows what runs on the node, and its connection is disabled. */
+function isDisabledAndUnseen(name = "", { life }: NodeFacts): boolean {
   if (life?.cib === undefined) return false;
 
   const state = remoteState(life.cib, name);
   const connection = childNamed(childNamed(childNamed(life.cib, "configuration"), "resources"), "primitive", name);
   const isDisabled = hasValue(childrenNamed(connection, "meta_attributes"), "target-role", "Stopped");
-  const hasNoMember = memberEntries(life.cib).every(({ children }) => hasValue(children, "standby", "on"));
-  return (isDisabled || hasNoMember) && (state === undefined || isUnseen(state));
+  return isDisabled && (state === undefined || isUnseen(state));
 }
 
 function hasValue(sets: readonly Element[], name: string, value: string): boolean {

@@ -38,20 +38,17 @@ export function* keepServices(world: World, random: Random): Script {
   const busy = world.members.filter((node) => node.life !== undefined && node.active().length > 0);
   if (busy.length === 0) return false;
   const node = random.pick(busy);
-  if (!(yield* announceKeptServices(world, node))) return false;
+  if (!(yield* setAttribute(world, node, "maintenance", "true"))) return false;
   const hasStopped = yield* stopNode(world, node);
   yield random.exponential(random.pick([1_000, 15_000]));
   yield* startNodes(world, random, [node]);
   return hasStopped;
 }
 
-export function* stopKeepingServices(world: World, node: Computer): Script {
-  return (yield* announceKeptServices(world, node)) && (yield* stopNode(world, node));
-}
-
-function* announceKeptServices(world: World, node: Computer): Script {
+/** Sets a transient attribute of the node's present incarnation. Null deletes it. */
+export function* setAttribute(world: World, node: Computer, name: string, value: string | null): Script {
   const { life } = node;
-  const attribute = { node: node.name, name: "maintenance", value: "true", dampeningMs: 0, who: "operator" };
+  const attribute = { node: node.name, name, value, dampeningMs: 0, who: "operator" };
   const isSet = yield* request(world, node, (id) => ({ id, request: "attribute", ...attribute }));
   return isSet && node.life === life;
 }

@@ -8,7 +8,7 @@ import type { Random } from "../../../../runtime/sim/random.ts";
 import { membersMissing } from "../../checkers/whole.ts";
 import type { Computer } from "../../computer.ts";
 import { property, standbyPath } from "../../edits.ts";
-import { setMaintenance, stopKeepingServices } from "../../operations/maintenance.ts";
+import { setAttribute, setMaintenance } from "../../operations/maintenance.ts";
 import { addMember, changeKey, command } from "../../operations/members.ts";
 import { change, request, type Script, stopNode, until } from "../../operations/script.ts";
 import type { World } from "../../world.ts";
@@ -80,9 +80,22 @@ export const clear: Action = ({ world }) =>
   edit(world, "clear", { edit: "delete", path: [...CONSTRAINTS, { name: "rsc_location", id: LOCATION }] });
 
 const stop: Action = ({ world, member }) => stopNode(world, member);
-const keepServices: Action = ({ world, member }) => stopKeepingServices(world, member);
 const add: Action = ({ world, random }) => addMember(world, random);
 const remove: Action = ({ world, random, member }) => command(world, random, { command: "remove", node: member.name });
+
+/** Under a coordinator of the last release, the command first bans the member's connections by a fail count. */
+function* keepServices({ world, member }: Scene): Script {
+  const coordinator = world.members.find(({ id }) => id === member.life?.standing?.coordinator);
+  const owned = coordinator?.settings.isLastRelease ? world.remotes.filter(({ owner }) => owner === member) : [];
+  const bans = owned.map(({ name }) => `fail-count-${name}#handover_0`);
+
+  for (const ban of bans) yield* setAttribute(world, member, ban, "INFINITY");
+  if (bans.length > 0) yield* pause();
+  const isAnnounced = yield* setAttribute(world, member, "maintenance", "true");
+  for (const ban of bans) yield* setAttribute(world, member, ban, null);
+
+  return isAnnounced && (yield* stopNode(world, member));
+}
 
 function start({ world, member }: Scene): Script {
   member.settings.isLastRelease = false;
@@ -159,10 +172,13 @@ function upgradeOthers(count: number): Action {
   };
 }
 
-/** For three members of the last release, which abandons the remote nodes of a member that is away. */
-export const UPGRADE_STEPS: Readonly<Record<string, Step>> = {
-  "upgrade-first": { act: upgrade, suspendsFailover: true },
-  "upgrade-second": { prepare: upgradeOthers(1), act: upgrade, suspendsFailover: true },
-  "upgrade-last": { prepare: upgradeOthers(2), act: upgrade, suspendsFailover: true },
-  "keep-services-last": { prepare: upgradeOthers(2), act: keepServices, undo: start, suspendsFailover: true },
-};
+/** For three members of the last release. It counts a silence anew in each view, so nodes die only after these steps. */
+export const UPGRADE_STEPS: Readonly<Record<string, Step>> = Object.fromEntries(
+  ["first", "second", "last"].flatMap((place, upgraded): [string, Step][] => {
+    const common = { prepare: upgradeOthers(upgraded), suspendsFailover: true } as const;
+    return [
+      [`keep-services-${place}`, { ...common, act: keepServices, undo: start }],
+      [`upgrade-${place}`, { ...common, act: upgrade }],
+    ];
+  }),
+);
