@@ -140,7 +140,7 @@ export class Operators {
       return shown;
     };
     const running = look();
-    if (running === undefined) {
+    if (running === undefined || this.#remote?.awaitsDaemons === true) {
       this.#world.queue.after(RETRY_MS, () => this.configure(then));
       return;
     }

@@ -9,7 +9,7 @@ import { primitiveNames } from "../configuration.ts";
 import { moveEdit, property, standbyPath } from "../edits.ts";
 import { newestCib } from "../operations/script.ts";
 import type { World } from "../world.ts";
-import { providerOf, type RemoteDials, remoteAndGuestNames } from "./dials.ts";
+import { GUEST, providerOf, type RemoteDials, remoteAndGuestNames } from "./dials.ts";
 import { play, randomDrills } from "./drills/drill.ts";
 
 const HARMLESS = { "move-connection": 10, "clear-connection": 1, "move-service": 6 } as const;
@@ -36,6 +36,12 @@ export class RemoteOperators {
     this.#world = world;
     this.#dials = dials;
     this.#random = random;
+  }
+
+  /** Where no fence is excused, a connection is enabled only once its daemon runs, as by `remote join`. */
+  get awaitsDaemons(): boolean {
+    const { dials, remotes } = this.#world;
+    return (dials.calm || this.#dials.isOwnersOnly) && remotes.some(({ name, life }) => name !== GUEST && !life);
   }
 
   begin(): void {
