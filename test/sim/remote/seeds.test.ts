@@ -5,8 +5,8 @@ import { test } from "node:test";
 import { allLayers } from "../layers/all.ts";
 import { runSeed } from "../run.ts";
 
-/** Two members and three, with power switches and with watchdogs. In seed 5, only owners fail. */
-const SEEDS = [2, 5, 7, 9];
+/** Two to four members, with power switches and with watchdogs. Seed 3 has drills, and in seed 5 only owners fail. */
+const SEEDS = [2, 3, 5, 7, 9];
 
 for (const seed of SEEDS) {
   test(`npm run sim -- --remote --quick --seed ${seed}`, async () => {
