@@ -71,11 +71,9 @@ export class Drills {
     const before = await identities(this.#cluster);
     const seen = watch.events.length;
     const killedMs = performance.now();
-    const timeOf = async (pattern: EventPattern, timeoutMs: number = PATIENCE_MS.resident) => {
-      const found = await watch.waitFor(
-        () => watch.events.slice(seen).find((event) => hasFields(event, pattern)),
-        timeoutMs,
-      );
+    const find = (pattern: EventPattern) => watch.events.slice(seen).find((event) => hasFields(event, pattern));
+    const timeOf = async (pattern: EventPattern, timeoutMs: number) => {
+      const found = await watch.waitFor(() => find(pattern), timeoutMs);
       return found === undefined ? Number.POSITIVE_INFINITY : performance.now() - killedMs;
     };
 
@@ -88,13 +86,9 @@ export class Drills {
     const moving = this.#clients.filter(({ needs }) => isHit("db-ip") || isHit(needs.at(-1) ?? ""));
     const reconnected = Promise.all(moving.map(reconnect));
 
-    const [beganMs, fencedMs, residentMs] = await Promise.all([
-      timeOf({ code: "fence-begins", node: victim.name }),
-      timeOf({ code: "fenced", node: victim.name }),
-      timeOf({ code: "start-done", resource: residentOf(victim) }),
-      this.hosts.kill(victim),
-    ]);
-    const fenceMs = Number.isFinite(fencedMs) ? Math.max(0, fencedMs - beganMs) : 0;
+    const started = timeOf({ code: "start-done", resource: residentOf(victim) }, PATIENCE_MS.resident);
+    const [residentMs] = await Promise.all([started, this.hosts.kill(victim)]);
+    const fenceMs = find({ code: "fenced", node: victim.name })?.durationMs ?? 0;
     if (!Number.isFinite(residentMs)) return { fenceMs, residentMs, clientsMs: {} };
 
     await reconnected;
