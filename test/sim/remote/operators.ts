@@ -9,7 +9,8 @@ import { primitiveNames } from "../configuration.ts";
 import { moveEdit, property, standbyPath } from "../edits.ts";
 import { newestCib } from "../operations/script.ts";
 import type { World } from "../world.ts";
-import { GUEST, GUEST_MACHINE, type RemoteDials, remoteAndGuestNames } from "./dials.ts";
+import { GUEST, providerOf, type RemoteDials, remoteAndGuestNames } from "./dials.ts";
+import { play, randomDrills } from "./drills/drill.ts";
 
 const HARMLESS = { "move-connection": 10, "clear-connection": 1, "move-service": 6 } as const;
 const DISTURBING = {
@@ -37,9 +38,16 @@ export class RemoteOperators {
     this.#random = random;
   }
 
+  /** Where no fence is excused, a connection is enabled only once its daemon runs, as by `remote join`. */
+  get awaitsDaemons(): boolean {
+    const { dials, remotes } = this.#world;
+    return (dials.calm || this.#dials.isOwnersOnly) && remotes.some(({ name, life }) => name !== GUEST && !life);
+  }
+
   begin(): void {
     this.#isActive = true;
-    this.#later();
+    if (this.#dials.hasDrills) play(this.#world, randomDrills(this.#world, this.#random), () => this.#isActive);
+    else this.#later();
   }
 
   end(): void {
@@ -111,11 +119,6 @@ export class RemoteOperators {
       }
     }
   }
-}
-
-/** The resource that provides a node. */
-function providerOf(name: string): string {
-  return name === GUEST ? GUEST_MACHINE : name;
 }
 
 function standbyEdit(name: string, value: "on" | "off"): CibEdit {
