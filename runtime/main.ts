@@ -390,7 +390,7 @@ async function assemble(
     replaceRecord: (resource, expected, value) => host.agents.replaceRecord(resource, expected, value),
     cluster,
     bootMemory,
-    ocfParameters: (call) => remotes.containerParameters(call),
+    ocfParameters: (call, context) => remotes.containerParameters(call, context),
     readSecret: (name, owner) => clusterSecrets.replica.read(name, owner),
     storedSecrets: (name) => clusterSecrets.replica.revisions(name),
   });

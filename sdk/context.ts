@@ -279,7 +279,7 @@ export interface SharedRecord {
   /**
    * Compare and swap; `value` has at most 16 KiB. True: it is committed. False: the record was not `expected`. Either
    * way `get` is up to date afterwards. Rejects with AgentError `generic`: at once without quorum, and within 5 s if
-   * the outcome is unknown.
+   * the outcome is unknown. On a remote node, the wait for a broken link is added.
    */
   replace(expected: string | undefined, value: string): Promise<boolean>;
 }

@@ -4,7 +4,7 @@
 import { stepsOfReport } from "../client/status-of-report.ts";
 import type { AvailabilityRecord } from "../model/availability/record.ts";
 import { remoteNodes } from "../model/cib/remote-nodes.ts";
-import { isDisabledNode, isLeaf, isRemote } from "../model/status/kinds.ts";
+import { countsAsRunning, isDisabledNode, isLeaf, isRemote } from "../model/status/kinds.ts";
 import { problemsOf } from "../model/status/problems/problems.ts";
 import { NOT_ASSESSED } from "../model/status/readiness.ts";
 import { isDegraded, isReporting } from "../model/status/reports.ts";
@@ -124,11 +124,16 @@ function clusterMetrics(status: ClusterStatus): Metric[] {
       ...having("unfenceable"),
     ),
     gauge("systole_node_disk_low", "1 when the state disk of the node is nearly full.", ...having("diskFreeBelowMiB")),
-    gauge("systole_resource_running", "On how many nodes the resource runs.", ...counts(resources, isRunning)),
+    gauge("systole_resource_running", "On how many nodes the resource runs.", ...counts(resources, countsAsRunning)),
     gauge(
       "systole_resource_unclean",
       "On how many unclean nodes the resource may still run.",
       ...counts(resources, isUnclean),
+    ),
+    gauge(
+      "systole_resource_unknown",
+      "On how many remote or guest nodes the state of the resource is unknown.",
+      ...counts(resources, ({ unknown }) => unknown === true),
     ),
     gauge(
       "systole_resource_failures",
@@ -164,7 +169,6 @@ function readinessMetrics({ readiness = NOT_ASSESSED }: ClusterStatus): Metric[]
 
 /** A resource that a node left running counts in its last role, as in the status, so an upgrade raises no alarm. */
 const isUnclean = ({ unclean, leftRunning }: Activity): boolean => unclean === true && !leftRunning;
-const isRunning = (activity: Activity): boolean => activity.role !== "Stopped" && !isUnclean(activity);
 
 /** One sample for each primitive, at any depth. */
 function counts(resources: readonly ResourceStatus[], isCounted: (activity: Activity) => boolean): Sample[] {
@@ -197,7 +201,7 @@ function reportMetrics({ resources }: ClusterStatus): Metric[] {
 function roleMetrics({ resources }: ClusterStatus): Metric[] {
   const promotable = resources.filter(({ kind }) => kind === "promotable");
   const isPromoted = (activity: Activity): boolean =>
-    activity.role === "Promoted" && isReporting({ ...activity, unclean: isUnclean(activity) });
+    activity.role === "Promoted" && countsAsRunning(activity) && !activity.failed && activity.pending !== "stopping";
   return [
     gauge(
       "systole_resource_promoted",

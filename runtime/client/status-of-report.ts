@@ -41,6 +41,8 @@ export function statusOfReport(report: StatusReport, events: readonly StatusEven
 
 /** Incremental, so that a node can compute it without blocking. */
 export function* stepsOfReport(report: StatusReport, events: readonly StatusEvent[] = []): Steps<ClusterStatus> {
+  if (report.overview !== undefined) return { ...report.overview, events: [...events] };
+
   const names = report.nodes.map(({ name }) => name);
   const moment = momentAt(report.epochMs, localZone);
   const extras: StatusExtras = {

@@ -556,6 +556,7 @@ export type MetaName =
   | "remote-allow-migrate"
   | "remote-addr"
   | "remote-connect-timeout"
+  | "remote-grants"
   | "remote-node"
   | "remote-port"
   | "requires"

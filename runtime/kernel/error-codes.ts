@@ -277,6 +277,7 @@ export const WARNING_CODES = [
   "order-cycle",
   "program-missing",
   "remote-in-group",
+  "grant-missing",
   "self-reference",
   "shared-plug",
   "state-not-carried",

@@ -8,7 +8,7 @@ import { isPartialView } from "./acl/partial.ts";
 import { configurationAt } from "./cib/configuration.ts";
 import { lastWritten, type Moment, momentAt } from "./cib/moment.ts";
 import { propertiesIn } from "./cib/properties.ts";
-import { remoteNodesIn } from "./cib/remote-nodes.ts";
+import { keptAddress, remoteNodesIn } from "./cib/remote-nodes.ts";
 import { baseId } from "./cib/resources.ts";
 import { type CloneMeta, cloneMetaProblems, promotionProblems } from "./clone-requirements.ts";
 import { historiesOf } from "./history/entries.ts";
@@ -25,7 +25,9 @@ import { type NodeFacts, RELEASE, readNodes } from "./status/nodes.ts";
 import { loopProblems } from "./status/problems/loop.ts";
 import { diskProblems } from "./status/problems/nodes.ts";
 import type { Problem } from "./status/problems/problem.ts";
+import { rolloutProblems } from "./status/problems/rollouts.ts";
 import { problem, problemLine, unfenceableMessage } from "./status/problems/table.ts";
+import { withWriteProblems } from "./status/refused-writes.ts";
 import { withRemoteStates } from "./status/remote-nodes.ts";
 import { withReports } from "./status/reports.ts";
 import { resourceTree } from "./status/resources.ts";
@@ -116,12 +118,18 @@ export function* statusSteps(
   const devices = configured.devices || Number(properties.watchdogsFence);
   const { localNode, unfenceable } = extras;
   const statuses = nodeStatuses(nodes, histories, { coordinator, localNode, fencing, unfenceable });
-  const shown = withReports(withUncleanMarks(histories, statuses), nodes);
+  const shown = withWriteProblems(withReports(withUncleanMarks(histories, statuses), nodes), cib);
   const tree = (yield* resourceTree(configured.tree, shown, remotes)).filter(
     ({ orphan }) => !(orphan && remoteContext.isPartial),
   );
   const ofRoster = pendingRosterChanges(cib).map((text) => problem("roster-pending", text));
-  const ofDaemon = [...loopProblems(statuses), ...ofRoster, ...(extras.problems ?? [])];
+  const ofDaemon = [
+    ...loopProblems(statuses),
+    ...rolloutProblems(statuses),
+    ...ofRoster,
+    ...addressProblems(cib, remotes.keys()),
+    ...(extras.problems ?? []),
+  ];
 
   return {
     cluster: properties.clusterName ?? extras.cluster ?? "",
@@ -176,6 +184,13 @@ function* settingProblems(cib: Element, moment: Moment, plugins: PluginsStatus |
     ...cloneMetaProblems(configuration, cloneNeeds(plugins)).map((text) => problem("clone-meta-missing", text)),
     ...promotionProblems(configuration).map((text) => problem("not-promotable", text)),
   ];
+}
+
+function addressProblems(cib: Element, remotes: Iterable<string>): Problem[] {
+  return [...remotes].flatMap((name) => {
+    const kept = keptAddress(cib, name);
+    return kept === undefined ? [] : problem("remote-address-pending", name, kept.server, kept.port);
+  });
 }
 
 function cloneNeeds(plugins: PluginsStatus | undefined): ReadonlyMap<string, CloneMeta> {

@@ -64,6 +64,8 @@ export interface ToolContext {
   localNode(): Promise<LocalNode>;
   /** Only for a call that runs in the node. A process asks for the plugins through its session. */
   readonly listPlugins?: () => Promise<ApiResult<"plugin-list">>;
+  /** A permanent attribute, or without `node` a property, has the wanted value now. It may have had it before. */
+  readonly onWritten?: (node: string | undefined, name: string) => void;
   /** Only for a call that runs in a process: see `Placement`. */
   process(): ProcessContext;
 }

@@ -53,6 +53,8 @@ export interface ToolDefinition<Name extends string> {
 /** A parsed call of a tool. */
 export interface ToolCall {
   readonly placement: Placement;
+  /** The long names of its options. Absent if it only prints help or a usage error. */
+  readonly options?: readonly string[];
   /** Resolves to the exit code. Rejects only for a bug. */
   run(context: ToolContext): Promise<number>;
 }
@@ -75,8 +77,14 @@ export function defineTool<Name extends string>(definition: ToolDefinition<Name>
         return runAsText(name, run, format === "none" ? { ...context, print: () => {} } : context);
       };
       const file = options.get("output-to") ?? "-";
-      if (file === "-") return { placement: definition.placement?.(options) ?? "process", run: formatted };
-      return { placement: "process", run: (context) => runAsText(name, toFile(file, formatted), context) };
+      const names = options.given.map(([option]) => option);
+      if (file === "-")
+        return { placement: definition.placement?.(options) ?? "process", options: names, run: formatted };
+      return {
+        placement: "process",
+        options: names,
+        run: (context) => runAsText(name, toFile(file, formatted), context),
+      };
     } catch (error) {
       return failing(name, error);
     }
@@ -85,7 +93,7 @@ export function defineTool<Name extends string>(definition: ToolDefinition<Name>
 
 export const unknownTool: Tool = (name) => failing(name, new ToolError("usage", "Systole has no such tool."));
 
-function failing(name: string, error: unknown): ToolCall {
+export function failing(name: string, error: unknown): ToolCall {
   return { placement: "node", run: (context) => runAsText(name, () => Promise.reject(error), context) };
 }
 

@@ -9,6 +9,7 @@ export type {
   CallInFlight,
   ClusterReader,
   ClusterView,
+  OcfContext,
   OpenedTransport,
   PluginEvent,
   PluginHost,

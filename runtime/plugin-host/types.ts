@@ -3,6 +3,7 @@
 import type {
   ClusterNode,
   RunningInstance,
+  RunResult,
   TransportConnection,
   TransportPeer,
   TransportProvides,
@@ -163,7 +164,7 @@ export interface PluginHostOptions extends NodeAccess {
    * Translates the parameters of an OCF agent just before it runs, for the containers of bundles. A rejection fails the
    * call.
    */
-  readonly ocfParameters?: (call: AgentCall) => Promise<AgentCall["parameters"]>;
+  readonly ocfParameters?: (call: AgentCall, context: OcfContext) => Promise<AgentCall["parameters"]>;
   /** For the exit of idle agents. Default: the real ones. */
   readonly timers?: Pick<Timers, "after" | "nowMs">;
 }
@@ -296,4 +297,12 @@ export interface OpenTransportOptions {
 export interface OpenedTransport {
   readonly connection: TransportConnection;
   readonly provides: TransportProvides;
+}
+
+export interface OcfContext {
+  /** For a monitor: the configured parameters, if they differ from those of the start. */
+  readonly configured: AgentCall["parameters"] | undefined;
+  /** Runs a program within the call's deadline. Resolves whatever its exit code is. */
+  run(program: string, args: readonly string[]): Promise<RunResult>;
+  warn(text: string): void;
 }

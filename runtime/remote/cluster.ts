@@ -31,6 +31,8 @@ export class RemoteCluster implements ClusterReader {
   readonly #node: string;
   readonly #owner: Pick<Owner, "request">;
   #attributes = new Map<string, string>();
+  /** The first view of a link precedes the attributes that the daemon sends again. */
+  #isFirstView = true;
   readonly #pending = new Map<string, { readonly value: string | null; readonly untilMs: number }>();
   readonly #operationParameters = new Map<string, ReadonlySet<string>>();
   /** The last values, by resource and name. They are never written to the disk. */
@@ -42,18 +44,28 @@ export class RemoteCluster implements ClusterReader {
   }
 
   ownerChanged(): void {
+    this.#isFirstView = true;
     this.#operationParameters.clear();
   }
 
-  update(message: Exclude<ViewMessage, { type: "plugins" }>): void {
+  /** Returns the attributes that have changed, apart from those with a pending write. */
+  update(message: Exclude<ViewMessage, { type: "plugins" }>): Omit<RemoteAttribute, "dampeningMs">[] {
     if (message.type === "operation-parameters") {
       this.#operationParameters.set(message.resource, new Set(message.names));
-      return;
+      return [];
     }
 
+    const before = this.#attributes;
     this.#attributes = new Map(message.attributes.map(({ name, value }) => [name, value]));
     for (const [name, { value }] of this.#pending)
       if ((this.#attributes.get(name) ?? null) === value) this.#pending.delete(name);
+
+    const names = new Set(this.#isFirstView ? [] : [...before.keys(), ...this.#attributes.keys()]);
+    this.#isFirstView = false;
+    for (const { name } of this.pendingWrites()) names.delete(name);
+    return [...names]
+      .filter((name) => before.get(name) !== this.#attributes.get(name))
+      .map((name) => ({ name, value: this.#attributes.get(name) ?? null }));
   }
 
   noteWrite({ name, value, dampeningMs }: RemoteAttribute): void {

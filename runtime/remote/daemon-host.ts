@@ -120,7 +120,8 @@ export class DaemonHost {
         break;
       case "own-attributes":
       case "operation-parameters":
-        if (id === this.#ownerId) cluster.update(message);
+        if (id !== this.#ownerId) break;
+        for (const change of cluster.update(message)) this.input({ type: "attribute-changed", ...change });
         break;
       default:
         if (message.type === "attach") connection.member = message.owner;

@@ -10,6 +10,7 @@ import { scheduleRemoteOutputExpiry } from "../node/output-expiry.ts";
 import { readRemoteKey } from "../node/remote/key-file.ts";
 import { attributeRefusal } from "../node/remote/own-attributes.ts";
 import { containerParameters } from "../node/remote/replica-containers.ts";
+import { SharedPort } from "../node/remote/shared-port.ts";
 import { acceptLinks } from "../node/remote/tls.ts";
 import { machineBootId } from "../os/boot-id.ts";
 import { epochMs, nowMs } from "../os/clock.ts";
@@ -53,6 +54,7 @@ interface Parts {
   readonly log: ProcessLog;
   readonly owner: Owner;
   readonly cluster: RemoteCluster;
+  readonly port: SharedPort;
   readonly host: () => DaemonHost;
 }
 
@@ -86,7 +88,8 @@ async function assemble(
   const ownership = await ownershipFile.load((text) => log.write("warn", text, { code: "remote-unsaved" }));
   const owner = new Owner();
   const cluster = new RemoteCluster(node, owner);
-  const parts: Parts = { config, log, owner, cluster, host: () => host };
+  const port = portOf(config, log, () => host);
+  const parts: Parts = { config, port, log, owner, cluster, host: () => host };
 
   const onAuditError = (text: string) => log.write("error", text, { code: "audit" });
   const audit = config.audit === undefined ? undefined : openAudit(config.audit, onAuditError);
@@ -115,7 +118,10 @@ async function assemble(
     return watchdog.problem === undefined ? connection : `${connection} ${watchdog.problem}`;
   };
   closers.push(await serveTools(parts, describeState));
-  closers.push(await listen(config, log, host));
+  await port.open(config.listen.address).catch((error: unknown) => {
+    throw listenError(error, { name: "the daemon", address: "0.0.0.0", ...config.listen });
+  });
+  closers.push(() => port.close());
 
   return {
     describeState,
@@ -128,7 +134,7 @@ async function assemble(
   };
 }
 
-function openPlugins({ config, log, owner, cluster, host }: Parts, audit: Audit | undefined): PluginHost {
+function openPlugins({ config, port, log, owner, cluster, host }: Parts, audit: Audit | undefined): PluginHost {
   const onEvent = ({ text: raw, ...event }: PluginEvent): void => {
     const { code, severity, resource } = event;
     const text = redactReason(raw);
@@ -159,7 +165,8 @@ function openPlugins({ config, log, owner, cluster, host }: Parts, audit: Audit 
       host().input({ type: "recheck", resource, afterMs, ...given({ isEvent }) }),
     onDiagnosis: (callId, text) => host().input({ type: "diagnosis", callId, text: redactReason(text) }),
     replaceRecord: (resource, expected, value) => cluster.replaceRecord(resource, expected, value),
-    ocfParameters: (call) => containerParameters(call, { config, accessOf }),
+    ocfParameters: (call, context) =>
+      containerParameters(call, context, { config, accessOf, vacate: port.vacate.bind(port) }),
     readSecret: (name, resource) => cluster.readSecret(name, resource),
   });
 }
@@ -184,7 +191,7 @@ function serveTools({ config, log, owner, cluster, host }: Parts, describeState:
   });
 }
 
-async function listen(config: RemoteConfig, log: Log, host: DaemonHost): Promise<() => void> {
+function portOf(config: RemoteConfig, log: Log, host: () => DaemonHost): SharedPort {
   let quietUntilMs = 0;
   const warn = (text: string): void => {
     if (nowMs() < quietUntilMs) return;
@@ -201,14 +208,14 @@ async function listen(config: RemoteConfig, log: Log, host: DaemonHost): Promise
     }
   };
 
-  try {
-    return await acceptLinks({
+  const { port } = config.listen;
+  return new SharedPort(port, (address) =>
+    acceptLinks({
       ...config,
+      listen: { port, ...given({ address }) },
       readKey,
-      onLink: (socket) => host.accept(socket),
-      onRefusal: (address, reason) => warn(`The connection of ${address} was refused: ${reason}.`),
-    });
-  } catch (error) {
-    throw listenError(error, { name: "the daemon", address: "0.0.0.0", ...config.listen });
-  }
+      onLink: (socket) => host().accept(socket),
+      onRefusal: (peer, reason) => warn(`The connection of ${peer} was refused: ${reason}.`),
+    }),
+  );
 }

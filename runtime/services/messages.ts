@@ -73,7 +73,7 @@ export type OwnEvent = ClusterEvent & EventCoding;
 export type Message = KernelMessage | ServiceMessage;
 
 /** The part of the scheduler's result that the controller needs. */
-export interface Plan extends Pick<Schedule, "graph" | "problems"> {
+export interface Plan extends Pick<Schedule, "graph" | "problems" | "rollouts"> {
   /** The computation time, if measured, for rate limiting. */
   readonly tookMs?: number;
 }

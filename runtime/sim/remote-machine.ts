@@ -114,6 +114,10 @@ export abstract class RemoteMachine implements DaemonMachine, Listener {
     });
   }
 
+  createProcess(incarnation: Incarnation): DaemonProcess {
+    return new DaemonProcess(this.#environment, this, incarnation);
+  }
+
   #startAfter(meanMs: number): void {
     const { boots } = this;
     this.#environment.queue.after(this.random.exponential(meanMs), () => {
@@ -122,7 +126,7 @@ export abstract class RemoteMachine implements DaemonMachine, Listener {
 
       this.#incarnation += 1;
       this.agents.open?.(this.boot);
-      this.#process = new DaemonProcess(this.#environment, this, this.#incarnation);
+      this.#process = this.createProcess(this.#incarnation);
       this.#environment.observe({ seen: "started", node: this, incarnation: this.#incarnation });
       this.#process.start();
     });

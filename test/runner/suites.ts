@@ -51,6 +51,7 @@ const COSTLY = [
   "unit/plugin-host/package/closed.test.ts",
   "unit/runner/run-job.test.ts",
   "unit/services/away-node.test.ts",
+  "unit/services/bundles/",
   "unit/services/cleanup-touches-nothing.test.ts",
   "unit/services/frozen-partition.test.ts",
   "unit/services/nothing-pending.test.ts",

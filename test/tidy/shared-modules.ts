@@ -18,7 +18,7 @@ const READS_PAIRS_AS_WRITTEN: Readonly<Record<string, string>> = {
   "runtime/services/controller/maintenance/kept-services.ts": "rewrites every pair of one name for a plan",
   "runtime/services/controller/planning/unexpected-changes.ts": "compares two documents",
   "runtime/services/controller/voters.ts": "state that all nodes must read alike, whatever their clocks say",
-  "runtime/api/remote/tools.ts": "judges which pairs the edit of a tool touches",
+  "runtime/api/remote/edited-values.ts": "judges which pairs the edit of a tool touches",
   "runtime/api/remote/visible-cib.ts": "hides pairs, whichever of them counts",
   "runtime/services/guard.ts": "judges which pairs an edit touches",
   "runtime/pacemaker-tools/cib/commands.ts": "tells the replacement of one pair from that of a section",

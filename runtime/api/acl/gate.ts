@@ -11,8 +11,6 @@ import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import { type Caller, OWNER } from "../access.ts";
 import type { Call, HandledMethod } from "./limited.ts";
-import { callLimited } from "./policy.ts";
-import { showsEvent } from "./views.ts";
 
 /** The user of the console's service. It checks the tokens, and acts as their holders. */
 const CONSOLE_USER = "systole-web";
@@ -58,6 +56,8 @@ export class AclGate {
     const user = await this.#userOf(identity);
     if (user === undefined) return await call(method, params);
 
+    // Most clusters have no limited user.
+    const { callLimited } = await import("./policy.ts");
     const privileges = this.#privilegesOf(user);
     const limited: Call = privileges.readsSecrets ? call : (name, checked) => call(name, checked, true);
     return await callLimited({ name: user.name, privileges, call: limited }, method, params);
@@ -65,7 +65,10 @@ export class AclGate {
 
   async shows(identity: Identity, event: ClusterEvent): Promise<boolean> {
     const user = await this.#userOf(identity);
-    return user === undefined || showsEvent(this.#privilegesOf(user), event);
+    if (user === undefined) return true;
+
+    const { showsEvent } = await import("./views.ts");
+    return showsEvent(this.#privilegesOf(user), event);
   }
 
   /** Undefined if the connection is exempt. Only a user who may do everything gets the rights of another. */

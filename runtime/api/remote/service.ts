@@ -10,7 +10,7 @@ import { containerParameters } from "../../node/remote/replica-containers.ts";
 import { ReplicaKeys } from "../../node/remote/replica-keys.ts";
 import type { SecretService } from "../../node/secrets/service.ts";
 import { errorText } from "../../os/errors.ts";
-import type { PluginHost } from "../../plugin-host/contracts.ts";
+import type { OcfContext, PluginHost } from "../../plugin-host/contracts.ts";
 import { MAX_RPC_TEXT, RPC_METHODS } from "../../protocol/peer/rpc.ts";
 import type { AgentCall } from "../../services/calls.ts";
 import type { LinkEffect } from "../../services/remote/contract.ts";
@@ -27,7 +27,7 @@ export interface RemoteServiceDeps extends RemoteToolDeps, Pick<RemoteLinksDeps,
 }
 
 export interface RemoteService extends Pick<RemoteLinks, "perform"> {
-  containerParameters(call: AgentCall): Promise<AgentCall["parameters"]>;
+  containerParameters(call: AgentCall, context: OcfContext): Promise<AgentCall["parameters"]>;
   attachedNodes(): RemoteLinks["attached"];
   close(): void;
 }
@@ -73,7 +73,7 @@ export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
       links.perform(addressed(effect));
       if (effect.type === "link-attached") deps.observers.notify((listener) => listener.changed?.());
     },
-    containerParameters: (call) => containerParameters(call, { config, accessOf }),
+    containerParameters: (call, context) => containerParameters(call, context, { config, accessOf }),
     attachedNodes: () => links.attached,
     close() {
       stopListening();

@@ -10,6 +10,7 @@ import type { EditResult } from "../../model/edits/plan.ts";
 import { newCycle } from "../../model/order-cycles.ts";
 import { withActivations } from "../../model/records/activation.ts";
 import { orThrow, refused, SystoleError } from "../../os/errors.ts";
+import { grantWarnings } from "../cib/missing-grants.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
 import { commit, commitError, confirmUnchanged } from "./commit.ts";
@@ -93,7 +94,7 @@ export class Change {
     const size = aboveMeasuredSize(edited.cib, cib);
     const after = withActivations(cib, edited.cib);
     const added = [...checked, ...removals, ...(size ? [size] : []), ...aclWarnings(cib, after)];
-    return { ...draft, after, warnings: [...warnings, ...added] };
+    return { ...draft, after, warnings: [...warnings, ...added, ...(await grantWarnings(cib, after))] };
   }
 
   /** What would change, and what the cluster would do then. Changes nothing. */

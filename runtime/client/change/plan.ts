@@ -8,6 +8,8 @@ import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { versionOf, withVersion } from "../../kernel/cib/version.ts";
 import type { CibChange } from "../../kernel/messages.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
+import { idOf } from "../../model/cib/elements.ts";
+import { implicitResource } from "../../model/cib/implicit-resources.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { problemText, validateCib } from "../../model/validate.ts";
@@ -21,7 +23,8 @@ import { type PlannedAction, type Schedule, schedule } from "../../services/sche
 import { requireWholeCib } from "../cib/whole.ts";
 import { scheduleOptionsAt } from "../schedule-options.ts";
 import { deferredRestarts, hasNewParameters } from "./deferred-restarts.ts";
-import type { Plan } from "./types.ts";
+import { causedRollouts } from "./rollouts.ts";
+import type { CibPair, Plan } from "./types.ts";
 
 /** Actions that the users of a service notice. */
 const INTERRUPTS = /^(Stop|Restart|Move|Demote|Re-promote|Fence)\b/;
@@ -45,6 +48,14 @@ export function scheduleChanged(before: Element, after: Element): Schedule {
   return scheduleNow(withVersion(after, { ...version, epoch: version.epoch + 1, numUpdates: 0 }));
 }
 
+/** `next`, the plan for `after`, with the later steps of the rollouts that the change causes. */
+export function withRollouts({ before, after }: CibPair, present: Schedule, next: Schedule): Schedule {
+  const rollouts = causedRollouts({ ...present, cib: before }, { ...next, cib: after });
+  const replacedAtOnce = rollouts.filter(({ state }) => state === "running").map(({ bundle }) => bundle);
+  if (replacedAtOnce.length === 0) return { ...next, rollouts };
+  return { ...schedule(after, { ...scheduleOptionsAt(Date.now()), replacedAtOnce }), rollouts };
+}
+
 export function planChange(before: Element, after: Element): Plan {
   if (isPartialView(before))
     return { actions: [], alreadyPlanned: [], deferred: [], probesPending: false, isUnknown: true };
@@ -52,12 +63,13 @@ export function planChange(before: Element, after: Element): Plan {
   const present = scheduleNow(before);
   const planned = new Set(present.summary.flatMap(asPerformed).map(keyOf));
   const guesses = new Set(guessedActions(before, present).flatMap(asPerformed).map(keyOf));
-  const changed = scheduleChanged(before, after);
+  const changed = withRollouts({ before, after }, present, scheduleChanged(before, after));
+  const halted = changed.rollouts?.filter(({ state }) => state === "halted") ?? [];
   const all = [...changed.summary, ...afterClearedFailures(after, changed)].flatMap(asPerformed);
   return {
     actions: all.filter((action) => !planned.has(keyOf(action))),
     alreadyPlanned: all.filter((action) => planned.has(keyOf(action)) && !guesses.has(keyOf(action))),
-    deferred: deferredRestarts(before, after).map(({ text }) => text),
+    deferred: [...deferredRestarts(before, after), ...halted].map(({ text }) => text),
     probesPending: guesses.size > 0,
   };
 }
@@ -109,12 +121,23 @@ export function parameterNotes(before: Element, after: Element, actions: readonl
     hasNewParameters(before, after, id, moment),
   );
 
-  return changed.flatMap((id) => {
+  const bundles = new Set(actions.flatMap(({ subject }) => implicitResource(after, subject)?.bundle ?? []));
+  const rollouts = bundles.size === 0 ? [] : (scheduleNow(after).rollouts ?? []);
+  const rolling = rollouts.flatMap(({ bundle, state }) => (state === "running" && bundles.has(bundle) ? bundle : []));
+  const isRolling = (id: string) =>
+    resourcePlaces(after)
+      .get(id)
+      ?.parents.some((parent) => rolling.includes(idOf(parent)));
+
+  const notes = changed.flatMap((id) => {
     const verbs = actions.filter(({ subject }) => baseId(subject) === id).map(({ verb }) => verb);
     if (verbs.every((verb) => verb === "Reload")) return `${id} applies the change without a restart.`;
     const restarts = verbs.filter((verb) => verb === "Restart").length;
-    return restarts > 1 ? `The ${restarts} instances of ${id} restart together, not one at a time.` : [];
+    return restarts > 1 && !isRolling(id)
+      ? `The ${restarts} instances of ${id} restart together, not one at a time.`
+      : [];
   });
+  return [...notes, ...rolling.map((id) => `The replicas of ${id} are replaced one at a time. A failure halts that.`)];
 }
 
 /** The resources that these actions interrupt, and the nodes that they fence. */

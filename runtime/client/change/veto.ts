@@ -69,9 +69,10 @@ export async function checkVetoes(
   if (promoted.length + endangered.length === 0) return;
 
   // The scheduler is large.
-  const { scheduleNow } = await import("./plan.ts");
+  const { scheduleNow, withRollouts } = await import("./plan.ts");
   const target = goal?.kind === "moved" && goal.place === "promoted" ? goal : undefined;
-  const plans = { running: scheduleNow(before), changed: scheduleNow(after) };
+  const running = scheduleNow(before);
+  const plans = { running, changed: withRollouts({ before, after }, running, scheduleNow(after)) };
   const having = (verb: string) => promoted.filter(({ verbs }) => verbs.includes(verb));
 
   for (const primary of endangered) {

@@ -28,6 +28,7 @@ import {
 } from "../../plugin-host/describing.ts";
 import { votersText } from "../../services/controller/voters.ts";
 import { uncarriedProblems } from "./carried-state.ts";
+import { missingGrants } from "./missing-grants.ts";
 import { schedulerProblems } from "./scheduler-problems.ts";
 
 type Exists = (path: string) => boolean;
@@ -109,6 +110,7 @@ export async function verifyCib(cib: Element): Promise<Problem<ProblemCode | Eve
     ...(await unusable(cib)),
     ...environmentProblems(cib),
     ...uncarriedProblems(cib),
+    ...(validated.some(({ severity }) => severity === "error") ? [] : await missingGrants(cib)),
     ...optionsWithoutEffect(cib),
   ];
 }

@@ -2,6 +2,7 @@
 // The status alone cannot tell them from replicas that a constraint bans.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { isPartialView } from "../../model/acl/partial.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { type Finding, silentSlots } from "../../model/status/check.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
@@ -10,6 +11,8 @@ import { localZone } from "../../os/time-zone.ts";
 import { schedule } from "../../services/scheduler/mod.ts";
 
 export function dueReplicas(cib: Element, status: ClusterStatus): Finding[] {
+  if (isPartialView(cib)) return [];
+
   const nowEpochSeconds = Math.floor(status.epochMs / 1_000);
   const { graph } = schedule(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone, secretsRemoved: true });
   const actions = graph.synapses.map(({ action }) => action);

@@ -19,6 +19,7 @@ import { hostOf } from "../../model/edits/move.ts";
 import { findResource } from "../../model/edits/plan.ts";
 import { historiesOf, recordedResult } from "../../model/history/entries.ts";
 import { isConnection, isObserved } from "../../model/status/kinds.ts";
+import { publishedRollouts, type Rollout } from "../../model/status/problems/rollouts.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { localZone } from "../../os/time-zone.ts";
@@ -158,6 +159,13 @@ export class Snapshot {
       placements: containers.flatMap(({ placements }) => placements),
       actions: [...containers.flatMap(({ actions }) => actions), ...last],
     };
+  }
+
+  /** Without a plan, they are those that the coordinator has published. */
+  get rollouts(): readonly Rollout[] {
+    if (this.isPartial) return publishedRollouts(this.status.nodes);
+    this.#plan ??= this.#schedule(false);
+    return this.#plan.rollouts ?? [];
   }
 
   /** Describes the cycle of orderings that keeps required actions out of the plan, if there is one. */

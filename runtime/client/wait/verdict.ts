@@ -10,6 +10,7 @@ import { SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { GraphAction } from "../../services/transition.ts";
 import { deferredRestarts } from "../change/deferred-restarts.ts";
+import { causedRollouts, hasNewContainers } from "../change/rollouts.ts";
 import type { CibPair } from "../change/types.ts";
 import { whyLines } from "../explain.ts";
 import { isOnlyProbed } from "../resources/state.ts";
@@ -87,7 +88,7 @@ export class Verdict {
     this.#last = now;
     this.#record(now);
     const final = this.#finalProblem(now);
-    if (final !== undefined) return this.#failed([final]);
+    if (final !== undefined) return this.#failed([final, ...this.#rollouts(now, "halted")]);
 
     const goal = this.#goal;
     if (goal.kind === "shut-down") return waiting(activeOnText(now, goal.node));
@@ -98,6 +99,8 @@ export class Verdict {
     const isBusy = (id: string) =>
       pending?.complete === false || inFlight.has(id) || hasWork(now, id) || awaitsOwner(now, id);
     if (judged.some(isBusy)) return this.#busy(pendingText(now, judged));
+    const [rollout] = this.#rollouts(now, "running");
+    if (rollout !== undefined) return this.#busy(rollout.text);
 
     const problems = this.#problems(now);
     if (problems.length > 0 && watched.some(isBusy)) return this.#busy(pendingText(now, watched));
@@ -229,7 +232,17 @@ export class Verdict {
     const own = unmet(goal, now);
     const cycle = goal.kind === "stopped" && own.length === 0 ? undefined : now.blockingCycle();
     const blocked: Problem[] = cycle === undefined ? [] : [{ resource: "", text: cycle, isExplained: true }];
-    return [...own, ...shortfalls, ...deferred, ...blocked];
+    return [...own, ...shortfalls, ...deferred, ...blocked, ...this.#rollouts(now, "halted")];
+  }
+
+  /** A rollout that the change has nothing to do with does not count. */
+  #rollouts(now: Snapshot, wanted: "running" | "halted"): Problem[] {
+    const isAwaited = (id: string) =>
+      hasNewContainers(this.#before.cib, this.#after.cib, id) ||
+      causedRollouts(this.#before, this.#after).some(({ bundle }) => bundle === id);
+    return now.rollouts
+      .filter(({ bundle, state }) => state === wanted && isAwaited(bundle))
+      .map(({ bundle, text }) => ({ resource: bundle, text, isExplained: true }));
   }
 
   /** A command without a goal of its own also waits for the moves that a first ping result may cause. */

@@ -3,7 +3,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given, groupBy } from "../../kernel/objects.ts";
-import type { RemoteNode } from "../cib/remote-nodes.ts";
+import { isLost, LAST_HEARD, type RemoteNode } from "../cib/remote-nodes.ts";
 import { historiesOf } from "../history/entries.ts";
 import { awaitsKey, lacksKey, mayRunServices } from "../records/remote-access.ts";
 import { isTrue } from "../values/text.ts";
@@ -180,8 +180,7 @@ function ownerOf({ name }: NodeFacts, evidence: Evidence): string | undefined {
  * records it only by keeping the owner of a node that is not connected.
  */
 export function isSilent(state: Element | undefined): boolean {
-  const { in_ccm: isUp, node_fenced: fenced, "systole-lost": lost, [OWNER]: owner } = state?.attributes ?? {};
-  return !isTrue(isUp) && !(Number(fenced) > 0) && (isTrue(lost) || owner !== undefined);
+  return isLost(state) || (state?.attributes[OWNER] !== undefined && !isTrue(state.attributes["in_ccm"]));
 }
 
 /** The next owner has just been chosen, or the present one probes the connection again, as after a cleanup. */
@@ -196,7 +195,7 @@ function isInHandover({ state, nodeState }: NodeFacts, { epochMs, judged }: Evid
 
   // An epoch is a time by the coordinator's clock, which may be ahead.
   const isRecent = epochMs !== undefined && Math.abs(epochMs - Number(record[ISSUED_EPOCH])) < HANDOVER_MS;
-  return isRecent && record["systole-heard"] === undefined;
+  return isRecent && record[LAST_HEARD] === undefined;
 }
 
 /** Its daemon has announced its stop, or the cluster has disconnected it. */

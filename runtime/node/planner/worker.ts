@@ -25,13 +25,16 @@ nameThread("planner");
 let replies: FromPlanner[] = [];
 
 function planInPieces(cib: Element, nowEpochSeconds: number): FromPlanner[] {
-  const { graph, problems, tookMs = 0 } = timedSchedule(cib, optionsAt(nowEpochSeconds));
+  const { graph, problems, rollouts, tookMs = 0 } = timedSchedule(cib, optionsAt(nowEpochSeconds));
   const { synapses: all, ...rest } = graph;
   const synapses = [...all];
   const pieces: FromPlanner[] = [];
   while (synapses.length > SYNAPSES_AT_ONCE)
     pieces.push({ type: "synapses", synapses: synapses.splice(0, SYNAPSES_AT_ONCE) });
-  return [...pieces, { type: "plan", plan: { graph: { ...rest, synapses }, problems, tookMs } }];
+  return [
+    ...pieces,
+    { type: "plan", plan: { graph: { ...rest, synapses }, problems, ...(rollouts && { rollouts }), tookMs } },
+  ];
 }
 
 serveWithCib((request: ToPlanner, cib) => {

@@ -1,13 +1,13 @@
 // A member's links to remote nodes: performs the node machine's link effects, and returns what happens on the links as
 // its inputs.
 
-import { daemonCodec, type FromDaemon, type FromOwner } from "../../protocol/remote/messages.ts";
+import type { FromDaemon, FromOwner } from "../../protocol/remote/messages.ts";
 import type { LinkParams, LinkResult } from "../../protocol/remote/methods.ts";
 import type { LinkEffect, LinkId, LinkInput, RemoteEndpoint } from "../../services/remote/contract.ts";
 import type { KeyChange, RemoteKeys } from "./keys.ts";
-import { Link } from "./link.ts";
+import type { Link } from "./link.ts";
 import type { CheckedNode } from "./preflights.ts";
-import { RemoteSession, type SessionDeps } from "./session.ts";
+import type { RemoteSession, SessionDeps } from "./session.ts";
 
 export interface RemoteLinksDeps extends SessionDeps {
   readonly clusterName: string;
@@ -87,8 +87,14 @@ export class RemoteLinks {
     const { signal } = connection.dialling;
     this.#connections.set(id, connection);
 
-    // Most clusters have no remote nodes, and need not load TLS.
-    const [key, { dial, OTHER_KEY }] = await Promise.all([keys.get(node), import("./tls.ts")]);
+    // Most clusters have no remote nodes, and need not load TLS or the protocol.
+    const [key, { dial, OTHER_KEY }, { Link }, { RemoteSession }, { daemonCodec }] = await Promise.all([
+      keys.get(node),
+      import("./tls.ts"),
+      import("./link.ts"),
+      import("./session.ts"),
+      import("../../protocol/remote/messages.ts"),
+    ]);
     if (signal.aborted) return;
     if (key === undefined) return this.#end(id, "no member has the node's key", true);
 

@@ -119,6 +119,8 @@ async function write(context: ToolContext, command: Placed, value: string | null
     addressed = pairs;
     return edits;
   });
+  if (scope === "crm_config" || scope === "nodes")
+    context.onWritten?.(scope === "nodes" ? node : undefined, name ?? addressed[0]?.name ?? "");
 
   if (value !== null || format !== "text") return;
   const kind = scope === "crm_config" || scope === "tickets" ? "option" : "attribute";

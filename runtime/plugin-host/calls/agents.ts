@@ -4,6 +4,7 @@
 import { AgentError, isAgentError } from "../../../sdk/mod.ts";
 import { parseWatches, type Watch } from "../../../sdk/watch.ts";
 import { oneLine } from "../../model/one-line.ts";
+import { linkWait } from "../../os/clock.ts";
 import { errorText } from "../../os/errors.ts";
 import { resourceStarts } from "../../os/programs/spawner/start-queue.ts";
 import type { AgentCall, AgentOutcome, StillStarting } from "../../services/calls.ts";
@@ -124,7 +125,7 @@ export class AgentCalls {
     isRepeatable: boolean,
   ): Promise<AgentOutcome> {
     const { id } = call.resource;
-    const endsMs = performance.now() + call.timeoutMs;
+    const endsMs = linkWait.postpone(performance.now() + call.timeoutMs);
     const hadFailedReload = this.#records.of(id)?.failedReload !== undefined;
 
     const { lostSpawners } = resourceStarts;
@@ -137,7 +138,7 @@ export class AgentCalls {
         continue;
       }
 
-      const attempt = await this.#attempt({ ...step.value, isRepeatable }, values, signal, endsMs);
+      const attempt = await this.#attempt({ ...step.value, isRepeatable }, values, signal, endsMs());
       // The next operation may have begun, and a late answer must not change its record.
       if (signal.aborted) return attempt.outcome;
       // Whatever its outcome: an agent may have taken a lost program for a negative answer.
@@ -160,7 +161,7 @@ export class AgentCalls {
     const { daemons } = this.#deps;
     const { outcome } = step.value;
     return daemons.has(id)
-      ? await withCause(call, outcome, () => daemons.describe(id, outcome.reason), endsMs)
+      ? await withCause(call, outcome, () => daemons.describe(id, outcome.reason), endsMs())
       : outcome;
   }
 

@@ -3,7 +3,7 @@
 // hung.
 
 import { KINDS } from "../../model/plugin-kinds.ts";
-import { runClock } from "../../os/clock.ts";
+import { linkWait, runClock } from "../../os/clock.ts";
 import { withResolvers } from "../../os/concurrency.ts";
 import { createController, LONGEST_TIMER_MS, whenAborted } from "../../os/deadline.ts";
 import { poll } from "../../os/poll.ts";
@@ -96,7 +96,7 @@ class Call<Outcome> {
   /** Resolves when the plugin has returned, which may be long after the outcome. */
   async run(): Promise<void> {
     const { plan } = this;
-    this.#watchDeadline(runClock.nowMs() + this.header.timeoutMs);
+    this.#watchDeadline(linkWait.postpone(runClock.nowMs() + this.header.timeoutMs));
     let outcome: Outcome;
     try {
       // Always yields, so that the work begins after the step that requested it.
@@ -115,8 +115,8 @@ class Call<Outcome> {
   }
 
   /** Counts only time in which this node could run: a stall of the node is not the plugin's fault. */
-  #watchDeadline(deadlineMs: number): void {
-    const leftMs = deadlineMs - runClock.nowMs();
+  #watchDeadline(deadlineMs: () => number): void {
+    const leftMs = deadlineMs() - runClock.nowMs();
     if (leftMs <= 0) {
       const reason = `${this.#name} did not end within ${Math.round(this.header.timeoutMs)} ms.`;
       this.#abandon(this.plan.timedOut(reason), reason);

@@ -1,6 +1,7 @@
 // Ends an invocation before the deadline of its call, so that an agent that hangs with a wrong password leaves time for
 // the next attempt.
 
+import { linkWait } from "../../os/clock.ts";
 import { createController, LONGEST_TIMER_MS, resultWithin } from "../../os/deadline.ts";
 import type { Attempt, Invocation } from "../../services/start-records/invocation.ts";
 
@@ -23,8 +24,12 @@ export async function withinShare(
   // Many agents derive from their timeout when to kill the service.
   const shortened = { ...call, timeoutMs, meta: { ...call.meta, timeout: `${timeoutMs}` } };
   const running = run({ ...invocation, call: shortened }, controller.signal, nowMs + timeoutMs);
-  const attempt = await resultWithin(timeoutMs, running);
-  if (attempt !== undefined) return attempt;
+  for (let leftMs = timeoutMs; leftMs > 0; ) {
+    const extensionMs = linkWait.postpone(0);
+    const attempt = await resultWithin(leftMs, running);
+    if (attempt !== undefined) return attempt;
+    leftMs = extensionMs();
+  }
 
   const reason = `${call.resource.id} ${call.verb} did not end within ${timeoutMs} ms.`;
   controller.abort(new Error(reason));

@@ -23,6 +23,7 @@ import type {
   Udp,
 } from "../../../sdk/mod.ts";
 import { AgentError } from "../../../sdk/mod.ts";
+import { linkWait } from "../../os/clock.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { bootId, findProcesses, signalProcess } from "../../os/processes/find.ts";
 import { keepMemoryReader } from "../../os/processes/memory-files.ts";
@@ -119,7 +120,8 @@ export function createContext(shared: ContextParts, call: CallParts): HostContex
   const resolved = new ResolvedNames();
   const parts = { ...shared, grants: withResolvedNames(shared.grants, resolved), isRepeatable: call.isRepeatable };
   const { permissions, grants, limits, node, resource, cluster: view } = parts;
-  const { signal, endsMs = Number.POSITIVE_INFINITY } = call;
+  const { signal } = call;
+  const endsMs = linkWait.postpone(call.endsMs ?? Number.POSITIVE_INFINITY);
   const guard = abortGuard(signal);
 
   let io: HostIo | undefined;
@@ -133,7 +135,7 @@ export function createContext(shared: ContextParts, call: CallParts): HostContex
     isStrict: parts.isStrict,
     traceCall: call.traceCall,
     refuseWithheld: (kind, example) => grants.checkKind(kind, example),
-    remainingMs: () => Math.max(0, endsMs - performance.now()),
+    remainingMs: () => Math.max(0, endsMs() - performance.now()),
     sleep: guard((ms: number) => wait(ms, undefined, { signal })),
     state: ownState(parts.state, limits, guard),
     crypto: hostCrypto,
@@ -231,6 +233,7 @@ function checkScore(score: number | undefined): number | null {
 
 function grantedDaemon(parts: ContextParts, { signal, endsMs }: CallParts, guard: Guard): Required<Daemon> {
   const { grants, log } = parts;
+  const deadlineMs = endsMs === undefined ? undefined : linkWait.postpone(endsMs);
   const daemon = parts.daemons.of(parts.resource, signal, parts.redact, parts.forResource);
   const permitted = async (program: string, args: readonly string[], options: DaemonOptions) => {
     grants.check({ kind: "daemon", program, args });
@@ -253,9 +256,7 @@ function grantedDaemon(parts: ContextParts, { signal, endsMs }: CallParts, guard
     ),
     adopt: guard(() => daemon.adopt()),
     signal: guard((name) => daemon.signal(name)),
-    stop: guard((options = {}) =>
-      daemon.stop(withSignal(options, log), endsMs === undefined ? undefined : { endsMs, log }),
-    ),
+    stop: guard((options = {}) => daemon.stop(withSignal(options, log), deadlineMs && { endsMs: deadlineMs(), log })),
   };
 }
 

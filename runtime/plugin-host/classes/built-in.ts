@@ -14,8 +14,8 @@ function translating(scripts: AgentClass, { ocfParameters }: PluginHostOptions):
   if (ocfParameters === undefined) return scripts;
   return {
     ...scripts,
-    async command(call, run, warn) {
-      const parameters = await ocfParameters(call).catch((error: unknown) => {
+    async command(call, run, warn, configured) {
+      const parameters = await ocfParameters(call, { configured, run, warn }).catch((error: unknown) => {
         throw new AgentError("generic", `${call.resource.id}: ${errorText(error)}`);
       });
       return await scripts.command({ ...call, parameters }, run, warn);

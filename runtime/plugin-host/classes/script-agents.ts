@@ -50,7 +50,12 @@ export interface AgentClass {
    * Prepares the call, using `run` if needed. Returns a result directly if nothing has to run. Rejects with AgentError
    * if the agent cannot run here.
    */
-  command(call: AgentCall, run: RunProgram, warn: (text: string) => void): Promise<ScriptCommand | ScriptResult>;
+  command(
+    call: AgentCall,
+    run: RunProgram,
+    warn: (text: string) => void,
+    configured?: Invocation["configured"],
+  ): Promise<ScriptCommand | ScriptResult>;
   interpret(result: RunResult, call: AgentCall): ScriptResult;
   /** Whether a start could succeed on this node. Changes nothing. Rejects like `command`. */
   preflight(call: Required<PreflightCall>, check: ScriptCheck): Promise<PreflightResult>;
@@ -115,6 +120,7 @@ export class ScriptAgents implements ScriptRunner {
       call,
       (program, args) => runCommand(program, args, { allowFailure: true }, deps),
       (text) => this.#deps.log({ level: "warn", text, plugin, resource: resource.id }),
+      invocation.configured,
     );
     if ("code" in command) return { outcome: "exit", ...command };
 

@@ -7,6 +7,7 @@
 import { isAgentError, type UdpSocket } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
+import { linkWait } from "../../os/clock.ts";
 import { whenAborted } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import type { HostContext } from "../capabilities/context.ts";
@@ -115,6 +116,8 @@ export class GuestSession {
   #lastRequestId = 0;
   #lastSocket = 0;
   #lastPing = 0;
+  /** As far as the guest has been told. */
+  #linkWaitMs = linkWait.totalMs;
   #pendingRequests = 0;
   #pendingCharacters = 0;
   #over: string | undefined;
@@ -253,6 +256,13 @@ export class GuestSession {
   }
 
   #send(message: HostMessage): void {
+    const { totalMs } = linkWait;
+    if (totalMs > this.#linkWaitMs) this.#write({ method: "postpone", params: { byMs: totalMs - this.#linkWaitMs } });
+    this.#linkWaitMs = totalMs;
+    this.#write(message);
+  }
+
+  #write(message: HostMessage): void {
     this.#child.write(JSON.stringify({ jsonrpc: "2.0", ...message }));
   }
 

@@ -84,5 +84,7 @@ export type HostMessage =
   | HostResponse
   | (HostRequest & { id: number })
   | { method: "cancel"; params: { call: number; reason: string } }
+  /** Postpones the deadlines of the calls in progress. */
+  | { method: "postpone"; params: { byMs: number } }
   | { method: "ping"; params: { serial: number } }
   | { method: "received"; params: { socket: number; bytes: string; address: string; port: number } };

@@ -9,6 +9,7 @@ import { nodeAttributes } from "../../model/cib/node-attributes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
 import { historiesOf } from "../../model/history/entries.ts";
+import { REFUSED_PREFIX, readRefusedWrites, refusalText } from "../../model/records/refused-writes.ts";
 import { REPORT_PREFIX, readReport } from "../../model/records/resource-report.ts";
 import { readHistory } from "../../model/status/history.ts";
 import { isReporting } from "../../model/status/reports.ts";
@@ -50,7 +51,7 @@ export class Degradations {
     const state = nodeState(cib, nodeId);
     if (state === this.#nodeState && nowMs < (this.deadlineMs() ?? Number.POSITIVE_INFINITY)) return [];
     this.#nodeState = state;
-    const reasons = degradedReasons(nodeAttributes(configurationAt(cib, moment), nodeId, state));
+    const reasons = degradedReasons(cib, nodeAttributes(configurationAt(cib, moment), nodeId, state));
     const before = this.#announced;
     this.#announced = new Map();
     if (state === undefined || reasons.size + before.size === 0) return [];
@@ -103,11 +104,16 @@ export class OwnedDegradations {
 }
 
 /** By resource id. */
-function degradedReasons(attributes: ReadonlyMap<string, string>): Map<string, string> {
+function degradedReasons(cib: Element, attributes: ReadonlyMap<string, string>): Map<string, string> {
   const reasons = new Map<string, string>();
   for (const [name, value] of attributes) {
     const degraded = name.startsWith(REPORT_PREFIX) ? readReport(value).degraded : undefined;
     if (degraded !== undefined) reasons.set(name.slice(REPORT_PREFIX.length), degraded);
+    if (!name.startsWith(REFUSED_PREFIX)) continue;
+
+    const id = name.slice(REFUSED_PREFIX.length);
+    const { writes } = readRefusedWrites(value);
+    if (writes.length > 0) reasons.set(id, refusalText(cib, id, writes));
   }
   return reasons;
 }

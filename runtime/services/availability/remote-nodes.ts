@@ -3,7 +3,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import type { Mark, MarkOf } from "../../model/availability/marks.ts";
-import { isConnected, remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { isConnected, LAST_HEARD, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import { isSilent } from "../../model/status/remote-nodes.ts";
@@ -49,7 +49,7 @@ export class RemoteLosses {
 
 /** The time of the last sign of life, if a loss between these states has recorded one. */
 function newSignOfLife(before: Element | undefined, state: Element): number | undefined {
-  const [earlier, heard] = [before, state].map((element) => element?.attributes["systole-heard"]);
+  const [earlier, heard] = [before, state].map((element) => element?.attributes[LAST_HEARD]);
   return heard === earlier ? undefined : Math.round(Number(heard)) || undefined;
 }
 

@@ -11,7 +11,7 @@ import { compareText } from "../../model/values/text.ts";
 import type { AgentOutcome, ResourceIdentity } from "../calls.ts";
 import { isActive } from "../controller/status/history.ts";
 import { ownParameters } from "../fencer/devices.ts";
-import type { Operation, OperationResult } from "../operation.ts";
+import { type Operation, type OperationResult, sameParameters } from "../operation.ts";
 import { isConnection } from "../remote/messages.ts";
 import { identityIn } from "../start-records/reported.ts";
 import { BusyResources } from "./busy.ts";
@@ -242,6 +242,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   }
 
   #acceptRecurring(managed: ResourceState, operation: Operation, nowMs: number): void {
+    const replaced = managed.recurring.get(operation.operationKey)?.operation ?? operation;
     this.#cancel(managed.id, operation.operationKey, nowMs);
     const recurring: Recurring = { operation, dueMs: nowMs, last: undefined };
     managed.recurring.set(operation.operationKey, recurring);
@@ -252,7 +253,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       observed !== undefined && nowMs - observed.atMs < operation.intervalMs && managed.running === undefined;
     if (!fresh || managed.queue.length > 0 || operation.startDelayMs > 0 || "OCF_CHECK_LEVEL" in operation.parameters)
       return;
-    if (observed.rc !== expectedRc(operation)) return;
+    if (observed.rc !== expectedRc(operation) || !sameParameters(replaced.parameters, operation.parameters)) return;
     this.#timetable.schedule(recurring, observed.atMs + operation.intervalMs);
     this.#timetable.recheck(managed, nowMs);
     recurring.last = { rc: observed.rc, status: "done", reason: "" };

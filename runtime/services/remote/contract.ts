@@ -87,6 +87,8 @@ export type DaemonInput =
   | PluginOutcome<"resource-agent">
   /** A plugin sets an attribute of this node. */
   | ({ readonly type: "attribute" } & RemoteAttribute)
+  /** The CIB has a new value, and no write of this node is pending. */
+  | { readonly type: "attribute-changed"; readonly name: string; readonly value: string | null }
   | Recheck
   | Diagnosis
   /** `keepsServices`: for a restart of the daemon, such as an upgrade. */

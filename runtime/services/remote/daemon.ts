@@ -115,6 +115,10 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
       case "attribute":
         this.#setAttribute(input);
         break;
+      case "attribute-changed":
+        // The next attach would undo the write of a peer or an operator.
+        if (this.#attributes.get(input.name)?.value !== input.value) this.#attributes.delete(input.name);
+        break;
       case "recheck":
         this.#send(input);
         break;

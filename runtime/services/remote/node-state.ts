@@ -4,12 +4,9 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { nodeState, nodeStatePath, nodeStates } from "../../model/cib/status-section.ts";
+import { ISSUED_EPOCH, OWNER } from "../../model/status/nodes.ts";
 
-/** MEMBER.INCARNATION.EPOCH of the attached owner. */
-export const OWNER = "systole-owner";
-
-/** The last epoch that a coordinator has issued. */
-export const ISSUED_EPOCH = "systole-epoch";
+export { ISSUED_EPOCH, OWNER };
 
 /** "COUNTED ALLOWED" in milliseconds, while all members are to search for a silent node. */
 export const SILENCE = "systole-silence";

@@ -11,15 +11,17 @@ import { promiseOfNode } from "../../model/watchdog.ts";
 import { transientAttribute } from "../attributes/edits.ts";
 import type { AgentCall } from "../calls.ts";
 import { historyOf } from "../controller/status/history.ts";
-import { Executor, type ExecutorEffect, type ExecutorInput } from "../executor/executor.ts";
+import type { ExecutorEffect, ExecutorInput } from "../executor/executor.ts";
 import { endsRecurring, isPending } from "../executor/history.ts";
 import { ACTIVATIONS } from "../executor/rules.ts";
 import type { ExecutorOrder, Operation } from "../operation.ts";
 import type { Attached, DaemonMessage, LinkId, LinkInput, OwnerMessage } from "./contract.ts";
+import { ECHO } from "./contract.ts";
 import type { ConnectionsConfig, ConnectionsEffect } from "./effects.ts";
 import { Link, type LinkDeps } from "./link.ts";
 import { INHERITED_CALL_IDS, type RemoteReport, type Session } from "./messages.ts";
 import { remoteState } from "./node-state.ts";
+import { RemoteExecutor, type RemoteExecutorInput } from "./remote-executor.ts";
 import { Silence } from "./silence.ts";
 
 /** A shorter silence is not worth a search by all members. */
@@ -57,7 +59,7 @@ export class RemoteSession {
   readonly #session: Session;
   readonly #deps: SessionDeps;
   readonly #link: Link;
-  readonly #executor: Executor;
+  readonly #executor: RemoteExecutor;
   readonly #calls = new Map<number, OpenCall>();
   /** The operations that the daemon remembers, by the id of their result. */
   readonly #unsettled = new Map<number, Operation>();
@@ -82,7 +84,13 @@ export class RemoteSession {
     this.#link = new Link(epoch, detectionMs, { ...deps, owner: config.name }, nowMs);
 
     const identity = { self: remote, name: remote, incarnation: epoch, lastResultId: INHERITED_CALL_IDS };
-    this.#executor = new Executor({ ...config, ...identity });
+    this.#executor = new RemoteExecutor(
+      { ...config, ...identity },
+      {
+        send: (message) => this.#link.send(message),
+        longestBreakMs: () => Math.max(this.#link.timeoutMs, RESTART_TIMEOUT_MS),
+      },
+    );
     this.#step({ type: "wall-clock", epochMs: nowMs + deps.epochOffsetMs() });
   }
 
@@ -99,7 +107,7 @@ export class RemoteSession {
     return this.#loss;
   }
 
-  get executor(): Pick<Executor, "inFlight" | "uncommitted"> {
+  get executor(): Pick<RemoteExecutor, "inFlight" | "uncommitted"> {
     return this.#executor;
   }
 
@@ -200,7 +208,8 @@ export class RemoteSession {
         this.#superseded(message.epoch, message.owner);
         break;
       case "outcome":
-        if (this.#calls.delete(message.id)) this.#step({ ...message, type: "plugin-outcome", kind: "resource-agent" });
+        if (this.#calls.delete(message.id) || message.id === ECHO.id)
+          this.#step({ ...message, type: "plugin-outcome", kind: "resource-agent" });
         break;
       case "attribute":
         this.#deps.emit({ ...message, remote: this.#session.remote });
@@ -249,10 +258,7 @@ export class RemoteSession {
     for (const open of this.#calls.values()) this.#sendCall(open);
     if (wasLost) this.#setLoss(undefined);
 
-    // Only a call makes the new daemon watch for the events of a service.
-    for (const { id: resource } of isRestarted ? daemon.recorded : [])
-      this.#step({ type: "recheck", resource, afterMs: 0, isEvent: true });
-
+    this.#step(daemon);
     if (before === undefined) this.#replay(daemon.unsettled);
     if (before === undefined || isRestarted || wasLost) this.#report();
     if (before === undefined) this.#deps.onConnected(undefined);
@@ -345,7 +351,7 @@ export class RemoteSession {
     this.#deps.emit({ type: "report", report: { type: "remote-lost", ...this.#session, reason } });
   }
 
-  #step(input: ExecutorInput): void {
+  #step(input: RemoteExecutorInput): void {
     for (const effect of this.#executor.step(input, this.#nowMs)) this.#fromExecutor(effect);
   }
 

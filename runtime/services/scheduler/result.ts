@@ -1,6 +1,7 @@
 // The scheduler's input and output types: options, the plan, and its optional explanation.
 
 import type { EventCode } from "../../kernel/event-codes.ts";
+import type { Rollout } from "../../model/status/problems/rollouts.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
 import type { Cause, TransitionGraph } from "../transition.ts";
 
@@ -29,6 +30,10 @@ export interface ScheduleOptions {
   readonly skipProbes?: boolean;
   /** The CIB's secrets may have been redacted, so a change of only secret parameters is ignored. */
   readonly secretsRemoved?: boolean;
+  /** For a preview: the bundles whose whole rollout is in this plan. */
+  readonly replacedAtOnce?: readonly string[];
+  /** The outdated containers that wait for their turn in a rollout. Set by the scheduler itself. */
+  readonly keptContainers?: ReadonlySet<string>;
   /**
    * The guest nodes whose machines this plan leaves alone, so that they can be connected. Set by the scheduler itself.
    */
@@ -192,6 +197,8 @@ export interface Schedule {
   /** Scores and capacities; empty unless requested. */
   readonly assignment: readonly AssignmentLine[];
   readonly problems: readonly Problem[];
+  /** Absent if there is none. */
+  readonly rollouts?: readonly Rollout[];
   /** Whether this partition has quorum, according to the CIB. */
   readonly quorate: boolean;
   /** Present if `explain` was set. */

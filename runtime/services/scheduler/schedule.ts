@@ -6,7 +6,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { given, NONE } from "../../kernel/objects.ts";
 import type { Cluster } from "./compile/cluster.ts";
-import { decide } from "./decide/decide.ts";
+import { decideWithRollouts } from "./decide/rollouts.ts";
 import { asWanted } from "./decide/rounds.ts";
 import { assignmentOf, type Decisions } from "./explain/decisions.ts";
 import { explainCluster } from "./explain/explanation.ts";
@@ -29,7 +29,7 @@ export function schedule(cib: Element, options: ScheduleOptions): Schedule {
 }
 
 export function scheduleCluster(observed: Cluster): Schedule {
-  const decided = decide(observed);
+  const { decided, rollouts } = decideWithRollouts(observed);
   const { cluster, placement, steps, plan } = decided;
   const decisions = asWanted(decided);
   const { options } = cluster.definitions;
@@ -63,13 +63,14 @@ export function scheduleCluster(observed: Cluster): Schedule {
       ...decided.problems,
       ...violations,
     ],
+    ...(rollouts.length > 0 && { rollouts }),
     quorate: cluster.quorate,
     ...given({ explanation }),
   };
 }
 
 export function blockedSteps(cluster: Cluster): BlockedStep[] {
-  const { paths, nodeSteps } = decide(cluster).steps;
+  const { paths, nodeSteps } = decideWithRollouts(cluster).decided.steps;
   return [...nodeSteps, ...paths.flatMap(({ steps }) => steps)]
     .filter(({ blocked }) => blocked !== undefined)
     .map((step) => ({

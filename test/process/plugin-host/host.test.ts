@@ -5,6 +5,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { linkWait } from "../../../runtime/os/clock.ts";
 import { openStateStore } from "../../../runtime/plugin-host/capabilities/state.ts";
 import { createPluginHost } from "../../../runtime/plugin-host/host.ts";
 import type { PluginEvent, PluginHost, PluginLogLine } from "../../../runtime/plugin-host/types.ts";
@@ -25,6 +26,7 @@ export default defineResourceAgent({
   parameters: Type.Object({ does: Type.String(), password: Secret("A secret", { default: "hush" }) }),
   async monitor({ log, params, remainingMs, run, state }) {
     if (params.does === "time") return { failed: remainingMs() > 100_000 && remainingMs() <= 120_000 ? "in time" : String(remainingMs()) };
+    if (params.does === "wait") { const beforeMs = remainingMs(); await new Promise((r) => setTimeout(r, 50)); await state.get("any"); return remainingMs() > beforeMs ? "running" : "stopped"; }
     if (params.does === "hang") { await new Promise((r) => setTimeout(r, 50)); await new Promise(() => {}); }
     if (params.does === "act late") { await new Promise((r) => setTimeout(r, 120)); await state.set("late", "yes").catch((e) => log.warn("too late: " + e.message)); }
     if (params.does === "log") log.info("the password is " + params.password);
@@ -88,6 +90,13 @@ function device(verb: "power" | "setPower" | "check", mode: string, timeoutMs = 
     timeoutMs,
   });
 }
+
+test("the wait for a remote node's link postpones the deadline of a call, and the agent knows it", async (context) => {
+  // The deadline is first checked as it is set, so only later readings postpone it.
+  let readings = 0;
+  context.mock.getter(linkWait, "totalMs", () => Math.max(0, ++readings - 2) * 600_000);
+  assert.deepEqual(await call("monitor", { does: "wait" }, { timeoutMs: 10 }), { outcome: "state", state: "running" });
+});
 
 test("valid and invalid monitor results", async () => {
   assert.deepEqual(await call("monitor", { does: "running" }), { outcome: "state", state: "running" });

@@ -64,7 +64,7 @@ export class RemoteComputer extends RemoteMachine {
     return this.agents.recorded();
   }
 
-  protected override createProcess(incarnation: Incarnation): DaemonProcess {
+  override createProcess(incarnation: Incarnation): DaemonProcess {
     return this.#world.createDaemon(this, incarnation);
   }
 }

@@ -225,6 +225,13 @@ const PROBLEMS = {
     const command = commandLine("resource", "why", connection?.bundle ?? connection?.host ?? name);
     return { ...row, cause: `No member is connected to ${name}.`, fix, command };
   },
+  "remote-address-pending": (node: string, server: string, port: number) => ({
+    ...advice(
+      `${node} has not answered at its new address, so ${server} port ${port} stays in use`,
+      "Check the address, and that its daemon listens there.",
+    ),
+    node,
+  }),
   "remote-stopped": (node: string, { host, bundle }: ConnectionStatus) => {
     const row = { ...offline(node), command: commandLine("resource", "why", bundle ?? node) };
     if (host !== undefined) return { ...row, cause: `${host} does not run.` };
@@ -296,6 +303,16 @@ const PROBLEMS = {
       'Save the evidence with "systole report". "systole resource unmanage ID" then ends the actions on a resource.';
     return { ...critical(title), cause, fix, message: `${title}. ${cause} ${fix}`, command: commandLine("report") };
   },
+  "rollout-running": (resource: string, message: string) => ({
+    ...benign(`The replicas of ${resource} are being replaced`),
+    resource,
+    message,
+  }),
+  "rollout-halted": (resource: string, text: string) => ({
+    ...quoting(`${resource} has outdated replicas`)(text),
+    resource,
+    command: commandLine("resource", "why", resource),
+  }),
   "role-changing": (resource: string, node: string, pending: string) => ({
     ...benign(`${resource} is ${pending} on ${node}`),
     resource,
@@ -315,6 +332,12 @@ const PROBLEMS = {
     fix: `Repair that. The service is left alone meanwhile, but if it dies or has to leave ${node}, that counts as a failed stop.`,
     resource: id,
     node,
+  }),
+  "details-hidden": (resource: string, { code, level, isBenign }: Problem) => ({
+    ...advice(`${resource} has a problem (${code}) whose details ACLs hide`, "Ask an administrator."),
+    level,
+    isBenign,
+    resource,
   }),
 
   // The configuration

@@ -67,6 +67,12 @@ function sleep(ms: number, signal: AbortSignal): Promise<void> {
   });
 }
 
+let postponedMs = 0;
+
+export function postponeDeadlines(byMs: number): void {
+  postponedMs += byMs;
+}
+
 export function guestContext(
   call: number,
   request: CallRequest,
@@ -81,7 +87,7 @@ export function guestContext(
       signal.throwIfAborted();
       return response ?? undefined;
     };
-  const endsMs = performance.now() + (request.remainingMs ?? Number.POSITIVE_INFINITY);
+  const endsMs = performance.now() - postponedMs + (request.remainingMs ?? Number.POSITIVE_INFINITY);
   const at = (level: string) => (text: unknown) => link.notify("log", { call, level, text: String(text) });
 
   return {
@@ -90,7 +96,7 @@ export function guestContext(
     resource: request.resource,
     signal,
     log: { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") },
-    remainingMs: () => Math.max(0, endsMs - performance.now()),
+    remainingMs: () => Math.max(0, endsMs + postponedMs - performance.now()),
     async sleep(ms: number) {
       signal.throwIfAborted();
       await sleep(ms, signal);

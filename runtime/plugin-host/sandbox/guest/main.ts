@@ -20,7 +20,7 @@ import {
   type WireError,
 } from "../wire.ts";
 import { createConsole, formattersFor, type Level } from "./console.ts";
-import { guestContext, type HostLink, type Receive } from "./context.ts";
+import { guestContext, type HostLink, postponeDeadlines, type Receive } from "./context.ts";
 import { ErrorLog } from "./error-log.ts";
 import { hasFullTrust } from "./full-trust.ts";
 import { lockDownGlobals } from "./lockdown.ts";
@@ -236,6 +236,7 @@ function onLine(line: string): void {
   else if (message.method === "load") void load(message.id, message.params);
   else if (message.method === "call") void performCall(message.id, message.params);
   else if (message.method === "cancel") cancel(message.params.call, message.params.reason);
+  else if (message.method === "postpone") postponeDeadlines(message.params.byMs);
   else if (message.method === "ping") send({ method: "pong", params: message.params });
   else {
     const { socket, bytes, address, port } = message.params;

@@ -27,6 +27,7 @@ import { BackgroundPlan, type PendingPlan, type Report } from "./background-plan
 import { withMigrationsCompleted } from "./migrations.ts";
 import { NewResources } from "./new-resources.ts";
 import { PlanThrottle } from "./plan-throttle.ts";
+import { publishRollouts } from "./rollouts.ts";
 
 /** Further plans wait for the next step, so that plans which fail at once cannot block the node. */
 export const MAX_PLANS_PER_STEP = 8;
@@ -262,6 +263,7 @@ export class Planning {
     this.#deps.engine.begin(graph, this.#count, reason, context);
     this.#planRecheck(graph.recheckAtEpochSeconds, context);
     this.#reportProblems(plan.problems, context);
+    if (publishRollouts(plan, context)) this.#followUps = 0;
     this.#deps.loops?.run((loops) => loops.planned(graph, this.#deps.engine.pendingOperations, context));
     if (graph.synapses.length === 0) unpinServices(context);
     else if (!continuesProbing) {

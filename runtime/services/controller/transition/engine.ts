@@ -33,7 +33,13 @@ import { performHistoryAction } from "./history-actions.ts";
 import { OperationRetries } from "./operation-retries.ts";
 import { OperationSync } from "./operation-sync.ts";
 import { isProbe, operationOf } from "./operations.ts";
-import { inheritedOperation, lateResult, type PendingOperation, PendingOperations } from "./pending-operations.ts";
+import {
+  GRACE_MS,
+  inheritedOperation,
+  lateResult,
+  type PendingOperation,
+  PendingOperations,
+} from "./pending-operations.ts";
 import { PlannedFences } from "./planned-fences.ts";
 import { hasUnreachedNode, isFirstConnection, Probes } from "./probes.ts";
 import { TransitionRun } from "./run.ts";
@@ -255,7 +261,9 @@ export class TransitionEngine {
   ): void {
     this.#preNotifications.begins(operation);
     this.#arrivals.begins(operation, run, context.config.runId);
-    const delayMs = operation.startDelayMs + operation.timeoutMs + run.graph.clusterDelayMs;
+    // Only the owner of a remote node knows for how long an operation has waited for the link.
+    const graceMs = typeof node.id === "string" ? GRACE_MS : run.graph.clusterDelayMs;
+    const delayMs = operation.startDelayMs + operation.timeoutMs + graceMs;
     const pending = {
       operation,
       node: node.id,

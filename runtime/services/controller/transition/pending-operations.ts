@@ -12,7 +12,7 @@ import { sameOperation } from "./operations.ts";
 export const OPERATIONS_PER_NODE = 32;
 
 /** A safety net: the node enforces each operation's own timeout. */
-const GRACE_MS = 3_600_000;
+export const GRACE_MS = 3_600_000;
 /** The transition number of operations inherited from another coordinator. */
 const NO_TRANSITION = -1;
 

@@ -48,7 +48,8 @@ export function changeOf(definitions: Definitions, primitive: Primitive, node: N
   // A probe may report the parameters with which the service was started.
   if (intervalMs === 0 && compareAs("start", node.name) === "none") return "none";
 
-  for (const overrides of primitive.tolerated?.() ?? [])
+  // A monitor begins again, which tells the node of the change.
+  for (const overrides of intervalMs === 0 ? (primitive.tolerated?.() ?? []) : [])
     if (compareAs(name, node.name, overrides) === "none") return "none";
 
   // The container may run on a remote or guest node. If it moves, its connection restarts in any case.

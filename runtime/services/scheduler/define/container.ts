@@ -7,8 +7,8 @@ import { parseBoolean } from "../../../model/values/text.ts";
 
 export const DEFAULT_CONTROL_PORT = "3121";
 const LOG_DIRECTORY = "/var/log";
-/** A digest does not tell the number of replicas, so the numbers this close to the present one are tried. */
-const MAX_RESIZE = 32;
+/** A digest does not tell the number of replicas, so every number up to this far above the present one is tried. */
+const MAX_REMOVED_REPLICAS = 32;
 
 /** What all containers of a bundle have in common. */
 export interface Blueprint {
@@ -46,22 +46,17 @@ export function containerParameters(blueprint: Blueprint, host: ReplicaHost): Re
 }
 
 /**
- * The options that the container had with another number of replicas, if they serve as well. They list all replicas for
- * its /etc/hosts, where a name too many does no harm, but a missing one may. With add-host=false, the list is dropped
- * before Podman is called.
+ * The options that the container may have had with another number of replicas. They list all replicas for its
+ * /etc/hosts, where a name too many does no harm. Its monitor adds the missing ones (node/remote/replica-hosts.ts).
  */
 export function* resizedOptions(blueprint: Blueprint, host: ReplicaHost): Iterable<ReadonlyMap<string, string>> {
   const { bundle, engine, network, hosts } = blueprint;
   if (network["ip-range-start"] === undefined) return;
 
   const mounts = mountsOf(blueprint, host);
-  for (let step = 1; step <= MAX_RESIZE; step += 1) {
-    const counts = addsHosts(network) ? [hosts.length + step] : [hosts.length + step, hosts.length - step];
-    for (const count of counts.filter((one) => one > 0)) {
-      const resized = { ...blueprint, hosts: replicaHosts(bundle, engine, count) };
-      yield new Map([["run_opts", runOptions(resized, host, mounts)]]);
-    }
-  }
+  const possible = replicaHosts(bundle, engine, hosts.length + MAX_REMOVED_REPLICAS);
+  for (let count = hosts.indexOf(host) + 1; count <= possible.length; count += 1)
+    yield new Map([["run_opts", runOptions({ ...blueprint, hosts: possible.slice(0, count) }, host, mounts)]]);
 }
 
 function addsHosts(network: Blueprint["network"]): boolean {

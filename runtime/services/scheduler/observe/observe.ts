@@ -11,6 +11,7 @@ import { completeInstances } from "./instances.ts";
 import { guestsOf, takeInventory, unlistedGuests } from "./inventory.ts";
 import { observeMembership } from "./membership.ts";
 import { lastingAttributes, listNodes, sortNodes } from "./nodes.ts";
+import { observeReplicas } from "./outdated-replicas.ts";
 import { problemsOf } from "./problems.ts";
 import { findRemovedConnections, freezeHosts, isConnected, type LinkDraft, linksOf, observeLink } from "./remotes.ts";
 import type { Observation, Ticket } from "./state.ts";
@@ -53,6 +54,7 @@ export function observe(definitions: Definitions, frozenByTicket: ReadonlySet<st
   }
 
   const instances = completeInstances(survey, inventory.services, frozenByTicket);
+  observeReplicas(inventory.services, definitions.options.keptContainers);
   freezeHosts(survey, links, instances);
   const hasFenceMethod =
     properties.haveWatchdog || properties.watchdogsFence || primitives.some(({ isFenceDevice }) => isFenceDevice);

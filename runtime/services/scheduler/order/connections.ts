@@ -1,5 +1,6 @@
 // The order between a connection and the operations on its remote or guest node.
 
+import { isOutdated } from "../observe/outdated-replicas.ts";
 import { stillResponds } from "../observe/queries.ts";
 import type { Link } from "../observe/state.ts";
 import type { RoleStep } from "../steps/step.ts";
@@ -72,6 +73,9 @@ export function windsDown(task: RoleStep | InstanceChore): boolean {
       return task.operation === "stop" || task.operation === "demote" || task.operation === "migrate_to";
     case "notify":
       return task.verb === "demote" || (task.verb === "stop" && task.phase === "pre");
+    // Once the container is replaced, no plan could tell that these are the failures of its predecessor.
+    case "clear-failures":
+      return task.instance.primitive.implicit === undefined && isOutdated(task.instance.row);
     default:
       return task.kind === "cancel" && task.before !== "promote";
   }

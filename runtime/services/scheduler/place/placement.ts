@@ -39,7 +39,10 @@ export type Source =
   | { readonly kind: "location"; readonly location: Location }
   /** The preferences of a resource that follows this one, directly or through others; `attachment` is the last link. */
   | { readonly kind: "dependent"; readonly dependent: Instance | Service; readonly attachment: Attachment }
-  | { readonly kind: "stickiness" | "target-role" | "removed" | "frozen" | "uncallable"; readonly instance: Instance }
+  | {
+      readonly kind: "stickiness" | "rollout" | "target-role" | "removed" | "frozen" | "uncallable";
+      readonly instance: Instance;
+    }
   /** It is active on several nodes, and multiple-active is stop_only. */
   | { readonly kind: "multiple-active"; readonly instance: Instance }
   /** The fail count has reached migration-threshold; the failure excludes the node; its recovery is to stay stopped. */

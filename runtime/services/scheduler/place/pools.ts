@@ -12,6 +12,7 @@ import { ranked } from "./lists.ts";
 import { influencesOn, primaryPreferences, rankAhead } from "./look-ahead.ts";
 import type { Assignment, Term } from "./placement.ts";
 import { promotionAppeal } from "./promotion-score.ts";
+import { rolloutTerms } from "./rollouts.ts";
 import { currentNodeOf, homeOf, leadOf, leadsOf, swapToStay } from "./rows.ts";
 import { add, ban, isMandatory, sumOn, termOf, totalOn } from "./terms.ts";
 import { weigh } from "./trial.ts";
@@ -41,6 +42,13 @@ export function placePool(board: Board, service: Service, size: number, perNode:
   const spread: Spread = { board, service, perNode, pinned, counts: nodes.map(() => 0) };
   const leads = leadsOf(service.rows);
   addPoolTerms(board, service, leads);
+
+  for (const [lead, term] of rolloutTerms(board, leads)) {
+    add(sheetFor(board, lead), term);
+    const home = currentNodeOf(lead);
+    const choice = choose(board, lead, weigh(board, lead, limitsOf(spread, lead, spread.counts)), home);
+    if (choice.node === home) settle(spread, lead, choice);
+  }
 
   const shared = sheetFor(board, service);
   const open = new Set(nodes.filter((node) => closureOf(board, node) === undefined && totalOn(shared, node) >= 0));
@@ -90,10 +98,10 @@ function byPrecedence(
 /** Settles the rows that are entitled to their node, up to an even share for each open node. */
 function keepHomes(spread: Spread, contenders: readonly Contender[], open: ReadonlySet<Node>, size: number): void {
   const share = Math.min(spread.perNode, Math.max(1, Math.floor(size / open.size)));
-  let unplaced = size;
+  let unplaced = size - spread.counts.reduce((sum, count) => sum + count, 0);
 
   for (const { lead, home, healthy } of contenders) {
-    if (home === undefined || !healthy || lead.row.surplus) continue;
+    if (home === undefined || !healthy || lead.row.surplus || spread.board.assignments.has(lead)) continue;
     if (!open.has(home) || (spread.counts[home.index] ?? 0) >= share) continue;
 
     const assignment = stayAt(spread, lead, home, unplaced - 1);

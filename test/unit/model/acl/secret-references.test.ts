@@ -2,13 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { requireOwnAttributes } from "../../../../runtime/api/remote/tools.ts";
+import { editedValues } from "../../../../runtime/api/remote/edited-values.ts";
 import { formatXml, parseXml } from "../../../../runtime/formats/xml.ts";
 import { configurationOf } from "../../../../runtime/kernel/cib/rebase.ts";
 import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
 import { Privileges } from "../../../../runtime/model/acl/privileges.ts";
 import { rulesOf } from "../../../../runtime/model/acl/rules.ts";
-import { plan } from "../../../../runtime/model/edits/plan.ts";
 import { createCibRedactor } from "../../../../runtime/model/secrets.ts";
 import { role } from "./sample.ts";
 
@@ -115,10 +114,10 @@ test("a change of a redacted view is judged with its placeholders restored", () 
 });
 
 test("a remote node cannot put a reference into its permanent attributes", () => {
-  const write = (value: string) =>
-    requireOwnAttributes(cibWith(SECTIONS, "/cib"), plan(editsFor(["east", value], "/cib"), "test"), "r1");
-  write("west");
-  assert.throws(() => write("secret:env:T"), { exit: "insufficientPrivileges" });
+  const writesOf = (value: string) => editedValues(cibWith(SECTIONS, "/cib"), editsFor(["east", value], "/cib"), "r1");
+
+  assert.notEqual(writesOf("west"), undefined);
+  assert.equal(writesOf("secret:env:T"), undefined);
 });
 
 const meta = (id: string, inner: string) => `<meta_attributes id="${id}">${inner}</meta_attributes>`;

@@ -214,3 +214,11 @@ test("a standby does not wait for a connection", () => {
     [0, 1],
   );
 });
+
+test("a new address that has not answered is a problem", () => {
+  const problemsAt = (address: string) =>
+    examine({
+      states: [member(1, ["r1"]), ...OTHERS, remote("r1", ["web"], `in_ccm="true" systole-address="${address}"`)],
+    }).problems;
+  assert.deepEqual(["192.0.2.1 4000", "192.0.2.2 4000"].map(problemsAt), [[], ["remote-address-pending r1"]]);
+});

@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { requireOwnAttributes } from "../../../../runtime/api/remote/tools.ts";
+import { editedValues } from "../../../../runtime/api/remote/edited-values.ts";
 import { visibleConfiguration } from "../../../../runtime/api/remote/visible-cib.ts";
+import { refusalOf } from "../../../../runtime/api/remote/write-policy.ts";
 import { formatXml } from "../../../../runtime/formats/xml.ts";
 import { childNamed, type Element, element } from "../../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
-import { plan } from "../../../../runtime/model/edits/plan.ts";
 import { resourcesAllowedOn } from "../../../../runtime/node/remote/placement.ts";
 import { EVENT_LIMIT, RemoteSession } from "../../../../runtime/node/remote/session.ts";
 import type { FromOwner } from "../../../../runtime/protocol/remote/messages.ts";
@@ -229,9 +229,10 @@ test("a tool's change may touch only the node's own permanent attributes", () =>
     parent: node(id),
     element: element("instance_attributes", { id: "s" }, [element("nvpair", { id: "p", name, value: "true" })]),
   });
-  const check = (edit: CibEdit) => requireOwnAttributes(cib, plan([edit], "test"), "r1");
+  const isAllowed = (edit: CibEdit) =>
+    editedValues(cib, [edit], "r1")?.every((write) => !refusalOf(cib, { node: "r1", instance: "web" }, write));
 
-  check(set("r1", "data-status"));
+  assert.ok(isAllowed(set("r1", "data-status")));
   const refused: CibEdit[] = [
     set("1", "standby"),
     set("r1", "maintenance"),
@@ -241,5 +242,5 @@ test("a tool's change may touch only the node's own permanent attributes", () =>
       path: [{ name: "configuration" }, { name: "constraints" }, { name: "rsc_location", id: "ban-db" }],
     },
   ];
-  for (const edit of refused) assert.throws(() => check(edit), { exit: "insufficientPrivileges" });
+  for (const edit of refused) assert.ok(!isAllowed(edit));
 });

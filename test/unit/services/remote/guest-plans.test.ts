@@ -136,10 +136,10 @@ describe("another number of replicas", () => {
     assert.ok(restartsFirst(cibWith(1, { image: "other" }), cibWith(2)));
   });
 
-  test("a higher one restarts the containers only if they list the replicas", () => {
+  test("a higher one restarts nothing", () => {
     const unlisted = { network: 'add-host="false"' };
 
-    assert.ok(restartsFirst(cibWith(3), cibWith(2)));
+    for (const count of [3, 40]) assert.deepEqual(planOf(cibWith(count), cibWith(2)).stops, []);
     assert.ok(!restartsFirst(cibWith(3, unlisted), cibWith(2, unlisted)));
   });
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { mayWriteOnHost } from "../../../../runtime/api/remote/host-attributes.ts";
+import { refusalOf } from "../../../../runtime/api/remote/write-policy.ts";
 import { leftRunning } from "../../../../runtime/client/left-running.ts";
 import { type Element, withAttributes, withChildren } from "../../../../runtime/kernel/cib/element.ts";
 import { countRunning } from "../../../../runtime/model/status/check.ts";
@@ -218,7 +218,7 @@ test("a guest may write only the attributes of its resource on its host, and onl
       states: [member(1, ["vm", "g1"]), member(2), remote("g1", ["db"])],
     });
   const mayWrite = (name: string, node = "n1", target = "host") =>
-    mayWriteOnHost(cibWith(target), { guest: "g1", resource: "db:0", node, name });
+    !refusalOf(cibWith(target), { node: "g1", instance: "db:0" }, { node, name, value: "1", isTransient: true });
 
   assert.ok(mayWrite("master-db") && mayWrite("db-position"));
   for (const name of ["standby", "terminate", "master-web", "fail-count-db#start_0"]) assert.ok(!mayWrite(name), name);

@@ -57,7 +57,7 @@ for (const [name, interrupt] of Object.entries(INTERRUPTIONS)) {
       assert.equal(disturbances, 0, `after ${afterMs} ms`);
 
       cluster.silence(4);
-      cluster.run(DETECTION_MS + 500);
+      cluster.run(DETECTION_MS + 1_000);
       assert.equal(cluster.count({ action: "power-off", node: "r1" }), 1, `after ${afterMs} ms, a loss is noticed`);
     }
   });
@@ -71,7 +71,7 @@ test("a node with a reconnect_interval is not fenced when the target of its conn
   cluster.run(MOVE_MS, () => cluster.ownership?.owner === "n3");
   lose(cluster, 3);
   cluster.run(SETTLE_MS);
-  assert.ok(cluster.whenEvent({ code: "monitor-failed", resource: "r1" }), "the source has missed its session");
+  assert.notEqual(cluster.ownership?.owner, "n3");
 
   assert.equal(cluster.count({ action: "power-off", node: "r1" }), 0);
   assert.deepEqual([cluster.owner === undefined, cluster.count({ action: "stop", resource: "web" })], [false, 0]);

@@ -100,6 +100,8 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
     }),
 
   // The history
+  rollout: ({ node, score }) =>
+    cause("stickiness", phrase`it stays ${on(node)} until the rollout of its bundle has ended`, { node, score }),
   stickiness: ({ node, score }) =>
     cause("stickiness", phrase`it is ${on(node)} already (resource-stickiness ${formatScore(score)})`, { node, score }),
   failures: ({ cluster }, { instance, fact }) => failCountReason(cluster, instance, fact),
