@@ -32,6 +32,8 @@ export class AclGate {
   readonly #host: { readonly cib: Element };
   readonly #groups = new Map<string, { readonly groups: Promise<Groups>; readonly sinceMs: number }>();
   readonly #privileges = new WeakMap<Element, Map<string, Privileges>>();
+  /** One promise for all events, so that they keep their order. */
+  #views: Promise<typeof import("./views.ts")> | undefined;
 
   constructor(host: { readonly cib: Element }) {
     this.#host = host;
@@ -67,7 +69,8 @@ export class AclGate {
     const user = await this.#userOf(identity);
     if (user === undefined) return true;
 
-    const { showsEvent } = await import("./views.ts");
+    this.#views ??= import("./views.ts");
+    const { showsEvent } = await this.#views;
     return showsEvent(this.#privilegesOf(user), event);
   }
 

@@ -39,6 +39,7 @@ const TYPED = [
   "9-17",
   "2026-03-01",
   "2026-03-01 08:00:00",
+  "property:db_REPL_INFO",
 ];
 const STATE = ["systole-restarted", "standby", "maintenance-mode", "dc-version", "db-data-status", "db_REPL_INFO"];
 const AGENTS = [
