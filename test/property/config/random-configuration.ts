@@ -39,7 +39,7 @@ const TYPED = [
   "9-17",
   "2026-03-01",
   "2026-03-01 08:00:00",
-  "property:db_REPL_INFO",
+  "property:primary",
 ];
 const STATE = ["systole-restarted", "standby", "maintenance-mode", "dc-version", "db-data-status", "db_REPL_INFO"];
 const AGENTS = [
