@@ -228,7 +228,7 @@ export function* editMembers(world: World, random: Random): Script {
 }
 
 /** The node that is asked hands the key to the others, unless it ends first or the command is interrupted. */
-export function* changeKey(world: World, random: Random): Script {
+export function* changeKey(world: World, random: Random, interruptionRate = 0.05): Script {
   const asked = world.members.filter(isPrimary);
   if (asked.length === 0) return false;
   const via = random.pick(asked);
@@ -236,7 +236,7 @@ export function* changeKey(world: World, random: Random): Script {
   const fingerprint = random.uint32().toString(16).padStart(12, "f");
   if (!(yield* command(world, random, { command: "change-key", fingerprint, generated: true }, via))) return false;
   for (const node of random.shuffled(world.members)) {
-    if (via.life !== life || random.chance(0.05)) return false;
+    if (via.life !== life || random.chance(interruptionRate)) return false;
     if (life?.view?.members.some(({ id }) => id === node.id)) node.settings.learn(fingerprint);
     yield random.exponential(100);
   }

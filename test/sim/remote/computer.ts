@@ -13,8 +13,12 @@ import type { SimulatedHost } from "../resources/host.ts";
 import type { Services } from "../resources/services.ts";
 import { createWorkload } from "../resources/workload.ts";
 import type { World } from "../world.ts";
+import { GUEST } from "./dials.ts";
 
+/** The mean. One boot in 800 exceeds a guest's connect timeout, which bans its machine from that member. */
 const BOOT_MS = 3_000;
+/** A drill has no fault but its kill. */
+const DRILL_GUEST_BOOT_MS = 1_000;
 
 export class RemoteComputer extends RemoteMachine {
   readonly services: Services;
@@ -23,7 +27,7 @@ export class RemoteComputer extends RemoteMachine {
   readonly #world: World;
 
   constructor(world: World, id: number, name: string) {
-    const { clockDrift, restartMs, disk } = world.dials;
+    const { clockDrift, restartMs, disk, remotes } = world.dials;
     const random = world.random.fork(name);
     const clockRate = 1 + random.between(-clockDrift, clockDrift);
     super(world, {
@@ -31,7 +35,7 @@ export class RemoteComputer extends RemoteMachine {
       name,
       random,
       clockRate,
-      bootMs: BOOT_MS,
+      bootMs: name === GUEST && remotes?.hasDrills ? DRILL_GUEST_BOOT_MS : BOOT_MS,
       restartMs,
       syncMs: disk.syncMs,
       bootsAfterReset: true,

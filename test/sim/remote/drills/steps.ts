@@ -155,7 +155,7 @@ export const STEPS: Readonly<Record<string, Step>> = {
   upgrade: { act: upgrade, machine: "was-unmanaged" },
   add: { act: add, undo: sequence(stop, remove), machine: "moves", needsDatagrams: true },
   remove: { prepare: add, act: sequence(stop, remove), machine: "moves", needsDatagrams: true },
-  key: { act: ({ world, random }) => changeKey(world, random), needsDatagrams: true },
+  key: { act: ({ world, random }) => changeKey(world, random, 0), needsDatagrams: true },
   move: { act: move, undo: clear },
   ban: { act: locate("-INFINITY"), undo: clear, machine: "moves" },
   cleanup: { act: cleanup },
