@@ -174,15 +174,15 @@ describe("the state of a replica", () => {
           "<lrm>",
           `<transient_attributes id="3">${pairs("instance_attributes", "a", { maintenance: "true" })}</transient_attributes>$&`,
         );
-    const shownWith = (...members: string[]) => {
-      const states = [...members, remote("box-0", ["inner"], EXPECTED)];
+    const shownWith = (owner: number, ...members: string[]) => {
+      const states = [...members, remote("box-0", ["inner"], EXPECTED.replace("1.1.7", `${owner}.1.7`))];
       const { nodes } = clusterStatus(remoteCib({ resources: [POWER, BUNDLE], constraints: "", states }));
       const { state, leftRunning } = nodes.find(({ name }) => name === "box-0") ?? {};
       return [state, leftRunning?.resources];
     };
 
-    assert.deepEqual(shownWith(member(1), left([...REPLICA, "box-0"])), ["offline", 1]);
-    assert.deepEqual(shownWith(member(1, ["box-0"]), left(REPLICA)), ["online", undefined]);
+    assert.deepEqual(shownWith(3, member(1), left([...REPLICA, "box-0"])), ["offline", 1]);
+    assert.deepEqual(shownWith(1, member(1, ["box-0"]), left(REPLICA)), ["online", undefined]);
   });
 
   test("is unknown after a restart of all members, while its container runs", () => {
