@@ -84,6 +84,8 @@ export interface OwnershipTerms {
   readonly bootMs?: number;
   /** A guest whose machine runs, and may be restarted. */
   readonly isRestartable: boolean;
+  /** For a node of which nothing is known: the primitives that may be running there. */
+  readonly mayRun?: readonly string[];
 }
 
 export interface TransitionGraph {

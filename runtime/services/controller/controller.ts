@@ -43,6 +43,8 @@ import type { Report } from "./planning/background-plan.ts";
 import { NewPlugins } from "./planning/new-plugins.ts";
 import { Planning } from "./planning/planning.ts";
 import { recordStoppedNodes } from "./remote/absence.ts";
+import { handleReport } from "./remote/reports.ts";
+import { followResult } from "./remote/results.ts";
 import { sendOrder, sessionEpoch } from "./remote/sessions.ts";
 import { TakeoverGrace } from "./remote/takeover-grace.ts";
 import { isLeaving } from "./status/node-states.ts";
@@ -257,7 +259,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       onResult: (result, isFault, before) => {
         this.#recovery?.run((log) => log.result(result, isFault, before, context));
         this.#loops?.run((loops) => loops.result(result));
-        this.#engine.ownership.recorded(result, before, context);
+        followResult(this.#engine.ownership, result, before, context);
       },
       onLoss: (node, before) => this.#recovery?.run((log) => log.nodeLost(node, before, context)),
     };
@@ -270,7 +272,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
         ...context,
         replan: (reason) => this.#planning.afterUnexpectedResult(reason, this.#nowMs),
       });
-    else if (report.type !== "operations-under-way") this.#engine.ownership.report(report, report.from, context);
+    else if (report.type !== "operations-under-way") handleReport(this.#engine.ownership, report, report.from, context);
     else if (report.viewNumber === this.#quorumState?.view.id.number) this.#engine.syncOperations(report, context);
   }
 

@@ -197,6 +197,7 @@ export class Planning {
       if (this.#background.pending !== undefined) return;
       this.#execute(context);
       if (engine.isOver) this.#finish(context);
+      else if (engine.isStalled) this.#planAhead();
       if (this.#throttle.reason === undefined || this.#waitsForNodes) return;
     }
     this.#againMs = context.nowMs + PLAN_AGAIN_MS;
@@ -288,6 +289,14 @@ export class Planning {
       if (!this.#reportedProblems.has(text)) context.report({ kind: "note", code, text, severity });
     }
     this.#reportedProblems = new Set(problems.map(({ text }) => text));
+  }
+
+  /** What only the next plan contains must not wait for a remote node. That plan adopts the pending operations. */
+  #planAhead(): void {
+    if (this.#throttle.reason !== undefined || this.#followUps >= MAX_FOLLOW_UP_PLANS - 1) return;
+
+    this.#followUps += 1;
+    this.#throttle.reason = `the rest of transition ${this.#count} waits for a remote node`;
   }
 
   /** Plans once more after a finished transition, to verify that nothing is left. */

@@ -27,8 +27,9 @@ export class Addresses {
       context.report({ kind: "view", code: "remote-address-kept", text, severity: "warning", node: name });
     }
   }
+}
 
-  answered(name: string, address: string, context: ControllerContext): void {
-    if (keptAddress(context.writer.working, name) !== undefined) updateState(name, ADDRESS, address, context);
-  }
+/** The daemon has answered at its new address. */
+export function recordAddress(name: string, address: string, context: ControllerContext): void {
+  if (keptAddress(context.writer.working, name) !== undefined) updateState(name, ADDRESS, address, context);
 }

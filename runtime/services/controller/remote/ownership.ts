@@ -2,25 +2,21 @@
 //
 // When an owner reports a silence, or a member is slow to attach, all members search for the node. If one that the
 // constraints allow reaches it, the node is taken from those that do not. If none does for the detection time, it is
-// lost. The operations of a connection only carry this out, so their failures count only where this machine agrees.
+// lost. reports.ts and results.ts supply the evidence.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { NodeId, View } from "../../../kernel/membership/view.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
-import { OCF } from "../../../model/cib/ocf-codes.ts";
-import { isLost, isSeen, LOST, remoteNodes } from "../../../model/cib/remote-nodes.ts";
+import { isLost, isSeen } from "../../../model/cib/remote-nodes.ts";
 import { transientAttribute } from "../../attributes/edits.ts";
-import { isFailure, isRecurring } from "../../executor/history.ts";
-import type { OperationResult } from "../../operation.ts";
-import type { RemoteReport, Session } from "../../remote/messages.ts";
+import type { Session } from "../../remote/messages.ts";
 import { DEFAULT_DETECTION_MS, EPOCH_META, isConnection, joinsSearches } from "../../remote/messages.ts";
 import {
   ISSUED_EPOCH,
   isConnected,
   issuedEpoch,
   isUnused,
-  ownerOf,
   remoteState,
   SILENCE,
   stateEdit,
@@ -28,13 +24,11 @@ import {
 } from "../../remote/node-state.ts";
 import type { OwnershipTerms } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";
-import { historyOf, isActive, isHealthyOn } from "../status/history.ts";
 import type { PendingOperations } from "../transition/pending-operations.ts";
-import { admit, awaitDaemon, recordLoss, recordReboot, recordReturn, recordStop } from "./absence.ts";
+import { recordLoss } from "./absence.ts";
 import { Addresses } from "./addresses.ts";
-import { hasCrashedAtWork, recordAttach } from "./attach.ts";
-import { Search } from "./search.ts";
-import { liveOwner, release, reprobe, sendToSession, setUnreached, updateState } from "./sessions.ts";
+import { ATTACH_MS, Search } from "./search.ts";
+import { liveOwner, release, sendToSession, setUnreached, updateState } from "./sessions.ts";
 
 /** Between two checks while something is undecided. */
 const CHECK_INTERVAL_MS = 250;
@@ -56,6 +50,8 @@ export class Ownership {
   #terms: ReadonlyMap<string, OwnershipTerms> = new Map();
   readonly #searches = new Map<string, Search>();
   readonly #retriesAtMs = new Map<string, number>();
+  /** When each node that was in use lost its owner. A search may begin much later. */
+  readonly #ownerlessSinceMs = new Map<string, number>();
   #view: View | undefined;
   #checkAtMs: number | undefined;
 
@@ -69,7 +65,8 @@ export class Ownership {
 
   setTerms(terms: readonly OwnershipTerms[], nowMs: number): void {
     this.#terms = new Map(terms.map((entry) => [entry.node, entry]));
-    for (const name of this.#searches.keys()) if (!this.#terms.has(name)) this.#searches.delete(name);
+    for (const known of [this.#searches, this.#ownerlessSinceMs, this.#pending.unresponsive])
+      for (const name of known.keys()) if (!this.#terms.has(name)) known.delete(name);
     if (terms.length > 0) this.#checkAtMs = nowMs;
   }
 
@@ -86,10 +83,21 @@ export class Ownership {
   /** A member is about to attach. Returns the node's detection time. */
   attempts(name: string, nowMs: number): number {
     this.#checkAtMs = nowMs;
-    return this.#detectionMs(name);
+    return this.detectionMs(name);
   }
 
-  // --- decisions ---
+  termsOf(name: string): OwnershipTerms | undefined {
+    return this.#terms.get(name);
+  }
+
+  searchOf(name: string): Search | undefined {
+    return this.#searches.get(name);
+  }
+
+  beginSearch(name: string, search: Search, nowMs: number): void {
+    this.#searches.set(name, search);
+    this.#checkAtMs = nowMs;
+  }
 
   /** `isInformed`: no report is being held back. */
   advance(context: ControllerContext, isInformed: boolean): void {
@@ -110,6 +118,7 @@ export class Ownership {
       if (isInformed && search !== undefined) this.#decide(terms, search, attempt, context);
       else if (isInformed && attempt !== undefined) this.#limitMove(terms, attempt, context);
       this.#retryOlderMembers(name, context);
+      this.#noteAbsence(name, attempt, context);
     }
 
     // Repeated, because the order may arrive before the operation has begun.
@@ -137,7 +146,7 @@ export class Ownership {
     const isBooting = terms.bootMs !== undefined && state?.attributes["expected"] !== "member" && !isRebooting;
     const isUnwanted = member === undefined && terms.members.length === 0;
     if (search === undefined || !context.runsServices || isLost(state) || isBooting || isUnwanted) {
-      this.#endSearch(name, context);
+      this.endSearch(name, context);
       return undefined;
     }
 
@@ -158,7 +167,7 @@ export class Ownership {
       if (owner !== undefined)
         sendToSession({ remote: name, epoch: owner.epoch }, owner.member, { type: "give-up" }, context);
       else if (attempt !== undefined) revoke(name, context);
-      else this.#lose(name, `its daemon has not returned within ${search.allowedMs} ms of its shutdown`, context);
+      else this.lose(name, `its daemon has not returned within ${search.allowedMs} ms of its shutdown`, context);
       return;
     }
 
@@ -196,180 +205,28 @@ export class Ownership {
     this.#checkBy(atMs);
   }
 
-  #lose(name: string, reason: string, context: ControllerContext, before?: Element): void {
-    const heardMs = isSeen(context.writer.working, name) ? this.#searches.get(name)?.heardMs : undefined;
+  #noteAbsence(name: string, attempt: Attempt | undefined, context: ControllerContext): void {
+    const { writer, nowMs } = context;
+    const state = remoteState(writer.working, name);
+    const isSlow = attempt !== undefined && nowMs - attempt.sinceMs >= ATTACH_MS;
+    if (isSlow || state?.attributes[SILENCE] !== undefined) this.#pending.unresponsive.add(name);
+    else this.#pending.unresponsive.delete(name);
+
+    if (!isConnected(state) || liveOwner(name, context) !== undefined) this.#ownerlessSinceMs.delete(name);
+    else if (!this.#ownerlessSinceMs.has(name)) this.#ownerlessSinceMs.set(name, nowMs);
+  }
+
+  lose(name: string, reason: string, context: ControllerContext, before?: Element): void {
+    const sinceMs = earliest(this.#searches.get(name)?.heardMs, this.#ownerlessSinceMs.get(name));
+    const heardMs = isSeen(context.writer.working, name) ? sinceMs : undefined;
     recordLoss(name, reason, heardMs === undefined ? undefined : Math.round(context.nowMs - heardMs), context, before);
-    this.#endSearch(name, context);
+    this.endSearch(name, context);
     revoke(name, context);
   }
 
-  #endSearch(name: string, context: ControllerContext): void {
+  endSearch(name: string, context: ControllerContext): void {
     this.#searches.delete(name);
     updateState(name, SILENCE, undefined, context);
-  }
-
-  // --- reports of the members ---
-
-  report(report: RemoteReport, from: NodeId, context: ControllerContext): void {
-    if (context.incarnationOf(from) === undefined) return;
-
-    const { remote, epoch } = report;
-    const cib = context.writer.working;
-    const isOwner = ownerOf(cib, remote)?.epoch === epoch;
-    switch (report.type) {
-      case "remote-attached":
-        this.#attached(report, from, context);
-        break;
-      case "remote-superseded":
-        // An epoch that no coordinator remembers: the status was lost, and the clock is behind.
-        if (report.laterEpoch > issuedEpoch(cib, remote))
-          context.writer.write([stateEdit(remote, { [ISSUED_EPOCH]: `${report.laterEpoch}` })]);
-        release(report, from, context);
-        break;
-      case "remote-silent":
-        if (isOwner) this.#silent(report, from, context);
-        break;
-      case "remote-lost":
-        if (!isOwner) release(report, from, context);
-        // Otherwise the failure of the monitor follows, with its policy.
-        else if (!historyOf(cib, `${from}`, remote)?.children.some(isRecurring))
-          this.#lose(remote, report.reason, context);
-        break;
-      case "remote-rebooted":
-        if (isOwner) {
-          this.#endSearch(remote, context);
-          recordReboot(remote, context);
-        } else release(report, from, context);
-        break;
-      case "remote-answers":
-        this.#answered(report, from, context);
-        break;
-      case "remote-moved":
-        this.#addresses.answered(remote, report.address, context);
-        break;
-    }
-  }
-
-  #attached(
-    report: Extract<RemoteReport, { type: "remote-attached" }>,
-    from: NodeId,
-    context: ControllerContext,
-  ): void {
-    const { remote, epoch } = report;
-    const cib = context.writer.working;
-    const isOwner = ownerOf(cib, remote)?.epoch === epoch;
-    const isOutdated = !isOwner && epoch < issuedEpoch(cib, remote);
-    const search = this.#searches.get(remote);
-
-    if (isOutdated) release(report, from, context);
-    else if (!isOwner && search?.isUnannounced && hasCrashedAtWork(report, cib)) {
-      release(report, from, context);
-      this.#lose(remote, "its daemon has crashed", context);
-    } else {
-      recordAttach(report, from, context);
-      this.#endSearch(remote, context);
-    }
-  }
-
-  #silent(
-    { remote, silentMs, allowedMs }: Extract<RemoteReport, { type: "remote-silent" }>,
-    owner: NodeId,
-    { writer, nowMs }: ControllerContext,
-  ): void {
-    const search = new Search(silentMs, allowedMs, nowMs);
-    search.resume(owner, remoteState(writer.lastCommitted, remote)?.attributes[SILENCE]);
-    search.isUnannounced = allowedMs <= this.#detectionMs(remote);
-    this.#searches.set(remote, search);
-    this.#checkAtMs = nowMs;
-  }
-
-  #answered({ remote, epoch }: Session, member: NodeId, context: ControllerContext): void {
-    const search = this.#searches.get(remote);
-    const { members = [], isManaged = true, isRestartable = false } = this.#terms.get(remote) ?? {};
-    if (search === undefined) setUnreached(remote, context, (id, isMarked) => isMarked && id !== member);
-    else if (members.includes(member) || !isManaged) search.answered(member, !isManaged, context.nowMs);
-
-    if (epoch !== issuedEpoch(context.writer.working, remote)) return;
-
-    // An owner finds out by itself, and a fence that has begun is completed.
-    const isFenced = isRestartable || context.isFencingRemote(remote);
-    const mayReturn = liveOwner(remote, context) === undefined && !isFenced;
-    if (mayReturn && updateState(remote, LOST, undefined, context)) context.replan(`${remote} answers again`);
-    admit(remote, member, context);
-  }
-
-  // --- results of the connections' operations ---
-
-  /** Returns true for a result that is not to be recorded: it shows no more than that its member lacks the node. */
-  dismisses(result: OperationResult, context: ControllerContext): boolean {
-    const { node: member, operation } = result;
-    const { action, resource, intervalMs, meta } = operation;
-    if (!isConnection(resource) || typeof member === "string" || result.status === "cancelled") return false;
-
-    const { id: name } = resource;
-    const owner = liveOwner(name, context);
-    if (action === "monitor" && result.rc === OCF.notRunning) {
-      // The scheduler still needs a failure from before.
-      const cib = context.writer.working;
-      const history = historyOf(cib, `${member}`, name);
-      const hasFailed = history !== undefined && isActive(history) && !isHealthyOn(cib, `${member}`, name);
-      const isDismissed = intervalMs > 0 && isFailure(result) && !hasFailed;
-
-      if (owner?.member === member) release({ remote: name, epoch: owner.epoch }, member, context);
-      if (isDismissed) reprobe(name, member, context);
-      return isDismissed;
-    }
-
-    if (meta[EPOCH_META] === undefined || this.#counts(result, context)) return false;
-
-    reprobe(name, member, context);
-    if (action === "migrate_from" && owner !== undefined && owner.member !== member) {
-      if (!this.#searches.has(name)) setUnreached(name, context, (id, isMarked) => isMarked || id === member);
-      reprobe(name, owner.member, context);
-    }
-    if (isFailure(result)) this.#failed(result, context);
-    return true;
-  }
-
-  /** Whether the result of an attempt belongs in the history. */
-  #counts(result: OperationResult, context: ControllerContext): boolean {
-    const { action, resource, meta } = result.operation;
-    if (!isFailure(result)) return liveOwner(resource.id, context)?.member === result.node;
-    if (action !== "start") return false;
-    if (result.rc !== OCF.genericError) return true;
-
-    const search = this.#searches.get(resource.id);
-    if (search !== undefined) return search.remainingMs === 0;
-
-    const isRevoked = Number(meta[EPOCH_META]) < issuedEpoch(context.writer.working, resource.id);
-    return !isRevoked && remoteNodes(context.writer.working).get(resource.id)?.kind !== "remote";
-  }
-
-  /** Call after a result is written. `before`: the CIB without it. */
-  recorded(result: OperationResult, before: Element, context: ControllerContext): void {
-    const { action, intervalMs, resource } = result.operation;
-    if (!isConnection(resource)) return;
-    if (action === "start" && isFailure(result)) this.#failed(result, context);
-
-    const owner = liveOwner(resource.id, context);
-    if (owner?.member !== result.node) return;
-
-    if (action === "stop" && !isFailure(result)) recordStop(resource.id, owner.epoch, context);
-    else if (intervalMs > 0 && isFailure(result)) this.#lose(resource.id, result.reason, context, before);
-    else if (intervalMs > 0) recordReturn(resource.id, context);
-  }
-
-  /** An attempt has failed. A missing key says nothing about the node. */
-  #failed({ operation, rc, reason }: OperationResult, context: ControllerContext): void {
-    const { id: name } = operation.resource;
-    const state = remoteState(context.writer.working, name);
-    const isUnreachable = rc === OCF.genericError;
-    if (state === undefined || liveOwner(name, context) !== undefined) return;
-    if (isUnreachable && this.#searches.get(name)?.remainingMs !== 0) return;
-
-    if (isUnused(state)) awaitDaemon(name, `${name} is not reachable`, context);
-    else if (isUnreachable) this.#lose(name, reason, context);
-    this.#endSearch(name, context);
   }
 
   #attempts(): Attempt[] {
@@ -380,7 +237,7 @@ export class Ownership {
     });
   }
 
-  #detectionMs(name: string): number {
+  detectionMs(name: string): number {
     return this.#terms.get(name)?.detectionMs ?? DEFAULT_DETECTION_MS;
   }
 

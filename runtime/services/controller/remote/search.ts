@@ -3,7 +3,7 @@
 import type { NodeId } from "../../../kernel/membership/view.ts";
 
 /** The time of a member to attach, once the daemon is known to answer. */
-const ATTACH_MS = 1000;
+export const ATTACH_MS = 1000;
 /** What is left at least to a member that has just begun, and to the others after a late report. */
 const MIN_CHANCE_MS = 500;
 /** A member that reaches the node says so twice a second. */

@@ -8,19 +8,17 @@ import { historiesOf } from "../../../model/history/entries.ts";
 import { ACTIVATING, isPending, recordPending } from "../../executor/history.ts";
 import type { Operation } from "../../operation.ts";
 import { DETECTION_META, EPOCH_META, isConnection } from "../../remote/messages.ts";
-import { ownerOf, remoteState } from "../../remote/node-state.ts";
+import { ownerOf, remoteState, SILENCE } from "../../remote/node-state.ts";
 import { reportEdit } from "../../start-records/reported.ts";
-import { type ControllerContext, configurationOf, type ExecutorNode } from "../effects.ts";
-import { skipsProbes } from "../maintenance/kept-services.ts";
+import type { ControllerContext, ExecutorNode } from "../effects.ts";
 import { historyOf, historyPath } from "../status/history.ts";
 import { forgetResourceEdits } from "../status/results.ts";
 import type { PendingOperation, PendingOperations } from "../transition/pending-operations.ts";
-import { mayHideServices } from "../transition/probes.ts";
 import { nextEpoch } from "./sessions.ts";
 
 /**
- * False while the commit that the operation needs is impossible, while that of the node's owner is outstanding, or
- * while another owner is expected.
+ * False while the commit that the operation needs is impossible, while that of the node's owner is outstanding,
+ * while another owner is expected, or while the node is silent.
  */
 export function canSend(
   operation: Operation,
@@ -35,25 +33,15 @@ export function canSend(
   // The fence's result would be taken to cover what is started over the new connection.
   if (operation.action === "start" && context.isFencingRemote(operation.resource.id)) return false;
 
-  if (awaitsFindings(operation, all, context)) return false;
+  // A probe of an earlier plan may still find a service there.
+  if (operation.action === "stop" && isConnection(operation.resource) && all.isProbing(operation.resource.id))
+    return false;
+
+  // It would escape the batch-limit.
+  if (isRemote && remoteState(context.writer.working, id)?.attributes[SILENCE] !== undefined) return false;
 
   // That commit may erase the node's attributes, which must not include those of this operation.
   return !isRemote || ownerOf(context.writer.lastCommitted, id)?.epoch === context.incarnationOf(id);
-}
-
-/** An operation of an earlier plan, which the present one does not know, may still find a service on a remote node. */
-function awaitsFindings(
-  { action, resource }: Operation,
-  pending: PendingOperations,
-  context: ControllerContext,
-): boolean {
-  if (isConnection(resource)) return action === "stop" && pending.isProbing(resource.id);
-  if (!ACTIVATING.has(action) || resource.class === "stonith" || !skipsProbes(configurationOf(context))) return false;
-
-  // Without probes, only the start records tell what runs there.
-  const isFirstConnection = ({ operation }: PendingOperation): boolean =>
-    isConnection(operation.resource) && operation.action === "start" && mayHideServices(operation.resource.id, context);
-  return pending.all.some(isFirstConnection);
 }
 
 export function sendOperation(pending: PendingOperation, all: PendingOperations, context: ControllerContext): void {

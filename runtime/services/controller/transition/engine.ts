@@ -22,6 +22,8 @@ import { formatAction, formatReplanReason } from "../messages.ts";
 import { Related } from "../planning/related.ts";
 import { Ownership } from "../remote/ownership.ts";
 import { recordPseudoAction } from "../remote/pseudo-actions.ts";
+import { dismissResult } from "../remote/results.ts";
+import { UnconnectedNodes } from "../remote/unconnected.ts";
 import { canSend, probeAbandoned, sendOperation } from "../remote/write-ahead.ts";
 import { historyOf, knowsOperation, lastCallId } from "../status/history.ts";
 import { RecordedResults } from "../status/recorded-results.ts";
@@ -41,7 +43,7 @@ import {
   PendingOperations,
 } from "./pending-operations.ts";
 import { PlannedFences } from "./planned-fences.ts";
-import { hasUnreachedNode, isFirstConnection, Probes } from "./probes.ts";
+import { Probes } from "./probes.ts";
 import { TransitionRun } from "./run.ts";
 import { isUntriedRestart } from "./uncallable-restart.ts";
 import { writeResult } from "./write-result.ts";
@@ -68,6 +70,9 @@ export class TransitionEngine {
   #isOrphanStarting = false;
   #lastWarning = "";
   #probes: Probes | undefined;
+  #unconnected: UnconnectedNodes | undefined;
+  /** An operation of the present transition has succeeded. */
+  #hasResults = false;
   readonly #sync = new OperationSync();
   /** Cache, by action id. */
   readonly #operations = new Map<number, Operation>();
@@ -88,12 +93,14 @@ export class TransitionEngine {
       stop: graph.attributes["failed-stop-offset"] ?? "INFINITY",
     };
     this.#held.clear();
-    const hasProbes =
-      hasUnreachedNode(context) ||
-      graph.synapses.some(({ action }) => isProbe(action) || isFirstConnection(action, context));
+    this.#hasResults = false;
+    this.#unconnected = new UnconnectedNodes(this.run, this.pendingOperations);
+    const hasProbes = graph.synapses.some(({ action }) => isProbe(action));
     const hasOld = this.pendingOperations.size > 0 || this.#aborted.candidates.length > 0;
     if (hasOld || hasProbes) this.#related = new Related(context.writer.working);
-    this.#probes = hasProbes ? new Probes(this.run, this.#related, context) : undefined;
+    this.#probes = hasProbes
+      ? new Probes(this.run, this.#related, this.pendingOperations.unresponsive, context)
+      : undefined;
   }
 
   /** After a view change, members report their pending operations and resend unacknowledged results. */
@@ -138,6 +145,7 @@ export class TransitionEngine {
     this.#held = this.pendingOperations.setsOfOthers(run.number, this.#related);
     const starting = this.pendingOperations.startedByOthers(run.number);
     this.#isOrphanStarting = starting.some((resource) => !isConfigured(context.writer.working, resource));
+    for (const node of this.#unconnected?.skippable(context.writer.working) ?? []) this.#probes?.skipOn(node);
 
     // Each round starts or confirms at least one action, so the size of the graph bounds the loop.
     for (let round = 0; round <= run.size; round++) if (!this.#startSome(run, context, isWanted)) break;
@@ -173,6 +181,14 @@ export class TransitionEngine {
 
   get isOver(): boolean {
     return this.run?.isOver ?? true;
+  }
+
+  /** A part of the transition is done, and the rest waits while a remote node is unresponsive. */
+  get isStalled(): boolean {
+    const pending = this.pendingOperations;
+    return (
+      this.#hasResults && pending.unresponsive.size > 0 && pending.progressing.length === 0 && !this.fences.isFencing
+    );
   }
 
   /** True if a probe of the node is pending or planned. */
@@ -222,7 +238,7 @@ export class TransitionEngine {
     if (ACTIVATING.has(action.operation)) {
       if (!context.runsServices || this.#probes?.arePendingFor(resource) || this.#runsElsewhere(action, context))
         return false;
-      if (this.#probes?.awaitConnection(action, context)) return false;
+      if (this.#probes?.awaitConnection(action) || this.#unconnected?.holdBack(action, context)) return false;
     }
     const operation = this.#operationOf(run, action, context);
     if (operation === undefined || this.#operationRetries.isPaused(node.id, operation, context.nowMs)) return false;
@@ -355,7 +371,7 @@ export class TransitionEngine {
     // unmonitored.
     const isCleanedUp =
       operation.intervalMs > 0 && historyOf(context.writer.working, `${node}`, operation.resource.id) === undefined;
-    if (result.status === "cancelled" || isCleanedUp || isUntried || this.ownership.dismisses(result, context)) {
+    if (result.status === "cancelled" || isCleanedUp || isUntried || dismissResult(this.ownership, result, context)) {
       // A replayed operation may have run before it was cancelled.
       if (typeof node === "string") probeAbandoned(node, this.pendingOperations, context);
       const { working } = context.writer;
@@ -399,6 +415,7 @@ export class TransitionEngine {
         context.replan(formatReplanReason(result, nodeName(context.config, result.node)));
       } else {
         run.confirm(pending.actionId);
+        this.#hasResults = true;
       }
     } else {
       this.#aborted.ended(pending, !failed, isNotifiedFailure(result));

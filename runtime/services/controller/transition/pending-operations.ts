@@ -4,6 +4,7 @@
 import { earliest } from "../../../kernel/machine.ts";
 import type { Incarnation } from "../../../kernel/membership/view.ts";
 import { isProbeOperation, type NodeKey, type Operation, type OperationResult } from "../../operation.ts";
+import { EPOCH_META } from "../../remote/messages.ts";
 import type { GraphAction, TransitionGraph } from "../../transition.ts";
 import type { Related } from "../planning/related.ts";
 import { sameOperation } from "./operations.ts";
@@ -33,9 +34,19 @@ export interface PendingOperation {
 
 export class PendingOperations {
   readonly #pending = new Map<string, PendingOperation>();
+  /** The remote nodes that are silent or slow to attach. remote/ownership.ts maintains this. */
+  readonly unresponsive = new Set<string>();
 
   get size(): number {
     return this.#pending.size;
+  }
+
+  /** Those that do not wait for an unresponsive node. Only they count against the limits. */
+  get progressing(): readonly PendingOperation[] {
+    const unresponsive: ReadonlySet<NodeKey> = this.unresponsive;
+    const targetOf = ({ node, operation: { meta, resource } }: PendingOperation) =>
+      EPOCH_META in meta ? resource.id : node;
+    return this.all.filter((pending) => !unresponsive.has(targetOf(pending)));
   }
 
   /** In dispatch order. */
@@ -145,13 +156,14 @@ export class PendingOperations {
 
   /** Enforces batch-limit. */
   isFull({ batchLimit }: TransitionGraph, members: number): boolean {
-    return this.size >= (batchLimit > 0 ? batchLimit : OPERATIONS_PER_NODE * members);
+    const limit = batchLimit > 0 ? batchLimit : OPERATIONS_PER_NODE * members;
+    return this.size >= limit && (this.unresponsive.size === 0 || this.progressing.length >= limit);
   }
 
   /** Enforces migration-limit. */
   atMigrationLimit({ migrationLimit }: TransitionGraph, action: GraphAction, node: NodeKey): boolean {
     if (migrationLimit === undefined || migrationLimit < 0 || !action.operation.startsWith("migrate_")) return false;
-    const migrations = this.all.filter(
+    const migrations = this.progressing.filter(
       (pending) => pending.node === node && pending.operation.action.startsWith("migrate_"),
     );
     return migrations.length >= migrationLimit;

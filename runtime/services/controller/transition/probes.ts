@@ -8,48 +8,18 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import { append } from "../../../kernel/objects.ts";
 import { propertiesIn } from "../../../model/cib/properties.ts";
-import { isSeen, remoteNodes } from "../../../model/cib/remote-nodes.ts";
-import { nodeStates } from "../../../model/cib/status-section.ts";
-import { hasKeyFailure } from "../../../model/records/remote-access.ts";
 import { DELETED_PROBE } from "../../calls.ts";
 import { isConnection } from "../../remote/messages.ts";
-import { isUnseen, remoteStates } from "../../remote/node-state.ts";
 import { unobservedOn } from "../../start-records/reported.ts";
 import type { GraphAction } from "../../transition.ts";
 import { type ControllerContext, configurationOf } from "../effects.ts";
-import { isConfigured, skipsProbes } from "../maintenance/kept-services.ts";
+import { isConfigured } from "../maintenance/kept-services.ts";
 import type { Related } from "../planning/related.ts";
 import { isProbe, metaOf } from "./operations.ts";
 import type { TransitionRun } from "./run.ts";
 
 /** Actions that a later probe result may make needless. */
 const DISTURBING: ReadonlySet<string> = new Set(["stop", "demote", "migrate_to", "notify"]);
-
-export function isFirstConnection({ operation, primitive }: GraphAction, context: ControllerContext): boolean {
-  if (operation !== "start" || primitive === undefined || !isConnection(primitive)) return false;
-  return mayHideServices(primitive.id, context);
-}
-
-/** Probes are disabled, and the remote node's start records are not reported or not probed yet. */
-export function mayHideServices(node: string, context: ControllerContext): boolean {
-  const cib = context.writer.working;
-  return skipsProbes(configurationOf(context)) && (!isSeen(cib, node) || unobservedOn(cib, node).length > 0);
-}
-
-/**
- * Without probes, a remote node that an attempt to connect has not reached may run anything, until it is connected or
- * fenced. No fence follows a missing key, so there the scheduler holds back only what the node may run.
- */
-export function hasUnreachedNode(context: ControllerContext): boolean {
-  const cib = context.writer.working;
-  const configuration = configurationOf(context);
-  if (!skipsProbes(configuration) || !propertiesIn(configuration).startupFencing) return false;
-
-  const isRemote = ({ attributes: { id = "" } }: Element) => remoteNodes(cib).get(id)?.kind === "remote";
-  const lacksKey = ({ attributes: { id = "" } }: Element) =>
-    nodeStates(cib).some((member) => hasKeyFailure(member, id));
-  return remoteStates(cib).some((state) => isUnseen(state) && isRemote(state) && !lacksKey(state));
-}
 
 export class Probes {
   readonly #run: TransitionRun;
@@ -65,24 +35,28 @@ export class Probes {
   /** With utilization placement: the probes that may still be pending. */
   readonly #ofCapacity = new Set<number>();
   readonly #ofDeleted: number[] = [];
+  /** Of the start records of configured services that the scheduler does not probe. */
+  readonly #ofUnplanned: number[] = [];
   /** By resource. */
   readonly #onRemotes = new Map<string, number[]>();
-  /** Where probes are disabled: the starts of connections whose nodes have yet to report their start records. */
-  readonly #firstConnections: number[] = [];
+  readonly #unresponsive: ReadonlySet<string>;
 
-  constructor(run: TransitionRun, related: Related, context: ControllerContext) {
+  constructor(run: TransitionRun, related: Related, unresponsive: ReadonlySet<string>, context: ControllerContext) {
     const isByUtilization = propertiesIn(configurationOf(context)).placement !== "default";
     this.#run = run;
+    this.#unresponsive = unresponsive;
     this.#related = related;
     for (const { action, inputs } of run.graph.synapses) {
-      if (isFirstConnection(action, context)) this.#firstConnections.push(action.id);
       if (!isProbe(action)) continue;
       if (inputs.some((id) => run.action(id)?.operation === "stonith")) this.#afterUnfencing.add(action.id);
       append(this.#ids, related.setOf(action.primitive?.id ?? ""), action.id);
       append(this.#byNode, action.nodeId, action.id);
       if (action.routerNode !== undefined) append(this.#onRemotes, action.primitive?.id ?? "", action.id);
       if (isByUtilization) this.#ofCapacity.add(action.id);
-      if (metaOf(action, DELETED_PROBE) !== undefined) this.#ofDeleted.push(action.id);
+      if (metaOf(action, DELETED_PROBE) === undefined) continue;
+
+      if (isConfigured(context.writer.working, action.primitive?.id ?? "")) this.#ofUnplanned.push(action.id);
+      else this.#ofDeleted.push(action.id);
     }
   }
 
@@ -90,18 +64,15 @@ export class Probes {
   arePendingFor(resource: string): boolean {
     if (this.#isCapacityUnknown()) return true;
     if (this.#ofDeleted.some((id) => this.#run.isOpen(id))) return true;
+    if (this.#ofUnplanned.some((id) => this.#isProgressing(id))) return true;
     return this.#ids.get(this.#related.setOf(resource))?.some((id) => this.#isPending(id)) === true;
   }
 
   /**
-   * True if a remote node that is about to be connected may have an active or a promoted copy. What the connection
+   * True if a remote node that is about to be connected may have a promoted copy. What the connection
    * waits for does not wait in turn.
    */
-  awaitConnection({ id, operation, primitive }: GraphAction, context: ControllerContext): boolean {
-    const isService = primitive !== undefined && primitive.class !== "stonith" && !isConnection(primitive);
-    const first = this.#firstConnections.filter((one) => this.#run.isOpen(one) || this.#run.stateOf(one) === "waiting");
-    const isUnknown = first.length > 0 || hasUnreachedNode(context);
-    if (isService && isUnknown && !first.some((start) => this.#run.dependsOn(start, id))) return true;
+  awaitConnection({ id, operation, primitive }: GraphAction): boolean {
     if (operation !== "promote") return false;
 
     const probes = this.#onRemotes.get(primitive?.id ?? "")?.filter((probe) => this.#run.stateOf(probe) === "waiting");
@@ -142,6 +113,11 @@ export class Probes {
     );
   }
 
+  /** Counts the probes that wait for the node's connection as done. The plan after its attach has them again. */
+  skipOn(nodeId: string): void {
+    for (const id of this.#byNode.get(nodeId) ?? []) if (this.#run.stateOf(id) === "waiting") this.#run.confirm(id);
+  }
+
   /** True if the node has a pending probe. */
   arePendingOn(nodeId: string): boolean {
     return this.#byNode.get(nodeId)?.some((id) => this.#isPending(id)) === true;
@@ -150,10 +126,14 @@ export class Probes {
   /** Called for each action after each result, so it drops finished probes. */
   #isCapacityUnknown(): boolean {
     for (const id of this.#ofCapacity) {
-      if (this.#run.isOpen(id)) return true;
+      if (this.#isProgressing(id)) return true;
       if (this.#run.hasBegun(id)) this.#ofCapacity.delete(id);
     }
     return false;
+  }
+
+  #isProgressing(id: number): boolean {
+    return this.#run.isOpen(id) && !this.#unresponsive.has(this.#run.action(id)?.node ?? "");
   }
 
   #isPending(id: number): boolean {

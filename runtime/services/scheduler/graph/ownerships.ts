@@ -5,8 +5,10 @@ import type { OwnershipTerms } from "../../transition.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import { operationOf } from "../define/operations.ts";
 import type { Placement } from "../place/placement.ts";
+import { possiblyOn } from "../steps/unprobed.ts";
 
-export function ownershipsOf({ links, definitions }: Cluster, { assignments }: Placement): OwnershipTerms[] {
+export function ownershipsOf(cluster: Cluster, { assignments }: Placement): OwnershipTerms[] {
+  const { links, definitions } = cluster;
   return [...links].map(([node, { connection, host }]) => {
     const { primitive, index, frozen } = connection;
     const monitor = primitive.operations.find(
@@ -20,6 +22,7 @@ export function ownershipsOf({ links, definitions }: Cluster, { assignments }: P
       detectionMs: monitor?.timeoutMs ?? DEFAULT_DETECTION_MS,
       ...(host && { bootMs: operationOf(definitions, primitive, "start", 0).timeoutMs }),
       isRestartable: host !== undefined && host.active.length > 0 && host.frozen === undefined && !node.maintenance,
+      ...(node.state === undefined && { mayRun: possiblyOn(cluster, node).map((copy) => copy.primitive.id) }),
     };
   });
 }

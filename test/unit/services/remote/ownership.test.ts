@@ -8,7 +8,16 @@ import { keptAddress, LAST_HEARD } from "../../../../runtime/model/cib/remote-no
 import { RESOURCES } from "../../../../runtime/model/cib/sections.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { remoteState } from "../../../../runtime/services/remote/node-state.ts";
-import { configuration, DETECTION_MS, ownedOnlyBy, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
+import { EPOCH_MS } from "../cluster.ts";
+import {
+  CONNECTION,
+  configuration,
+  DETECTION_MS,
+  ownedOnlyBy,
+  prefer,
+  RemoteCluster,
+  SETTLE_MS,
+} from "./remote-cluster.ts";
 
 const MEMBERS = [1, 2, 3];
 const FAILOVER_MS = DETECTION_MS + 1_000;
@@ -118,6 +127,35 @@ test("a break just short of the detection time changes nothing", () => {
 
   assertUndisturbed(cluster);
   assert.equal(cluster.events.filter(({ code }) => code === "remote-connected").length, 1);
+});
+
+test("a break just short of the detection time fails no start whose timeout it exceeds", () => {
+  const cluster = running({ connection: CONNECTION.replace(`${DETECTION_MS}ms`, "60s") });
+  const sinceMs = cluster.nowMs;
+  const starts = () => cluster.count({ action: "start", resource: "web" }, sinceMs);
+  cluster.agentMs.set("start web", 1_000);
+  cluster.node(4).services.delete("web");
+  cluster.run(SETTLE_MS, () => starts() > 0);
+
+  for (const id of MEMBERS) cluster.cut.add(id);
+  cluster.run(59_990);
+  cluster.cut.clear();
+  cluster.run(2 * FAILOVER_MS);
+  assert.deepEqual([cluster.where("web"), starts(), fences(cluster)], [["r1"], 1, 0]);
+});
+
+test("the last sign of life precedes a time in which no member was trying", () => {
+  const cluster = running({ constraints: ownedOnlyBy("n1") });
+  stopKeepingServices(cluster);
+  cluster.run(100);
+  cluster.silence(4);
+  const diedEpochMs = EPOCH_MS + cluster.nowMs;
+  cluster.run(20_000);
+
+  cluster.start(1);
+  assertFencedWithin(cluster.form(), FAILOVER_MS);
+  const earlierMs = diedEpochMs - Number(remoteState(cibOf(cluster), "r1")?.attributes[LAST_HEARD]);
+  assert.ok(earlierMs >= 0 && earlierMs < 1_000, `${earlierMs}`);
 });
 
 test("an announced restart keeps its allowance under the next owner, and no more", () => {

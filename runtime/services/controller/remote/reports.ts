@@ -1,0 +1,109 @@
+// Handles what the members report about their sessions and dials.
+
+import type { NodeId } from "../../../kernel/membership/view.ts";
+import { LOST } from "../../../model/cib/remote-nodes.ts";
+import { isRecurring } from "../../executor/history.ts";
+import type { RemoteReport, Session } from "../../remote/messages.ts";
+import { ISSUED_EPOCH, issuedEpoch, ownerOf, remoteState, SILENCE, stateEdit } from "../../remote/node-state.ts";
+import type { ControllerContext } from "../effects.ts";
+import { historyOf } from "../status/history.ts";
+import { admit, recordReboot } from "./absence.ts";
+import { recordAddress } from "./addresses.ts";
+import { hasCrashedAtWork, recordAttach } from "./attach.ts";
+import type { Ownership } from "./ownership.ts";
+import { Search } from "./search.ts";
+import { liveOwner, release, setUnreached, updateState } from "./sessions.ts";
+
+export function handleReport(
+  ownership: Ownership,
+  report: RemoteReport,
+  from: NodeId,
+  context: ControllerContext,
+): void {
+  if (context.incarnationOf(from) === undefined) return;
+
+  const { remote, epoch } = report;
+  const cib = context.writer.working;
+  const isOwner = ownerOf(cib, remote)?.epoch === epoch;
+  switch (report.type) {
+    case "remote-attached":
+      attached(ownership, report, from, context);
+      break;
+    case "remote-superseded":
+      // An epoch that no coordinator remembers: the status was lost, and the clock is behind.
+      if (report.laterEpoch > issuedEpoch(cib, remote))
+        context.writer.write([stateEdit(remote, { [ISSUED_EPOCH]: `${report.laterEpoch}` })]);
+      release(report, from, context);
+      break;
+    case "remote-silent":
+      if (isOwner) silent(ownership, report, from, context);
+      break;
+    case "remote-lost":
+      if (!isOwner) release(report, from, context);
+      // Otherwise the failure of the monitor follows, with its policy.
+      else if (!historyOf(cib, `${from}`, remote)?.children.some(isRecurring))
+        ownership.lose(remote, report.reason, context);
+      break;
+    case "remote-rebooted":
+      if (isOwner) {
+        ownership.endSearch(remote, context);
+        recordReboot(remote, context);
+      } else release(report, from, context);
+      break;
+    case "remote-answers":
+      answered(ownership, report, from, context);
+      break;
+    case "remote-moved":
+      recordAddress(remote, report.address, context);
+      break;
+  }
+}
+
+function attached(
+  ownership: Ownership,
+  report: Extract<RemoteReport, { type: "remote-attached" }>,
+  from: NodeId,
+  context: ControllerContext,
+): void {
+  const { remote, epoch } = report;
+  const cib = context.writer.working;
+  const isOwner = ownerOf(cib, remote)?.epoch === epoch;
+  const isOutdated = !isOwner && epoch < issuedEpoch(cib, remote);
+  const search = ownership.searchOf(remote);
+
+  if (isOutdated) release(report, from, context);
+  else if (!isOwner && search?.isUnannounced && hasCrashedAtWork(report, cib)) {
+    release(report, from, context);
+    ownership.lose(remote, "its daemon has crashed", context);
+  } else {
+    recordAttach(report, from, context);
+    ownership.endSearch(remote, context);
+  }
+}
+
+function silent(
+  ownership: Ownership,
+  { remote, silentMs, allowedMs }: Extract<RemoteReport, { type: "remote-silent" }>,
+  owner: NodeId,
+  { writer, nowMs }: ControllerContext,
+): void {
+  const search = new Search(silentMs, allowedMs, nowMs);
+  search.resume(owner, remoteState(writer.lastCommitted, remote)?.attributes[SILENCE]);
+  search.isUnannounced = allowedMs <= ownership.detectionMs(remote);
+  ownership.beginSearch(remote, search, nowMs);
+}
+
+function answered(ownership: Ownership, { remote, epoch }: Session, member: NodeId, context: ControllerContext): void {
+  const search = ownership.searchOf(remote);
+  const { members = [], isManaged = true, isRestartable = false } = ownership.termsOf(remote) ?? {};
+  if (search === undefined) setUnreached(remote, context, (id, isMarked) => isMarked && id !== member);
+  else if (members.includes(member) || !isManaged) search.answered(member, !isManaged, context.nowMs);
+
+  if (epoch !== issuedEpoch(context.writer.working, remote)) return;
+
+  // An owner finds out by itself, and a fence that has begun is completed.
+  const isFenced = isRestartable || context.isFencingRemote(remote);
+  const mayReturn = liveOwner(remote, context) === undefined && !isFenced;
+  if (mayReturn && updateState(remote, LOST, undefined, context)) context.replan(`${remote} answers again`);
+  admit(remote, member, context);
+}

@@ -1,0 +1,109 @@
+// Decides which services wait for a remote node that is not connected, because they may be running there.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import { idOf } from "../../../model/cib/elements.ts";
+import { propertiesIn } from "../../../model/cib/properties.ts";
+import { isSeen, remoteNodes } from "../../../model/cib/remote-nodes.ts";
+import { baseId } from "../../../model/cib/resources.ts";
+import { nodeStates } from "../../../model/cib/status-section.ts";
+import { isLastOperation } from "../../../model/history/entries.ts";
+import { hasKeyFailure } from "../../../model/records/remote-access.ts";
+import { isConnection } from "../../remote/messages.ts";
+import { isUnseen, isUnused, remoteState, remoteStates } from "../../remote/node-state.ts";
+import { unobservedOn } from "../../start-records/reported.ts";
+import type { GraphAction } from "../../transition.ts";
+import { type ControllerContext, configurationOf } from "../effects.ts";
+import { skipsProbes } from "../maintenance/kept-services.ts";
+import { historyOf, isActive } from "../status/history.ts";
+import type { PendingOperations } from "../transition/pending-operations.ts";
+import type { TransitionRun } from "../transition/run.ts";
+
+export class UnconnectedNodes {
+  readonly #run: TransitionRun;
+  readonly #pending: PendingOperations;
+  /** The planned start of each connection. */
+  readonly #starts = new Map<string, number>();
+
+  constructor(run: TransitionRun, pending: PendingOperations) {
+    this.#run = run;
+    this.#pending = pending;
+    for (const { action } of run.graph.synapses) {
+      const { id, operation, primitive } = action;
+      if (operation === "start" && primitive && isConnection(primitive)) this.#starts.set(primitive.id, id);
+    }
+  }
+
+  /** The nodes whose probes are not worth the wait. */
+  skippable(cib: Element): string[] {
+    return [...this.#starts.keys()].filter((node) => this.#isSkippable(node, cib));
+  }
+
+  /**
+   * Where probes are disabled, only its start records tell what runs on a node, so an activation waits for them. What a
+   * connection waits for does not wait in turn.
+   */
+  holdBack({ id, primitive }: GraphAction, context: ControllerContext): boolean {
+    if (primitive === undefined || primitive.class === "stonith" || isConnection(primitive)) return false;
+    if (!skipsProbes(configurationOf(context))) return false;
+
+    const cib = context.writer.working;
+    const mayHide = (node: string) => isUnreported(node, cib) && this.#mayRun(baseId(primitive.id), node, cib);
+    // An earlier plan may have begun it.
+    const starting = this.#pending.all.map(({ operation }) => operation).filter(({ action }) => action === "start");
+    if (starting.some(({ resource }) => isConnection(resource) && mayHide(resource.id))) return true;
+
+    const isAhead = (start: number) => this.#run.isOpen(start) || this.#run.stateOf(start) === "waiting";
+    const planned = [...this.#starts].filter(([node, start]) => isAhead(start) && isUnreported(node, cib));
+    const nodes = [...planned.map(([node]) => node), ...unreachedNodes(context)];
+    return nodes.some(mayHide) && !planned.some(([, start]) => this.#run.dependsOn(start, id));
+  }
+
+  /** A node that answers promptly is always asked, because the configuration may be newer than its services. */
+  #mayRun(resource: string, node: string, cib: Element): boolean {
+    if (this.#isSkippable(node, cib)) return false;
+    if (!this.#pending.unresponsive.has(node)) return true;
+
+    return this.#run.graph.ownerships?.find((terms) => terms.node === node)?.mayRun?.includes(resource) ?? true;
+  }
+
+  /** The cluster has started nothing on the node since it was empty, and it will not answer soon. */
+  #isSkippable(node: string, cib: Element): boolean {
+    const state = remoteState(cib, node);
+    if (state?.attributes["expected"] === "member") return false;
+
+    const host = remoteNodes(cib).get(node)?.host;
+    if (this.#pending.unresponsive.has(node))
+      return (state !== undefined && isUnused(state)) || (host !== undefined && wasBooted(host, cib));
+
+    return (
+      host !== undefined &&
+      this.#pending.all.some(({ operation: { action, resource } }) => action === "start" && resource.id === host)
+    );
+  }
+}
+
+/** The node's start records are not reported or not probed yet. */
+function isUnreported(node: string, cib: Element): boolean {
+  return !isSeen(cib, node) || unobservedOn(cib, node).length > 0;
+}
+
+/** The cluster has started this machine, and not found it running. */
+function wasBooted(host: string, cib: Element): boolean {
+  const histories = nodeStates(cib)
+    .flatMap((state) => historyOf(cib, idOf(state), host) ?? [])
+    .filter(isActive);
+  return histories.length === 1 && histories[0]?.children.find(isLastOperation)?.attributes["operation"] === "start";
+}
+
+/**
+ * The remote nodes that an attempt to connect has not reached, until they are connected or fenced. No fence follows a
+ * missing key, so there the scheduler holds back what the node may run.
+ */
+function unreachedNodes(context: ControllerContext): string[] {
+  const cib = context.writer.working;
+  if (!propertiesIn(configurationOf(context)).startupFencing) return [];
+
+  const lacksKey = (node: string) => nodeStates(cib).some((member) => hasKeyFailure(member, node));
+  const unseen = remoteStates(cib).filter(isUnseen).map(idOf);
+  return unseen.filter((node) => remoteNodes(cib).get(node)?.kind === "remote" && !lacksKey(node));
+}
