@@ -9,7 +9,7 @@ import { type Access, OWNER } from "./api/access.ts";
 import { AclGate } from "./api/acl/gate.ts";
 import { watchForBooth } from "./api/booth-access.ts";
 import type { Invitations } from "./api/invitations.ts";
-import { RemoteInvitations } from "./api/joining/remote-invitations.ts";
+import type { RemoteInvitations } from "./api/joining/remote-invitations.ts";
 import { JoinServer } from "./api/joining/server.ts";
 import { observeMetrics } from "./api/metrics-server.ts";
 import { type NodeApiDeps, nodeApi } from "./api/node-api.ts";
@@ -276,7 +276,13 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
     loaded ??= new Invitations({ ...deps, joinServer });
     return loaded;
   };
-  const remoteInvitations = new RemoteInvitations({ ...deps, joinServer });
+  let loadedRemote: RemoteInvitations | undefined;
+  const remoteInvitations = async (): Promise<RemoteInvitations> => {
+    const { RemoteInvitations } = await import("./api/joining/remote-invitations.ts");
+    loadedRemote ??= new RemoteInvitations({ ...deps, joinServer });
+    return loadedRemote;
+  };
+
   const formation = new ViewFormation(host, realTimers);
   const handlers = nodeApi({ ...deps, invitations, remoteInvitations, formation });
 
@@ -302,7 +308,7 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
   return async () => {
     stopWatching();
     loaded?.close();
-    remoteInvitations.close();
+    loadedRemote?.close();
     stopListening();
     await api.close();
   };

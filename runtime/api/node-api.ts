@@ -65,7 +65,7 @@ export interface NodeApiDeps extends StatusDeps {
   readonly redactor: Redactor;
   readonly replica: Pick<SecretReplica, "value" | "values">;
   readonly invitations: () => Promise<Invitations>;
-  readonly remoteInvitations: Pick<RemoteInvitations, "invite" | "revoke">;
+  readonly remoteInvitations: () => Promise<Pick<RemoteInvitations, "invite" | "revoke">>;
   readonly formation: ViewFormation;
 }
 
@@ -117,8 +117,8 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
     "member-replace": async (request) => (await invitations()).replace(request),
     "key-change": async (request) => (await loadMembers()).changeKey(deps, request),
     invite: async (request) => (await invitations()).invite(request),
-    "remote-invite": (request) => remoteInvitations.invite(request),
-    "remote-revoke": (request) => remoteInvitations.revoke(request),
+    "remote-invite": async (request) => (await remoteInvitations()).invite(request),
+    "remote-revoke": async (request) => (await remoteInvitations()).revoke(request),
   });
   return handlers;
 }

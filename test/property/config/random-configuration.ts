@@ -132,9 +132,8 @@ class Generator {
     if (this.#hasState && random.chance(0.1)) return { id: `systole-agent-${this.#ids.length}` };
     if (random.chance(0.3)) return {};
     const [option, kind] = random.pick(Object.entries(random.chance(0.5) ? RESOURCE_META : CLUSTER_PROPERTIES));
-    const isState = /^(dc-version|cluster-infrastructure|have-watchdog|last-lrm-refresh|maintenance-mode)$/.test(
-      option,
-    );
+    const isState =
+      /^(dc-version|cluster-infrastructure|have-watchdog|last-lrm-refresh|maintenance-mode|systole-.*)$/.test(option);
     return isState ? {} : { name: option, value: this.#value(name, "value", kind) };
   }
 
