@@ -210,8 +210,18 @@ export function recordPending(
   return element("lrm_resource", attributes, [...others, entry]);
 }
 
+/**
+ * A connection may have recovered by itself. Its failure goes with the monitor that shows this, or it would count again
+ * and get the remote node fenced.
+ */
 export function forgetOperation(history: Element, operationKey: string): Element {
-  const kept = history.children.filter((entry) => entry.attributes["id"] !== operationKey);
+  const monitor = history.children.find(({ attributes }) => attributes["id"] === operationKey);
+  const isPastBreak = ({ attributes }: Element): boolean =>
+    history.attributes["type"] === "remote" &&
+    attributes["operation_key"] === operationKey &&
+    Number(attributes["call-id"]) < Number(monitor?.attributes["call-id"]);
+
+  const kept = history.children.filter((entry) => entry !== monitor && !isPastBreak(entry));
   return element("lrm_resource", history.attributes, kept);
 }
 
