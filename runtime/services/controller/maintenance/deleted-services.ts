@@ -5,6 +5,7 @@ import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { operationKey } from "../../../model/cib/operation-key.ts";
 import { keptStateOf } from "../../../model/records/kept-state.ts";
 import { DELETED_PROBE, type ResourceIdentity } from "../../calls.ts";
+import { isConnection } from "../../remote/messages.ts";
 import { unobservedOn } from "../../start-records/reported.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
 import { type ControllerContext, type ExecutorNode, executorNodes } from "../effects.ts";
@@ -80,5 +81,8 @@ function keptAndDeleted(node: ExecutorNode, context: ControllerContext): readonl
   const boot = statusBoot(cib, nodeId);
   const hasRebooted = boot !== "" && kept.boot !== "" && boot !== kept.boot;
   if (hasRebooted) return [];
-  return (kept.agents ?? []).filter(({ id }) => !isConfigured(cib, id) && lastCallId(cib, nodeId, id) <= 0);
+
+  // A connection has ended with the process. Its probe would make a deleted guest look like an unseen remote node.
+  const services = (kept.agents ?? []).filter((agent) => !isConnection(agent));
+  return services.filter(({ id }) => !isConfigured(cib, id) && lastCallId(cib, nodeId, id) <= 0);
 }
