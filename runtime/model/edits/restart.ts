@@ -39,7 +39,7 @@ export function restartEdits(cib: Element, id: string, moment: string, node?: st
   for (const { nodeName, history, path } of historyPlaces(cib)) {
     const isMeant = node === undefined || nodeName === node || idOf(history) === container;
     if (!isMeant || !ids.has(ownerOf(cib, history)) || !hasStarted(history)) continue;
-    for (const operation of history.children.filter(isRecordOfStart)) {
+    for (const operation of recordsOfStart(history)) {
       edits.push({ edit: "set", path: [...path, stepTo(operation)], attributes: MARK });
     }
   }
@@ -74,7 +74,7 @@ export function isRestartDue(cib: Element, ids: ReadonlySet<string>): boolean {
     historiesOf(state).some(
       (resource) =>
         ids.has(ownerOf(cib, resource)) &&
-        resource.children.some(({ attributes }) => attributes["op-digest"] === RESTART_REQUESTED),
+        recordsOfStart(resource).some(({ attributes }) => attributes["op-digest"] === RESTART_REQUESTED),
     ),
   );
 }
@@ -87,13 +87,19 @@ function ownerOf(cib: Element, { attributes: { id = "" } }: Element): string {
 
 /** True if the last operation or probe left the resource running. */
 function hasStarted(resource: Element): boolean {
-  return resource.children.some((operation) => {
+  return recordsOfStart(resource).some((operation) => {
     const code = recordedResult(operation);
-    const isActive = operation.attributes["operation"] !== "stop" && (code === OCF.ok || code === OCF.promoted);
-    return isRecordOfStart(operation) && isActive;
+    return operation.attributes["operation"] !== "stop" && (code === OCF.ok || code === OCF.promoted);
   });
 }
 
-function isRecordOfStart({ attributes }: Element): boolean {
-  return attributes["interval"] === "0" && !(attributes["id"] ?? "").includes("_last_failure_");
+/** The entries of a live migration outlast every later stop and start, so they count only until the next operation. */
+function recordsOfStart({ children }: Element): Element[] {
+  const entries = children.filter(
+    (entry) => entry.attributes["interval"] === "0" && !idOf(entry).includes("_last_failure_"),
+  );
+  const isPastMigration = ({ attributes: { operation, "call-id": callId } }: Element): boolean =>
+    operation?.startsWith("migrate_") === true &&
+    entries.some(({ attributes }) => Number(attributes["call-id"]) > Number(callId));
+  return entries.filter((entry) => !isPastMigration(entry));
 }
