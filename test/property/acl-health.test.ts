@@ -63,15 +63,17 @@ const scenarios = fc.record({
   fenceable: fc.constantFrom("n1 n2 n3 r1", "n1 private-host"),
   groupMeta: fc.constantFrom<Record<string, string>>({}, {}, { "target-role": "Stopped" }, { "is-managed": "false" }),
   loop: fc.constantFrom("", "", "private-db", "private-db, web"),
+  rollout: fc.constantFrom("", "box", "private-db"),
   unready: fc.constantFrom("private-db", "private-db", "private-db, web"),
   isFencing: fc.boolean(),
   isInMaintenance: rarely,
 });
 type Scenario = typeof scenarios extends fc.Arbitrary<infer Value> ? Value : never;
 
-function nodeState(name: string, { services, hosts, loop }: Scenario): string {
+function nodeState(name: string, { services, hosts, loop, rollout }: Scenario): string {
   const local = [...services, ...hosts].filter(({ node }) => node === name);
   const attributes: Record<string, string> = { "private-attribute": "1", ...(loop && { [LOOP_ATTRIBUTE]: loop }) };
+  if (rollout) attributes[`systole-rollout-halted-${rollout}`] = `The rollout of ${rollout} has halted.`;
   for (const { id, report, hasFailCount } of local) {
     attributes[reportAttribute(id)] = (reportText(report) ?? "").replaceAll('"', "&quot;");
     if (hasFailCount) attributes[`fail-count-${id}#monitor_30000`] = "1";
@@ -116,7 +118,7 @@ function problemsWithin(status: ClusterStatus, id: string): Problem[] {
   const failures = status.failures.filter((failure) => ids.includes(failure.resource));
   const reported = problemsOf(status).filter(
     ({ code, message = "" }) =>
-      ["details-hidden", "transition-loop", "failover-at-risk"].includes(code) &&
+      ["details-hidden", "transition-loop", "rollout-halted", "failover-at-risk"].includes(code) &&
       ids.some((part) => message.includes(part)),
   );
   return [...resourceProblems({ ...status, resources, failures }), ...reported];
@@ -131,6 +133,9 @@ function healthOf(status: ClusterStatus, scenario: Scenario) {
     states: VISIBLE.map((id) => [id, states.resources[id], states.instances[id]]),
     levels: readable.map((id) => [id, Math.max(0, ...problemsWithin(status, id).map(({ level }) => level))]),
     nodes: nodes.map(({ name, state, unfenceable }) => [name, state, unfenceable !== undefined]),
+    isHalted:
+      scenario.role === "tag" &&
+      problemsOf(status).some(({ code, resource }) => code === "rollout-halted" && resource === "box"),
     lacksPrimary: problemsOf(status).some(({ code }) => code === "no-primary"),
   };
 }

@@ -4,6 +4,7 @@
 import { given } from "../../kernel/objects.ts";
 import { baseId } from "../cib/resources.ts";
 import { isDisabledNode, withMembers } from "../status/kinds.ts";
+import { rolloutProblems } from "../status/problems/rollouts.ts";
 import { problemLine, unfenceableMessage } from "../status/problems/table.ts";
 import { NOT_ASSESSED } from "../status/readiness.ts";
 import type { Activity, ClusterStatus, ConnectionStatus, NodeStatus, ResourceStatus } from "../status/schema.ts";
@@ -26,6 +27,15 @@ export function* filterStatus(
   const resources: ResourceStatus[] = [];
   yield* eachInSteps(whole.resources, (resource) => resources.push(...filter.resources([resource])));
 
+  // A view has problems that the cluster does not have, such as a reference to a hidden resource.
+  const readable = (visible.reportedProblems ?? []).filter(
+    (found) => found.code === "observer-disabled" || whole.problems.includes(problemLine(found)),
+  );
+  const rollouts = rolloutProblems(whole.nodes).filter(
+    (found) =>
+      filter.tells(found.resource ?? "", problemLine(found)) && !readable.some(({ title }) => title === found.title),
+  );
+
   const status: ClusterStatus = {
     ...visible,
     maintenance: whole.maintenance,
@@ -38,10 +48,7 @@ export function* filterStatus(
     ],
     // A check waits for the assessment, which may find a fault of a visible resource.
     ...(whole.readiness?.isCurrent === false && { readiness: NOT_ASSESSED }),
-    // A view has problems that the cluster does not have, such as a reference to a hidden resource.
-    reportedProblems: (visible.reportedProblems ?? []).filter(
-      (found) => found.code === "observer-disabled" || whole.problems.includes(problemLine(found)),
-    ),
+    reportedProblems: [...readable, ...rollouts],
   };
 
   const reportedProblems = [...(status.reportedProblems ?? []), ...(yield* hiddenProblems(whole, status, privileges))];
@@ -69,6 +76,11 @@ class StatusFilter {
 
   shows(instance: string): boolean {
     return this.#visibleResources.has(baseId(instance));
+  }
+
+  /** Whether the user gets a text about the resource that the view lacks. */
+  tells(resource: string, text: string): boolean {
+    return !this.#privileges.hasDenial && this.#privileges.sees(resource) && this.#isQuotable(text);
   }
 
   node(node: NodeStatus): NodeStatus | undefined {
@@ -117,9 +129,7 @@ class StatusFilter {
     const { degraded, unavailable, detail, figures, ...state } = activity;
     const visible = activities.find(({ node, instance }) => node === state.node && instance === state.instance);
 
-    const isTold = (text: string): boolean =>
-      !this.#privileges.hasDenial && this.#privileges.sees(id) && this.#isQuotable(text);
-    const reason = degraded && (degraded === visible?.degraded || isTold(degraded) ? degraded : HIDDEN_REASON);
+    const reason = degraded && (degraded === visible?.degraded || this.tells(id, degraded) ? degraded : HIDDEN_REASON);
     const isKnown = (text: string): boolean => text === visible?.unavailable || reason?.includes(text) === true;
 
     return {
