@@ -5,7 +5,7 @@ import type { CibEdit } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
 import { REMOTE_AGENT } from "../../model/agent-names.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
-import { isMemberEntry, memberEntries, remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { isMemberEntry, keptAddress, memberEntries, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { configuredNodes } from "../../model/cib/sections.ts";
 import { type EditResult, plan } from "../../model/edits/plan.ts";
 import { deleteEdits } from "../../model/edits/remove.ts";
@@ -61,6 +61,8 @@ export interface ListedRemoteNode {
   readonly kind: "remote" | "guest" | "bundle" | "unconfigured";
   readonly server?: string;
   readonly port?: number;
+  /** The former address, while the daemon has not answered at the configured one. */
+  readonly addressInUse?: { readonly server: string; readonly port: number };
   readonly state: NodeState;
   /** Absent if it has no key. */
   readonly keyChangedEpochMs?: number;
@@ -82,6 +84,7 @@ export async function listRemoteNodes(connection: Connection): Promise<ListedRem
     const details = {
       server,
       port,
+      addressInUse: keptAddress(cib, name),
       keyChangedEpochMs: keys.get(name)?.changedEpochMs,
       invitedUntilEpochMs: until > epochMs() ? until : undefined,
       fenceGap: fenceGap(cib, name),

@@ -180,3 +180,11 @@ test("a command for members names the one for each other kind of node", () => {
   assert.match(memberOnlyText(CIB, "g1", "address") ?? "", /resource update vm --meta remote-addr=/);
   assert.match(memberOnlyText(CIB, "box-0", "remove") ?? "", /bundle/);
 });
+
+test("remote list shows the address in use before one that has not answered", async (t) => {
+  const node = await FakeNode.start();
+  t.after(() => node.stop());
+  node.cib = remoteCib({ states: [member(1, ["r1"]), remote("r1", ["web"], 'systole-address="192.0.2.7 4000"')] });
+
+  assert.match((await node.run("remote list")).out, /192\.0\.2\.7 port 4000 \(.*192\.0\.2\.1 port/);
+});

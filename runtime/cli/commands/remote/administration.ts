@@ -39,13 +39,16 @@ export interface JoinFlags {
 
 export async function runList(io: CliIo, options: SessionOptions): Promise<void> {
   const nodes = await withClient(io, options, listRemoteNodes);
-  const rows = nodes.map((node) => {
-    const { name, kind, state, server, port } = node;
-    return [name, kind, state, server === undefined ? "" : `${server} port ${port}`, formatKey(node)];
-  });
+  const rows = nodes.map((node) => [node.name, node.kind, node.state, formatServer(node), formatKey(node)]);
   const gaps = nodes.flatMap(({ name, fenceGap }) => (fenceGap ? [`${name} cannot be fenced. ${fenceGap}`] : []));
   const table = [formatTable(io, rows), ...gaps].join("\n");
   printResult(io, options, { nodes }, table || "There are no remote nodes. To add one: systole remote add NAME");
+}
+
+function formatServer({ server, port, addressInUse }: ListedRemoteNode): string {
+  const configured = server === undefined ? "" : `${server} port ${port}`;
+  if (addressInUse === undefined) return configured;
+  return `${addressInUse.server} port ${addressInUse.port} (no answer yet at ${configured})`;
 }
 
 function formatKey({ keyChangedEpochMs, invitedUntilEpochMs }: ListedRemoteNode): string {
