@@ -1,13 +1,15 @@
 // Finds the unmanaged services that keep running when their node or the whole cluster stops.
 
+import { applyEdits } from "../kernel/cib/edits.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
+import { idOf } from "../model/cib/elements.ts";
 import { baseId } from "../model/cib/resources.ts";
 import { nodeStates } from "../model/cib/status-section.ts";
 import { momentNow } from "../os/time-zone.ts";
 import { unmanagedServices } from "../services/controller/maintenance/unmanaged.ts";
 import { activeResources } from "../services/controller/status/history.ts";
-import { isDown } from "../services/controller/status/node-states.ts";
+import { endedEdits, isDown } from "../services/controller/status/node-states.ts";
 
 /** The unmanaged primitives that are active on one node. */
 export interface LeftRunning {
@@ -25,6 +27,15 @@ export function leftRunning(cib: Element): LeftRunning[] {
 /** The primitives that offline nodes have left running, whether or not they are managed again. */
 export function leftOffline(cib: Element): LeftRunning[] {
   return activeServices(cib).filter(({ offline }) => offline);
+}
+
+/** The CIB as the coordinator plans with it: without the connections and fence devices that ended with their member. */
+export function withoutEnded(cib: Element): Element {
+  const edits = nodeStates(cib)
+    .filter(isDown)
+    .flatMap((state) => endedEdits(cib, state, idOf(state)));
+  const edited = edits.length === 0 ? undefined : applyEdits(cib, edits);
+  return edited?.ok ? edited.cib : cib;
 }
 
 /** The primitives that are active on each node, managed or not. */

@@ -5,7 +5,8 @@ import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { isPartialView } from "./acl/partial.ts";
-import { configurationAt } from "./cib/configuration.ts";
+import { type Configuration, configurationAt } from "./cib/configuration.ts";
+import { guestHolds } from "./cib/guest-holds.ts";
 import { lastWritten, type Moment, momentAt } from "./cib/moment.ts";
 import { propertiesIn } from "./cib/properties.ts";
 import { keptAddress, remoteNodesIn } from "./cib/remote-nodes.ts";
@@ -98,7 +99,7 @@ export function* statusSteps(
     fencing,
     cib,
   });
-  const left = found.map((node) => withLeftRunning(node, read, configured, properties.maintenance));
+  const left = found.map((node) => withLeftRunning(node, read, configured, cib, configuration));
   const members = markUncleanNodes(left, read, fencing);
 
   const remotes = remoteNodesIn(configuration);
@@ -224,15 +225,21 @@ function withLeftRunning(
   node: NodeFacts,
   histories: readonly ResourceOnNode[],
   configured: Configured,
-  isClusterInMaintenance: boolean,
+  cib: Element,
+  configuration: Configuration,
 ): NodeFacts {
   if (node.state !== "offline" || node.type === "remote") return node;
-  const active = histories.filter((one) => one.node === node.name && one.activity.role !== "Stopped");
+
+  const activeOn = (name: string) =>
+    histories.filter((history) => history.node === name && history.activity.role !== "Stopped");
+  const active = activeOn(node.name);
   const services = active.filter(({ agent }) => !agent.startsWith("stonith:"));
+  const holds = guestHolds(cib, configuration, "left", (guest) => activeOn(guest).map(({ id }) => id));
+  const isHeld = (id: string) => holds.has(remoteNodesIn(configuration).get(id)?.host ?? id);
   const isUnmanaged =
-    isClusterInMaintenance ||
+    propertiesIn(configuration).maintenance ||
     isTrue(node.attributes.get("maintenance")) ||
-    services.every(({ base }) => configured.primitives.get(base)?.isManaged === false);
+    services.every(({ base }) => configured.primitives.get(base)?.isManaged === false || isHeld(base));
   if (services.length === 0 || !isUnmanaged) return node;
   const transient = childNamed(node.nodeState, "transient_attributes")?.children.flatMap(({ children }) => children);
   const upgrade = transient?.some(({ attributes }) => attributes["name"] === "maintenance") === true;

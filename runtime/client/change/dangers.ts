@@ -2,6 +2,7 @@
 // is large, so it is loaded only where a cheap test leaves a doubt.
 
 import { isPartialView } from "../../model/acl/partial.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { historyPlaces } from "../../model/cib/status-section.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
@@ -9,7 +10,8 @@ import { isUncallable } from "../../model/history/stop-rules.ts";
 import { degradations } from "../../model/status/reports.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { momentNow } from "../../os/time-zone.ts";
-import { leftOffline, leftRunning } from "../left-running.ts";
+import { leftOffline, leftRunning, withoutEnded } from "../left-running.ts";
+import { unseenDangers } from "../remote/unseen.ts";
 import type { Goal } from "../wait/goal.ts";
 import { lostFencing } from "./fencing-loss.ts";
 import type { CibPair, Risk } from "./types.ts";
@@ -21,6 +23,8 @@ export async function dangersOf(change: CibPair, goal: Goal | undefined): Promis
     ...lostFencing(change, momentNow()).map(({ text }) => text),
     ...(await unreadyTargets(change)),
     ...(await fencedNodes(change)),
+    ...unseenDangers(change),
+    ...(await endedInGuests(change)),
     ...(await futileStops(change)),
     ...(await missedGoal(change, goal)),
   ];
@@ -28,7 +32,7 @@ export async function dangersOf(change: CibPair, goal: Goal | undefined): Promis
 
 /** A stopped node is fenced once the services that it has left running are managed again. */
 async function fencedNodes({ before, after }: CibPair): Promise<string[]> {
-  const left = leftOffline(after);
+  const left = leftOffline(withoutEnded(after));
   if (left.length === 0) return [];
 
   const { planChange } = await import("./plan.ts");
@@ -39,6 +43,23 @@ async function fencedNodes({ before, after }: CibPair): Promise<string[]> {
       ({ node, resources }) =>
         `${node} will be fenced, because it has stopped and left ${resources.join(", ")} running. To avoid that, start ${node} first.`,
     );
+}
+
+/** An unmanaged service ends with the machine or container in which it runs. */
+async function endedInGuests({ before, after }: CibPair): Promise<string[]> {
+  const nodes = remoteNodes(before);
+  const inGuests = nodes.size === 0 ? [] : leftRunning(after).filter(({ node }) => nodes.get(node)?.host !== undefined);
+  if (inGuests.length === 0) return [];
+
+  const { planChange } = await import("./plan.ts");
+  const stops = planChange(before, after).actions.filter(
+    ({ verb, blocked }) => !blocked && /^(Stop|Restart|Move)/.test(verb),
+  );
+  return inGuests.flatMap(({ node, resources }) => {
+    const host = nodes.get(node)?.host;
+    if (!stops.some(({ subject }) => subject === host)) return [];
+    return `${host} will stop, and with it the unmanaged ${resources.join(", ")}. To avoid that, first run "systole maintenance on --node ${node}".`;
+  });
 }
 
 /** The stops that will fail, because their agent cannot be called. */

@@ -21,6 +21,7 @@ import { clearFailureEdits, forgetFailureEdits } from "../../services/controller
 import { isProbe } from "../../services/controller/transition/operations.ts";
 import { type PlannedAction, type Schedule, schedule } from "../../services/scheduler/mod.ts";
 import { requireWholeCib } from "../cib/whole.ts";
+import { withoutEnded } from "../left-running.ts";
 import { scheduleOptionsAt } from "../schedule-options.ts";
 import { deferredRestarts, hasNewParameters } from "./deferred-restarts.ts";
 import { causedRollouts } from "./rollouts.ts";
@@ -45,7 +46,7 @@ export function settledCib(cib: Element): Element {
 /** The plan for `after`, as the next version of `before`. */
 export function scheduleChanged(before: Element, after: Element): Schedule {
   const version = versionOf(before);
-  return scheduleNow(withVersion(after, { ...version, epoch: version.epoch + 1, numUpdates: 0 }));
+  return scheduleNow(withVersion(withoutEnded(after), { ...version, epoch: version.epoch + 1, numUpdates: 0 }));
 }
 
 /** `next`, the plan for `after`, with the later steps of the rollouts that the change causes. */

@@ -18,6 +18,7 @@ import { checkVetoes } from "../change/veto.ts";
 import { mayRebalance, STICKINESS } from "../cluster/stickiness.ts";
 import { leftRunning } from "../left-running.ts";
 import { membersBelow, refuseOlderNodes, STOP_LEVEL } from "../older-nodes.ts";
+import { restartDangers } from "../remote/unseen.ts";
 import { queryCib, queryReport, type Session } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";
@@ -58,11 +59,12 @@ export async function stopNode(session: Session, options: StopNodeOptions = {}):
   const { node } = session.hello;
   const report = await reportIfAvailable(session);
   const isWaiting = report?.standing === undefined && report?.transport.peers.some(({ isTooOld }) => isTooOld) === true;
+  if (report !== undefined) await warnOfLastStop(report, options);
   if (!isWaiting) await (options.keepServices ? unmanageServices : warnOfStop)(session, report, options);
 
   const cib = await cibIfAvailable(session);
   if (cib !== undefined && !options.keepServices) await checkVetoes(session, cib, withShutdown(cib, node), options);
-  const kept = (cib && leftRunning(cib))?.find((left) => left.node === node)?.resources ?? [];
+  const kept = (cib && leftRunning(withShutdown(cib, node)))?.find((left) => left.node === node)?.resources ?? [];
   await session.call("shutdown", { who: session.who }, { timeoutMs: QUERY_TIMEOUT_MS });
   return {
     node,
@@ -95,6 +97,13 @@ async function warnOfStop(
   { onDanger }: StopNodeOptions,
 ): Promise<void> {
   if (onDanger && report) await warnOfDeparture(session, report, session.hello.node, onDanger);
+}
+
+async function warnOfLastStop(report: StatusReport, { onDanger }: StopNodeOptions): Promise<void> {
+  const going = [report.node, ...stoppingNodes(report)].map(({ id }) => id);
+  const isLast = report.standing?.view.members.every(({ id }) => going.includes(id)) === true;
+  const dangers = isLast ? restartDangers(report.cib) : [];
+  if (dangers.length > 0) await onDanger?.(dangers);
 }
 
 async function cibIfAvailable(session: Session): Promise<Element | undefined> {

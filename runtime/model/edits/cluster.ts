@@ -1,7 +1,9 @@
 // Edits for nodes and the cluster: standby, maintenance, permanent node attributes, cluster properties.
 
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import { propertyNames } from "../cib/properties.ts";
+import { lastWritten } from "../cib/moment.ts";
+import { propertiesOf, propertyNames } from "../cib/properties.ts";
+import { remoteNodes } from "../cib/remote-nodes.ts";
 import { CRM_CONFIG, configSection, NODES } from "../cib/sections.ts";
 import { nodeState, transientSets } from "../cib/status-section.ts";
 import { didYouMean } from "../nearest.ts";
@@ -106,8 +108,26 @@ function nodeMaintenanceEdits(cib: Element, name: string, wanted: boolean, isClu
     ? 'out of maintenance, but the whole cluster is in maintenance: "systole maintenance off" ends that'
     : "out of maintenance: its resources are managed";
   const result = nodeFlag(cib, name, "maintenance", wanted, wanted ? on : off);
-  const why = wanted ? undefined : transientMaintenance(cib, node);
+  if ("refused" in result) return result;
+  if (wanted) return { ...result, notes: [...result.notes, ...(isClusterWide ? [] : silenceNotes(cib, node.name))] };
+
+  const why = transientMaintenance(cib, node);
   return why === undefined ? result : overridden(result, `${node.name} stays in maintenance: ${why}.`);
+}
+
+/** The connection of a node in maintenance is still monitored. */
+function silenceNotes(cib: Element, name: string): string[] {
+  const node = remoteNodes(cib).get(name);
+  if (node === undefined) return [];
+  if (node.host !== undefined) {
+    const remedy = `To prevent that: systole resource unmanage ${node.bundle ?? node.host}`;
+    return [`If ${name} stops responding, ${node.host} is still restarted. ${remedy}`];
+  }
+
+  const outcome = propertiesOf(cib, lastWritten(cib)).fencingEnabled ? "is still fenced" : "still counts as lost";
+  return [
+    `If ${name} stops responding, it ${outcome}. Before network work, disconnect it: systole resource stop ${name}`,
+  ];
 }
 
 /** Maintenance of a node, or of the whole cluster when no node is given. */

@@ -226,7 +226,10 @@ function judgeGuest(node: NodeFacts, host: string, evidence: Evidence): Verdict 
   const hasFailed =
     isSilent(node.nodeState) || (evidence.byResource.get(node.name) ?? []).some(({ activity }) => activity.failed);
   const isExpected = node.nodeState?.attributes["expected"] === "member";
-  if (isExpected && runs && !isDown(host) && !hasFailed && !hasOwner) return isMoving ? HANDOVER : RECONNECTING;
+  if (isExpected && runs && !isDown(host) && !hasFailed && !hasOwner) {
+    if (isMoving) return HANDOVER;
+    return activeOf(host, evidence).some(({ node: on }) => isLeft(on)) ? leftRunning(node, evidence) : RECONNECTING;
+  }
 
   if (isDown(host) || (isDown(node.name) && !hasOwner) || hasFailed) {
     const isManaged = managed(host, evidence);

@@ -1,31 +1,17 @@
 // Finds unmanaged services, which keep running whatever happens to their node or its quorum.
 
-import { childNamed, type Element } from "../../../kernel/cib/element.ts";
-import { type Configuration, cachedPerConfiguration } from "../../../model/cib/configuration.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
+import type { Configuration } from "../../../model/cib/configuration.ts";
 import { idOf } from "../../../model/cib/elements.ts";
-import { nodeAttributes } from "../../../model/cib/node-attributes.ts";
+import { type Departure, guestHolds, isInMaintenance, unmanagedPrimitives } from "../../../model/cib/guest-holds.ts";
 import { propertiesIn } from "../../../model/cib/properties.ts";
 import { remoteNodesIn } from "../../../model/cib/remote-nodes.ts";
-import { baseId, isResource, primitivesOf, readResource } from "../../../model/cib/resources.ts";
+import { baseId } from "../../../model/cib/resources.ts";
 import { nodeState } from "../../../model/cib/status-section.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { isLocked } from "../../../model/records/shutdown-lock.ts";
-import { isTrue, parseBoolean } from "../../../model/values/text.ts";
+import { transientAttribute } from "../../attributes/edits.ts";
 import { activeResources } from "../status/history.ts";
-
-const unmanagedIds = cachedPerConfiguration((configuration): ReadonlySet<string> => {
-  const tops = childNamed(configuration.element, "resources")?.children.filter(isResource) ?? [];
-  const primitives = tops.flatMap((top) => primitivesOf(readResource(configuration, top)));
-  const unmanaged = primitives.filter(
-    ({ meta }) => parseBoolean(meta.get("is-managed")) === false || isTrue(meta.get("maintenance")),
-  );
-  return new Set(unmanaged.map(({ id }) => id));
-});
-
-const guestsByHost = cachedPerConfiguration((configuration): ReadonlyMap<string, string> => {
-  const nodes = [...remoteNodesIn(configuration).values()];
-  return new Map(nodes.flatMap(({ name, host }) => (host === undefined ? [] : [[host, name]])));
-});
 
 /**
  * Services that are active on a node and in maintenance (of the cluster, the node, their guest or their own) or have
@@ -34,17 +20,19 @@ const guestsByHost = cachedPerConfiguration((configuration): ReadonlyMap<string,
 export function unmanagedServices(cib: Element, configuration: Configuration, nodeId: string): string[] {
   if (propertiesIn(configuration).maintenance) return activeResources(cib, nodeId);
 
-  const ids = unmanagedIds(configuration);
+  const ids = unmanagedPrimitives(configuration);
   const isHandedOver = (id: string) => remoteNodesIn(configuration).get(id)?.kind === "remote" && !ids.has(id);
   if (isInMaintenance(cib, configuration, nodeId))
     return activeResources(cib, nodeId).filter((id) => !isHandedOver(id));
 
-  const guests = guestsByHost(configuration);
-  if (ids.size === 0 && guests.size === 0) return [];
+  const holds = guestHolds(cib, configuration, departureOf(cib, nodeId), (guest) => activeResources(cib, guest));
+  if (ids.size === 0 && holds.size === 0) return [];
+  return activeResources(cib, nodeId).filter((resource) => ids.has(baseId(resource)) || holds.has(resource));
+}
 
-  const isBusy = (guest: string | undefined): boolean =>
-    guest !== undefined && isInMaintenance(cib, configuration, guest) && activeResources(cib, guest).length > 0;
-  return activeResources(cib, nodeId).filter((resource) => ids.has(baseId(resource)) || isBusy(guests.get(resource)));
+function departureOf(cib: Element, nodeId: string): Departure {
+  if (nodeState(cib, nodeId)?.attributes["crmd"] === "offline") return "left";
+  return Number(transientAttribute(cib, nodeId, "shutdown")) > 0 ? "leaving" : "staying";
 }
 
 /**
@@ -54,13 +42,13 @@ export function unmanagedServices(cib: Element, configuration: Configuration, no
 export function endedWithNode(cib: Element, configuration: Configuration, nodeId: string): Element[] {
   if (propertiesIn(configuration).maintenance || isInMaintenance(cib, configuration, nodeId)) return [];
 
-  const isManagedRemote = (name: string): boolean =>
-    remoteNodesIn(configuration).get(name)?.kind === "remote" && !isInMaintenance(cib, configuration, name);
+  // The connection of a guest stays with a machine that was left there, or that is unmanaged.
+  const isTakenOver = (name: string): boolean => {
+    const node = remoteNodesIn(configuration).get(name);
+    if (node?.host === undefined) return node !== undefined;
+    return !activeResources(cib, nodeId).includes(node.host) && !unmanagedPrimitives(configuration).has(node.host);
+  };
   return historiesOf(nodeState(cib, nodeId))
-    .filter((history) => history.attributes["class"] === "stonith" || isManagedRemote(idOf(history)))
-    .filter((history) => !isLocked(history) && !unmanagedIds(configuration).has(baseId(idOf(history))));
-}
-
-function isInMaintenance(cib: Element, configuration: Configuration, nodeId: string): boolean {
-  return isTrue(nodeAttributes(configuration, nodeId, nodeState(cib, nodeId)).get("maintenance"));
+    .filter((history) => history.attributes["class"] === "stonith" || isTakenOver(idOf(history)))
+    .filter((history) => !isLocked(history) && !unmanagedPrimitives(configuration).has(baseId(idOf(history))));
 }

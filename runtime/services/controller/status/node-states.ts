@@ -204,7 +204,8 @@ function leftEdits(cib: Element, node: ConfiguredNode): CibEdit[] {
   return [...edits, { edit: "set", path: nodeStatePath(id), attributes: { uname: node.name, ...DOWN } }];
 }
 
-function endedEdits(cib: Element, state: Element, id: string): CibEdit[] {
+/** Deletes the histories of what has ended with the process of a node that is down. */
+export function endedEdits(cib: Element, state: Element, id: string): CibEdit[] {
   if (historiesOf(state).length === 0) return [];
 
   const ended = endedWithNode(cib, configurationAt(cib, lastWritten(cib)), id);

@@ -33,9 +33,10 @@ export function outlookOf(cluster: Cluster, placement: Placement, steps: Steps):
   return { cluster, placement, steps, reachable, lasting: new Set(nodes.filter(isLasting)) };
 }
 
-/** Its connection was on a member that is gone, and must not be recovered. */
+/** Its connection was on a member that is gone, and must not or cannot be recovered. */
 function isCutOff({ links }: Cluster, node: Node): boolean {
-  const connection = links.get(node)?.connection;
+  const { connection, host } = links.get(node) ?? {};
+  if (host?.heldFor !== undefined) return !connection?.active.some((fact) => fact.node.presence === "online");
   return connection?.frozen !== undefined && connection.active.some((fact) => fact.node.presence === "offline");
 }
 

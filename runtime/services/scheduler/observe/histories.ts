@@ -8,6 +8,7 @@ import { isLocked } from "../../../model/records/shutdown-lock.ts";
 import { type Binder, bind } from "./binding.ts";
 import { type Reading, readFact } from "./facts.ts";
 import { failCountsOn, NO_FAILURES } from "./fail-counts.ts";
+import { guestHoldOn } from "./guest-holds.ts";
 import { addOrphan, type Home, homeOf, orphanOf } from "./inventory.ts";
 import { hasMigrated, observeMigration, type Peer } from "./migrations.ts";
 import { observeOwnership } from "./ownership.ts";
@@ -147,11 +148,16 @@ function addFact(instance: InstanceDraft, fact: FactDraft): void {
 }
 
 /** A node that has left with an instance still active is fenced, unless the cluster would not recover that instance. */
-function judgeAbsentNode({ survey, links }: Reader, instance: InstanceDraft, node: NodeDraft): void {
+function judgeAbsentNode({ survey, links, inventory }: Reader, instance: InstanceDraft, node: NodeDraft): void {
   const { fencingEnabled, stopRemoved } = survey.definitions.properties;
   const isLeftAlone = !instance.primitive.settings.managed || (instance.service.orphan && !stopRemoved);
   const isInMaintenance = instance.facts.some((fact) => isActive(fact) && fact.node.maintenance);
   if (!fencingEnabled || isLeftAlone || isInMaintenance) return;
+
+  // A connection that was left with its machine shares the hold.
+  const host = inventory.instances.get(instance.primitive.hostedBy ?? "");
+  const held = instance.primitive.connectsTo === undefined ? instance : (host ?? instance);
+  if (node.kind === "member" && guestHoldOn(survey.definitions, held, node) !== undefined) return;
 
   // A remote node can be reached again if its connection has merely been stopped.
   const connection = node.kind === "remote" ? links.get(node)?.connection : undefined;

@@ -9,8 +9,9 @@ import { LEFT_RUNNING } from "../../../model/status/nodes.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import { remoteState, unreachedBy } from "../../remote/node-state.ts";
 import type { Definitions, Primitive } from "../define/definitions.ts";
+import { guestHoldOn } from "./guest-holds.ts";
 import { type Inventory, orphanOf } from "./inventory.ts";
-import { hasFailed, stillResponds } from "./queries.ts";
+import { hasFailed, isActiveOn, stillResponds } from "./queries.ts";
 import { hasSession, isExpected } from "./sessions.ts";
 import type { Instance } from "./state.ts";
 import { distrust, type InstanceDraft, isActive, type NodeDraft, type Survey } from "./survey.ts";
@@ -114,22 +115,33 @@ function observeReach(survey: Survey, node: NodeDraft, link: LinkDraft): void {
 }
 
 /**
- * The services of a guest in maintenance are not stopped, so its machine must not be stopped under them, unless it is
- * to be fenced.
+ * The unmanaged services of a guest are not stopped, so its machine must not be stopped under them, unless it is to be
+ * fenced.
  */
 export function freezeHosts(
   { distrusted, definitions }: Survey,
   links: ReadonlyMap<NodeDraft, LinkDraft>,
   instances: readonly Instance[],
 ): void {
+  const isHealthy = (part: Instance): boolean =>
+    part.active.length > 0 &&
+    !part.removed &&
+    !hasFailed(part) &&
+    !part.active.some(({ node }) => distrusted.has(node));
+
   for (const [node, { host }] of links) {
     if (host !== undefined && definitions.options.connectFirst?.has(node.name) === true) host.frozen ??= "unmanaged";
-    if (host === undefined || !node.maintenance || distrusted.has(node)) continue;
+    if (host === undefined || distrusted.has(node) || !isHealthy(host)) continue;
 
-    const isHealthy =
-      host.active.length > 0 && !hasFailed(host) && !host.active.some((fact) => distrusted.has(fact.node));
-    const isBusy = instances.some(({ active }) => active.some((fact) => fact.node === node));
-    if (isHealthy && isBusy && !host.removed) host.frozen ??= "unmanaged";
+    for (const part of host.service.rows[host.row.index]?.instances.filter(isHealthy) ?? []) {
+      const hold = part.active[0] && guestHoldOn(definitions, part, part.active[0].node);
+      if (hold?.guest !== node.name || part.frozen !== undefined) continue;
+      part.frozen = "unmanaged";
+      part.heldFor = hold;
+    }
+
+    // A guest is also in maintenance if its connection is unmanaged.
+    if (node.maintenance && instances.some((instance) => isActiveOn(instance, node))) host.frozen ??= "unmanaged";
   }
 }
 

@@ -1,6 +1,7 @@
 // The observed state of the cluster: nodes, resource instances, and what the operation history says of each.
 
 import type { Element } from "../../../kernel/cib/element.ts";
+import type { GuestHold } from "../../../model/cib/guest-holds.ts";
 import type { Recovery } from "../../../model/history/replay.ts";
 import type { Progress } from "../../../model/history/stop-rules.ts";
 import type { Definition, Definitions, Pool, Primitive, Role, Values } from "../define/definitions.ts";
@@ -174,6 +175,8 @@ export interface Instance {
     | "multiple-active"
     | "ticket"
     | undefined;
+  /** It is unmanaged only for the sake of its guest. */
+  readonly heldFor?: GuestHold;
   /** It is not in the configuration: an orphan, or an instance beyond clone-max. */
   readonly removed: boolean;
 }

@@ -51,7 +51,7 @@ function stepsWith(known: Omit<Situation, "unfencings">, placement: Placement, b
  */
 function strandedGuests({ cluster, goals, fences }: Omit<Situation, "unfencings">, paths: readonly Path[]) {
   return [...cluster.links].flatMap(([node, { isOwnerless, connection, host }]): [Node, Distrust][] => {
-    if (isOwnerless !== true || host === undefined || fences.has(node)) return [];
+    if (isOwnerless !== true || host === undefined || host.heldFor !== undefined || fences.has(node)) return [];
 
     const stops = paths[host.index]?.steps.some(({ operation, blocked }) => operation === "stop" && !blocked) === true;
     const isStranded = stops || goals(connection).node === undefined;

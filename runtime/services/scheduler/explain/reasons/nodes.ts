@@ -3,7 +3,7 @@
 import { formatScore } from "../../../../model/values/score.ts";
 import { compareNames } from "../../../../model/values/text.ts";
 import type { Cluster } from "../../compile/cluster.ts";
-import type { Distrust, Node } from "../../observe/state.ts";
+import type { Distrust, Instance, Node } from "../../observe/state.ts";
 import type { Unavailability } from "../../place/placement.ts";
 import type { Reason } from "../../result.ts";
 import { cause } from "./cause.ts";
@@ -87,4 +87,14 @@ export function distrustReason({ links }: Cluster, node: Node, distrust: Distrus
   const [code, text] = DISTRUSTS[host === undefined ? distrust.kind : "host-failed"];
   const resource = (host ?? ("instance" in distrust ? distrust.instance : undefined))?.id;
   return cause(code, text(node.name, resource ?? ""), { node, resource });
+}
+
+/** Why a remote node whose connection gets no member is fenced. */
+export function unconnectedReason(cluster: Cluster, node: Node, connection: Instance): Reason {
+  if (node.state !== undefined) return distrustReason(cluster, node, { kind: "connection-lost", instance: connection });
+
+  const isDisabled = connection.primitive.settings.roleLimit === "Stopped";
+  const obstacle = isDisabled ? "its connection is disabled" : "no member can connect to it";
+  const text = `the state of ${node.name} has been unknown since the cluster started, and ${obstacle}`;
+  return cause("remote-lost", text, { node, resource: connection.id });
 }

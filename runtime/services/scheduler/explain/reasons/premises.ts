@@ -12,7 +12,7 @@ import { cycleReason } from "../cycles.ts";
 import { assignmentOf, type Decisions, stepsOf } from "../decisions.ts";
 import { cause } from "./cause.ts";
 import { changeReason, failureReason, openFailure } from "./failures.ts";
-import { distrustReason, unavailableReason } from "./nodes.ts";
+import { distrustReason, unavailableReason, unconnectedReason } from "./nodes.ts";
 import { asSubject, on, phrase, phraseOf, worded } from "./phrase.ts";
 import { whyExcluded, whyMoved, whyNowhere, whyPromoted, whyStopped } from "./placement.ts";
 import { groupId } from "./relations.ts";
@@ -93,8 +93,7 @@ const PREMISES: { readonly [K in Kind]: (context: Context, premise: Of<K>) => Re
     instance === undefined || node.kind === "guest"
       ? distrustReason(cluster, node, distrust)
       : unavailableReason(cluster, node, "unclean"),
-  "connection-unplaced": ({ cluster }, { node, instance }) =>
-    distrustReason(cluster, node, { kind: "connection-lost", instance }),
+  "connection-unplaced": ({ cluster }, { node, instance }) => unconnectedReason(cluster, node, instance),
   unfenceable: ({ decisions }, { node, premise }) => {
     const because = premiseReasons({ decisions }, premise);
     return cause("fencing-impossible", `${node.name} cannot be fenced`, { node, because });

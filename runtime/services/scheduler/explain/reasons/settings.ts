@@ -56,7 +56,11 @@ export function frozenReasons(cluster: Cluster, instance: Instance): Reason[] {
   }
   if (maintenance) return [propertyReason(cluster, "maintenance-mode", "maintenance-mode", "maintenance-mode is true")];
 
-  const node = instance.active.find((fact) => fact.node.maintenance)?.node;
+  const { guest, service } = instance.heldFor ?? {};
+  if (service !== undefined) return [cause("unmanaged", `${service} runs in ${guest}, and is not managed`)];
+
+  const node =
+    instance.active.find((fact) => fact.node.maintenance)?.node ?? cluster.nodes.find(({ name }) => name === guest);
   if (node !== undefined) {
     const reason = unavailableReason(cluster, node, "maintenance");
     return [worded({ ...reason, option: "maintenance" }, phraseOf(reason))];

@@ -1,0 +1,68 @@
+// Finds the machines and containers that must keep running, because their guests run services that the cluster must not
+// stop. The scheduler, the controller and the status all count them as unmanaged.
+
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { isTrue, parseBoolean } from "../values/text.ts";
+import { type Configuration, cachedPerConfiguration } from "./configuration.ts";
+import { nodeAttributes } from "./node-attributes.ts";
+import { remoteNodesIn } from "./remote-nodes.ts";
+import { replicaAddress } from "./replicas.ts";
+import { baseId, isResource, primitivesOf, readResource } from "./resources.ts";
+import { nodeState } from "./status-section.ts";
+
+export interface GuestHold {
+  readonly guest: string;
+  /** The unmanaged service. Undefined if the whole guest is in maintenance. */
+  readonly service: string | undefined;
+}
+
+/** Of the node that runs a machine or container. */
+export type Departure = "staying" | "leaving" | "left";
+
+/** The primitives that their meta attributes make unmanaged, each with the id of its top-level resource. */
+export const unmanagedPrimitives = cachedPerConfiguration((configuration): ReadonlyMap<string, string> => {
+  const unmanaged = new Map<string, string>();
+  for (const element of childNamed(configuration.element, "resources")?.children.filter(isResource) ?? []) {
+    const top = readResource(configuration, element);
+    for (const { id, meta } of primitivesOf(top))
+      if (parseBoolean(meta.get("is-managed")) === false || isTrue(meta.get("maintenance"))) unmanaged.set(id, top.id);
+  }
+  return unmanaged;
+});
+
+export function isInMaintenance(cib: Element, configuration: Configuration, nodeId: string): boolean {
+  return isTrue(nodeAttributes(configuration, nodeId, nodeState(cib, nodeId)).get("maintenance"));
+}
+
+/**
+ * By the id of the machine, or of a replica's container and address. A single unmanaged service holds them only against
+ * the stop of their node, so that they can still migrate, or stop for a lost ticket. Once that node has left, an idle
+ * guest holds them too, because the end of a hold gets the node fenced.
+ */
+export function guestHolds(
+  cib: Element,
+  configuration: Configuration,
+  departure: Departure,
+  servicesOn: (guest: string) => readonly string[],
+): ReadonlyMap<string, GuestHold> {
+  const unmanagedOn = (guest: string, bundle: string | undefined): string | undefined => {
+    const unmanaged = unmanagedPrimitives(configuration);
+    if (bundle !== undefined) return [...unmanaged].find(([, top]) => top === bundle)?.[0];
+    return servicesOn(guest).find((id) => unmanaged.has(baseId(id)));
+  };
+
+  const holds = new Map<string, GuestHold>();
+  for (const { name: guest, host, bundle, server } of remoteNodesIn(configuration).values()) {
+    if (host === undefined) continue;
+
+    const isWhole = isInMaintenance(cib, configuration, guest);
+    const service = isWhole || departure === "staying" ? undefined : unmanagedOn(guest, bundle);
+    if (!isWhole && service === undefined) continue;
+    if (departure !== "left" && servicesOn(guest).length === 0) continue;
+
+    const hold = { guest, service };
+    holds.set(host, hold);
+    if (bundle !== undefined && server !== undefined) holds.set(replicaAddress(bundle, server, {}).id, hold);
+  }
+  return holds;
+}
