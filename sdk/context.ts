@@ -8,16 +8,10 @@ import type { FileReader, FileWriter } from "./files.ts";
 import type { Permissions } from "./permissions.ts";
 import type { PreflightResult } from "./preflight-result.ts";
 import type { ProcessLimits } from "./process-limits.ts";
+import type { CopyOptions, DaemonCopy, ListenAddress, LiveProcess, ProcessIdentity } from "./processes/types.ts";
 import type { Http, ProgramOptions, Shell, Spawn, TcpClient, TcpServer, TlsOptions, UnixClient } from "./streams.ts";
 
-/** Identifies a process uniquely. A pid can be reused; together with start time and boot id it cannot. */
-export interface ProcessIdentity {
-  readonly pid: number;
-  /** Clock ticks between boot and the process's start (field 22 of /proc/PID/stat). */
-  readonly startTicks: number;
-  /** /proc/sys/kernel/random/boot_id when it started. */
-  readonly bootId: string;
-}
+export type { ProcessIdentity };
 
 /** The result of a command. */
 export interface RunResult {
@@ -83,6 +77,8 @@ export interface DaemonStop {
 export interface DaemonState {
   /** The process, if it is alive. A zombie is not. */
   readonly identity?: ProcessIdentity;
+  /** Present while a signal, such as SIGSTOP, has stopped that process. */
+  readonly isFrozen?: true;
   /** Pids that outlived the daemon: those in its process group or with its marker. */
   readonly leftBehind: readonly number[];
   /** Without `identity`: how it exited, as far as the host knows, with its last lines of output. */
@@ -115,6 +111,15 @@ export interface Daemon {
   signal(signal: "SIGHUP" | "SIGUSR1" | "SIGUSR2" | "SIGWINCH"): Promise<void>;
   /** Terminates the daemon and all its remaining processes. Resolves when they are gone. Idempotent. */
   stop(options?: DaemonStop): Promise<void>;
+  /** Optional in fakes, so call it through `findCopies`. */
+  findCopies?(
+    program: string,
+    args: readonly string[],
+    addresses: readonly ListenAddress[],
+    options?: CopyOptions,
+  ): Promise<readonly DaemonCopy[]>;
+  /** Optional in fakes, so call it through `stopCopy`. */
+  stopCopy?(identity: ProcessIdentity, options?: Omit<DaemonStop, "to">): Promise<void>;
 }
 
 /** Options of `ctx.fetch`. */
@@ -164,6 +169,10 @@ export interface Processes {
   find(query: ProcessQuery): Promise<readonly ProcessIdentity[]>;
   /** Sends SIGKILL, never to a reused pid. A process that has already exited is no error. */
   kill(identities: readonly ProcessIdentity[]): Promise<void>;
+  /** Like `kill`, with another signal. Always present on a node; optional in fakes. */
+  signal?(identity: ProcessIdentity, signal: "SIGTERM" | "SIGINT" | "SIGQUIT" | "SIGHUP" | "SIGCONT"): Promise<void>;
+  /** Optional in fakes, so call it through `inspectProcess`. */
+  inspect?(pid: number): Promise<LiveProcess | undefined>;
   /** This machine's boot id. Two nodes with the same one share a machine. */
   bootId(): Promise<string>;
 }

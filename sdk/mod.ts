@@ -86,6 +86,15 @@ export { type Backoff, backoff, type PollOptions, pollUntil } from "./poll.ts";
 export { checkAll, checkDaemon, checkFile, requireReady } from "./preflight.ts";
 export type { NotReady, PreflightCause, PreflightResult } from "./preflight-result.ts";
 export { LIMIT_NAMES, type ProcessLimits } from "./process-limits.ts";
+export {
+  exitsWithin,
+  gracePeriodMs,
+  inspectProcess,
+  type ProcessContext,
+  terminateProcess,
+} from "./processes/control.ts";
+export { findCopies, isStoppableCopy, stopCopy } from "./processes/copies.ts";
+export type { CopyOptions, DaemonCopy, ListenAddress, LiveProcess } from "./processes/types.ts";
 export { quotedOutput } from "./quoted-output.ts";
 export {
   type AgentTimeouts,
@@ -96,6 +105,7 @@ export {
   type OperatorAction,
   type PlannedStop,
   type ResourceAgentSpec,
+  type ResourcePaths,
   type ResourceReport,
   type ResourceState,
   type ResourceTraits,

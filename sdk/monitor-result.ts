@@ -7,6 +7,15 @@ import type { ResourceReport } from "./resource-agent.ts";
 const MAX_FIGURES = 16;
 const FIGURE_NAME = /^[a-z][A-Za-z0-9]{0,63}$/;
 
+/** The members of a result, and how deeply each may be nested. */
+const DEPTHS = { state: 0, failed: 0, final: 0, degraded: 0, unavailable: 0, detail: 0, figures: 1, failover: 3 };
+/** Above every valid number of members and length of a name, so that an excess stays visible. */
+const MAX_ENTRIES = 65;
+/** Of each member. All together fit into one message from the sandbox. */
+const MAX_LENGTH = 16_384;
+/** Replaces what JSON cannot carry. It is valid nowhere in a result. */
+const MALFORMED = [null];
+
 export type ReportContent = Omit<ResourceReport, "state">;
 
 /** `problems`: clauses about invalid parts of the report, which were dropped. They never change the state. */
@@ -14,6 +23,45 @@ export type MonitorResult =
   | { readonly state: "stopped" }
   | { readonly state: "failed"; readonly reason: string; readonly final?: true }
   | { readonly state: "running" | "promoted"; readonly report?: ReportContent; readonly problems: readonly string[] };
+
+function plainValue(read: () => unknown, depth: number): unknown {
+  try {
+    const written = read();
+    const value: unknown = typeof Object(written).toJSON === "function" ? Object(written).toJSON() : written;
+    if (typeof value === "string") return value.slice(0, MAX_LENGTH);
+    if (value === undefined || value === null || typeof value === "boolean" || Number.isFinite(value)) return value;
+    if (typeof value !== "object" || depth === 0) return MALFORMED;
+
+    const entries = Object.keys(value)
+      .slice(0, MAX_ENTRIES)
+      .map((name) => [name.slice(0, MAX_ENTRIES), plainValue(() => Reflect.get(value, name), depth - 1)] as const);
+    const copy = Array.isArray(value) ? entries.map(([, member]) => member) : Object.fromEntries(entries);
+    return JSON.stringify(copy).length > 2 * MAX_LENGTH ? MALFORMED : copy;
+  } catch {
+    return MALFORMED;
+  }
+}
+
+/**
+ * A bounded copy of a monitor's result that JSON can carry. A BigInt, a cycle or a throwing getter spoils only its own
+ * part. An unreadable `failed` spoils all, because it may hide a failure.
+ */
+export function plainMonitorResult(result: unknown): unknown {
+  try {
+    if (typeof result !== "object" || result === null || Array.isArray(result)) return plainValue(() => result, 1);
+    Reflect.get(result, "failed");
+
+    const unknown = Object.keys(result).find((name) => !Object.hasOwn(DEPTHS, name));
+    const depths = unknown === undefined ? DEPTHS : { ...DEPTHS, [unknown.slice(0, MAX_ENTRIES)]: 0 };
+    const entries = Object.entries(depths).map(([name, depth]) => [
+      name,
+      plainValue(() => Reflect.get(result, name), depth),
+    ]);
+    return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
+  } catch {
+    return MALFORMED;
+  }
+}
 
 function readFigures(figures: unknown, problems: string[]): Pick<ReportContent, "figures"> {
   if (figures === undefined) return {};
@@ -64,7 +112,8 @@ function readReport(result: object, problems: string[]): ReportContent {
 }
 
 /** Returns undefined for an invalid result. */
-export function parseMonitorResult(result: unknown): MonitorResult | undefined {
+export function parseMonitorResult(answer: unknown): MonitorResult | undefined {
+  const result = plainMonitorResult(answer);
   if (result === "stopped") return { state: result };
   if (result === "running" || result === "promoted") return { state: result, problems: [] };
   if (typeof result !== "object" || result === null) return undefined;

@@ -54,7 +54,7 @@ export interface Permissions {
   readonly attributes?: readonly string[];
   /**
    * Processes that `ctx.processes` may see and kill, by an environment marker: `"{marker}={value}"`,
-   * `"POWER_DOMAIN=*"`.
+   * `"POWER_DOMAIN=*"`. `"pid *"` allows any process, by its pid.
    */
   readonly processes?: readonly string[];
   /** Scripts for `ctx.shell`, and any command. A plugin with this permission can run anything, as the node's user. */

@@ -108,9 +108,22 @@ export interface ResourceTraits {
   readonly pingParameter?: string;
 }
 
+/** The result of `paths`: at most 256 absolute paths of each kind, within `permissions.read`. They need not exist. */
+export interface ResourcePaths {
+  /** The files that configure the service, with those that they include. Not directories. */
+  readonly configuration?: readonly string[];
+  /** The directories, files and devices that hold its state, and that it needs after a failover. */
+  readonly data?: readonly string[];
+  /** Set if there may be more: one sentence that says why they cannot be listed here. */
+  readonly incomplete?: string;
+}
+
 /** Suggested timeouts by operation. */
 export type AgentTimeouts = Partial<
-  Record<"monitor" | "start" | "stop" | "promote" | "demote" | "notify" | "reload" | "migrate" | "preflight", string>
+  Record<
+    "monitor" | "start" | "stop" | "promote" | "demote" | "notify" | "reload" | "migrate" | "preflight" | "paths",
+    string
+  >
 >;
 
 /**
@@ -195,6 +208,11 @@ export interface ResourceAgentSpec<
    * and any other error as unknown. The result is only reported.
    */
   preflight?(ctx: Context<Static<Schema>, P>): Promise<PreflightResult>;
+  /**
+   * Lists the service's configuration files and data paths, as it resolves them on this node. The service and its
+   * dependencies may be stopped. Changes nothing, and a failure does not fail the resource.
+   */
+  paths?(ctx: Context<Static<Schema>, P>): ResourcePaths | Promise<ResourcePaths>;
   /** Resolves when the service works. A promotable service ends unpromoted. */
   start(ctx: Context<Static<Schema>, P>): Promise<void>;
   /**

@@ -4,7 +4,14 @@
 // It is not the instance's daemon: the node would count helpers that containers share, such as Podman's DNS server,
 // among its processes.
 
-import { defineResourceAgent, requireReady } from "systole/sdk";
+import {
+  defineResourceAgent,
+  gracePeriodMs,
+  inspectProcess,
+  type LiveProcess,
+  requireReady,
+  terminateProcess,
+} from "systole/sdk";
 import { type Ctx, parameters, permissions } from "./shared/container/manifest.ts";
 import { observe } from "./shared/container/monitor.ts";
 import {
@@ -17,21 +24,27 @@ import {
   stopContainer,
 } from "./shared/container/podman.ts";
 import { checkOwner, preflight } from "./shared/container/preflight.ts";
+import { awaitExit } from "./shared/frozen.ts";
 import { checkTimeMs } from "./shared/http.ts";
-import { gracePeriodMs, type LiveProcess, liveProcess, terminate } from "./shared/pids.ts";
 import { untilRunning } from "./shared/startup.ts";
 
 /** Podman waits for conmon to report the exit. */
 async function thawConmon(ctx: Ctx, main: LiveProcess): Promise<void> {
-  const conmon = await liveProcess(ctx, main.parent);
-  if (conmon?.isFrozen && (await isContainerProcess(ctx, main))) await ctx.run("kill", ["-CONT", `${conmon.pid}`]);
+  const conmon = await inspectProcess(ctx, main.parent);
+  if (conmon?.isFrozen && (await isContainerProcess(ctx, main)))
+    await ctx.processes.signal?.(conmon.identity, "SIGCONT");
+}
+
+async function verifiedMain(ctx: Ctx): Promise<LiveProcess | undefined> {
+  const { main } = await readPidFile(ctx);
+  return main !== undefined && (await isContainerProcess(ctx, main)) ? main : undefined;
 }
 
 async function stopWithPodman(ctx: Ctx): Promise<void> {
   const container = await inspect(ctx, ctx.remainingMs() / 10);
   if (!container?.isOwn) return;
 
-  const main = await liveProcess(ctx, container.pid);
+  const main = await inspectProcess(ctx, container.pid);
   if (main !== undefined) await thawConmon(ctx, main);
   if (main !== undefined && !main.isFrozen)
     await stopContainer(ctx, container, gracePeriodMs(ctx, ctx.params.killAfter));
@@ -51,14 +64,14 @@ export default defineResourceAgent({
 
   async watch(ctx) {
     const { main } = await readPidFile(ctx);
-    return main === undefined ? [] : [{ process: main.pid }];
+    return main === undefined ? [] : [{ process: main.identity.pid }];
   },
 
   async start(ctx) {
     const container = await inspect(ctx, ctx.remainingMs() / 2);
     requireReady(checkOwner(ctx, container));
 
-    if (container?.status !== "running" || (await liveProcess(ctx, container.pid)) === undefined) {
+    if (container?.status !== "running" || (await inspectProcess(ctx, container.pid)) === undefined) {
       // A power loss leaves the container behind, with the parameters of that time.
       if (container !== undefined) await removeContainer(ctx, container);
       await runContainer(ctx);
@@ -67,14 +80,18 @@ export default defineResourceAgent({
   },
 
   async stop(ctx) {
+    // Identified first: Podman can end conmon, and report success, while a thread of the container hangs on a volume.
+    const known = await verifiedMain(ctx);
     const problem = await stopWithPodman(ctx).catch((error: Error) => error);
     if (problem instanceof Error) ctx.log.warn(`Stopping the container without Podman: ${problem.message}`);
 
     // All processes of a container end with its first one.
-    const { main } = await readPidFile(ctx);
-    if (main !== undefined && (await isContainerProcess(ctx, main)))
-      await terminate(ctx, main, gracePeriodMs(ctx, ctx.params.killAfter));
-    else if (main !== undefined && problem instanceof Error) throw problem;
+    const main = known ?? (await verifiedMain(ctx));
+    if (main !== undefined) await terminateProcess(ctx, main, gracePeriodMs(ctx, ctx.params.killAfter));
+
+    const { main: left } = await readPidFile(ctx);
+    if (left !== undefined && problem instanceof Error) throw problem;
+    if (left !== undefined && left.command === undefined) await awaitExit(ctx, left);
 
     await removeRuntimeFiles(ctx);
   },

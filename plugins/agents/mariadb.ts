@@ -1,7 +1,7 @@
 // Resource agent for one MariaDB server on one data directory. The server is the instance's daemon, so its exit is an
 // event.
 
-import { defineResourceAgent, requireReady } from "systole/sdk";
+import { defineResourceAgent, gracePeriodMs, requireReady, terminateProcess } from "systole/sdk";
 import { checkTimeMs } from "./shared/http.ts";
 import { type Ctx, parameters, permissions } from "./shared/mariadb/manifest.ts";
 import { checkStart, preflight } from "./shared/mariadb/preflight.ts";
@@ -13,7 +13,6 @@ import {
   serverArguments,
   strayServer,
 } from "./shared/mariadb/server.ts";
-import { gracePeriodMs, terminate } from "./shared/pids.ts";
 import { untilRunning } from "./shared/startup.ts";
 
 /** A server that is merely slower is still not killed while it saves. */
@@ -69,6 +68,6 @@ export default defineResourceAgent({
     const stray = await strayServer(ctx);
     if (stray === undefined) return;
     ctx.log.warn(`Stopping a server on ${ctx.params.dataDirectory} that the cluster has not started.`);
-    await terminate(ctx, stray, gracePeriodMs(ctx));
+    await terminateProcess(ctx, stray, gracePeriodMs(ctx));
   },
 });

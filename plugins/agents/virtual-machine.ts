@@ -4,8 +4,8 @@
 // running where a stop has found none.
 
 import { AgentError, defineResourceAgent, requireReady } from "systole/sdk";
+import { frozenHealth } from "./shared/frozen.ts";
 import { checkTimeMs, urlHealth } from "./shared/http.ts";
-import { frozenHealth } from "./shared/pids.ts";
 import { type Observation, untilRunning } from "./shared/startup.ts";
 import { activeDomain, findQemu, virsh } from "./shared/virtual-machine/libvirt.ts";
 import { type Ctx, parameters, permissions } from "./shared/virtual-machine/manifest.ts";
@@ -32,7 +32,8 @@ async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation> {
   if (qemu === undefined)
     return domain === undefined || domain instanceof Error ? "stopped" : { failed: "QEMU has exited.", final: true };
   if (qemu.isFrozen) return await frozenHealth(ctx, "QEMU", qemu, healthMs);
-  if (domain === undefined) return { failed: `QEMU runs ${name} (pid ${qemu.pid}), but libvirt does not know that.` };
+  if (domain === undefined)
+    return { failed: `QEMU runs ${name} (pid ${qemu.identity.pid}), but libvirt does not know that.` };
 
   if (!(domain instanceof Error)) {
     const { state, reason } = domain;
@@ -80,7 +81,7 @@ export default defineResourceAgent({
 
   async watch(ctx) {
     const qemu = await findQemu(ctx);
-    return qemu === undefined ? [] : [{ process: qemu.pid }];
+    return qemu === undefined ? [] : [{ process: qemu.identity.pid }];
   },
 
   async start(ctx) {

@@ -11,6 +11,7 @@ export type {
   ClusterView,
   OcfContext,
   OpenedTransport,
+  PathsFinding,
   PluginEvent,
   PluginHost,
   PluginLogLine,

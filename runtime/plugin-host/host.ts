@@ -324,6 +324,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
       return recorder.follow(kind, call.verb, plan, calls.make(kind, call, plan));
     },
     preflight: (call) => preflights.check(call, closing.signal),
+    paths: (call) => preflights.paths(call, closing.signal),
     callsAfter: (kind, name, after) => recorder.after(kind, name, after),
     abort: calls.abort,
     cutsOff: devices.cutsOff,

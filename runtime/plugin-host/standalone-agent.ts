@@ -18,7 +18,7 @@ import type { Manifest } from "./catalogue/manifest.ts";
 import { openInstanceDeps } from "./host.ts";
 import type { Debugging } from "./sandbox/debugging.ts";
 import { openPluginPool, type RunningPlugin } from "./sandbox/plugin-pool.ts";
-import type { NodeAccess, PreflightCall } from "./types.ts";
+import type { NodeAccess, PathsFinding, PreflightCall } from "./types.ts";
 
 /** How long `close` waits for the agent to notice that its call is over. */
 const CLOSE_GRACE_MS = 200;
@@ -42,6 +42,8 @@ export interface StandaloneAgent {
   call(call: AgentCall): Promise<AgentOutcome>;
   /** Never rejects. */
   preflight(call: PreflightCall): Promise<PreflightResult>;
+  /** The paths that the agent declares; undefined if it has no such function. Otherwise like `preflight`. */
+  paths(call: PreflightCall): Promise<PathsFinding | undefined>;
   /** For a plugin that is a fence device. */
   readonly device: StandaloneDevice;
   /** Terminates the agent's process. Its services keep running. */
@@ -96,6 +98,7 @@ export async function openStandaloneAgent(
       return outcome;
     },
     preflight: async (call) => (await new PreflightCalls(plugins, traced).check(call)).result,
+    paths: (call) => new PreflightCalls(plugins, traced).paths(call),
     device: standaloneDevice(running, traced, calls),
     async close() {
       await calls.close(CLOSE_GRACE_MS);

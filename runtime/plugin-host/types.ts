@@ -196,6 +196,21 @@ export interface PreflightCall extends Pick<AgentCall, "resource" | "parameters"
   readonly timeoutMs?: number;
 }
 
+export interface CheckedPath {
+  readonly kind: "configuration" | "data";
+  /** As declared, and so comparable between nodes. */
+  readonly path: string;
+  /** With its links resolved at the time of the check. A reader must follow no link in it. */
+  readonly realPath: string;
+}
+
+export interface PathsFinding {
+  /** Sorted by kind and path. */
+  readonly paths: readonly CheckedPath[];
+  /** Why paths may be missing. Only without any is the list complete. */
+  readonly problems: readonly string[];
+}
+
 /** Performs single calls of plugins, and reports exactly one outcome for each. */
 export interface PluginHost {
   /** Never rejects, and resolves by the call's deadline. `mayDefer`: the caller handles StillStarting. */
@@ -206,6 +221,8 @@ export interface PluginHost {
   ): Promise<PluginCalls[Kind]["outcome"]>;
   /** Checks whether a resource could start here. Never rejects, changes nothing, and is not listed as a call. */
   preflight(call: PreflightCall): Promise<PreflightFinding>;
+  /** The paths that the agent declares; undefined if it has no such function. Otherwise like `preflight`. */
+  paths(call: PreflightCall): Promise<PathsFinding | undefined>;
   /** Resolves the call at once, as unknown or as an error. An unknown id is ignored. */
   abort(kind: CalledKind, id: CallId, why: string): void;
   /**

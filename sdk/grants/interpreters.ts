@@ -5,6 +5,10 @@
 const INTERPRETER =
   /^((ba|da|a|k|mk|z|c|tc|fi)?sh|busybox|(python|perl|ruby|php|lua|tclsh)[\d.]*|node(js)?|deno|bun|pwsh|expect|[gmn]?awk|env|xargs|sudo|doas|su|runuser|setpriv|nsenter|unshare|chroot|systemd-run|nohup|setsid|nice|ionice|timeout|flock)$/;
 
+export function isInterpreter(name: string): boolean {
+  return INTERPRETER.test(name);
+}
+
 export function canRunAnything(kind: string, pattern: string): boolean {
   if (kind === "shell") return true;
   if (kind !== "run" && kind !== "daemon") return false;
@@ -12,7 +16,7 @@ export function canRunAnything(kind: string, pattern: string): boolean {
   const name = program.split("/").at(-1) ?? "";
   // A bare wildcard, or one in a system bin directory.
   if (/^((\/usr)?(\/local)?\/s?bin\/)?\*+$/.test(program)) return true;
-  if (!INTERPRETER.test(name)) return false;
+  if (!isInterpreter(name)) return false;
   // The first argument after the options is either a fixed script or something that the plugin controls.
   const subject = args.find((word) => !word.startsWith("-") && !/^\d+[a-z]?$/.test(word));
   return (

@@ -3,6 +3,7 @@
 
 import { isIPv6 } from "node:net";
 import { AgentError } from "../errors.ts";
+import type { ListenAddress } from "../processes/types.ts";
 import { legacyOptions } from "../standard/net/legacy-tls.ts";
 import type { HeaderPairs, ProgramOptions, TlsOptions } from "../streams.ts";
 import { codeLoadingVariables } from "./environment.ts";
@@ -50,6 +51,17 @@ export function daemonRequests(group: string | undefined, limits: object = {}): 
     ([name, value]): GrantRequest => ({ kind: "limits", limit: `${name}=${value}` }),
   );
   return group === undefined ? requests : [...requests, { kind: "group", group }];
+}
+
+/** A plugin that may connect to an address may also learn who listens there. */
+export function listenerRequest(address: ListenAddress): GrantRequest {
+  if (address.protocol === "unix") return { kind: "unix", path: absolutePath(address.path) };
+  return { kind: "net", address: address.host, port: address.port, protocol: address.protocol };
+}
+
+/** It has no `=`, so no pattern for a variable grants it. */
+export function pidRequest(pid: number): GrantRequest {
+  return { kind: "processes", marker: `pid ${pid}` };
 }
 
 /** The other commands of a pipeline. */
@@ -183,7 +195,10 @@ export function describeRequest(request: GrantRequest): { readonly action: strin
     case "attributes":
       return { action: `use the node attribute ${request.name}`, line: request.name };
     case "processes":
-      return { action: `see and kill processes with ${request.marker}`, line: request.marker };
+      return {
+        action: `see and kill processes with ${request.marker}`,
+        line: request.marker.replace(/^pid \d+$/, "pid *"),
+      };
   }
 }
 

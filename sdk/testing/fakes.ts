@@ -7,31 +7,22 @@ import type {
   BaseContext,
   Capabilities,
   Cluster,
-  DaemonState,
   Log,
-  ProcessIdentity,
-  ProcessQuery,
   RunningInstance,
   Schedule,
   State,
 } from "../context.ts";
 import { AgentError } from "../errors.ts";
 import type { Permissions } from "../permissions.ts";
-import type { PreflightResult } from "../preflight-result.ts";
 import { createDollar } from "../standard/zx/dollar.ts";
 import { FakeFileSystem } from "./fake-files.ts";
 import { fakeHttp, type ScriptedFetch, type ScriptedOrigin } from "./fake-http.ts";
+import { asProcess, type FakeDaemon, type FakeProcess, fakeDaemon, fakeProcesses } from "./fake-processes.ts";
 import { fakePrograms, type ScriptedRun } from "./fake-programs.ts";
 import { type FakeRecord, fakeRecord } from "./fake-record.ts";
 import { type FakeListeners, fakeSockets, type ScriptedNetwork } from "./fake-sockets.ts";
 
-export type { ScriptedFetch, ScriptedRun };
-
-/** A process in a fake world. */
-export interface FakeProcess {
-  readonly identity: ProcessIdentity;
-  readonly environment: Readonly<Record<string, string>>;
-}
+export type { FakeProcess, ScriptedFetch, ScriptedRun };
 
 /** The initial state of a fake world. */
 export interface FakeWorldOptions extends ScriptedNetwork {
@@ -99,9 +90,14 @@ export interface FakeWorld {
   readonly signals: string[];
   /** Simulates an unexpected exit of the daemon. */
   endDaemon(how: string, leftBehind?: readonly number[]): void;
+  /** Makes `ctx.daemon.adopt` report the running daemon as frozen. */
+  freezeDaemon(): void;
+  /** Turns the running daemon into a copy that was started by hand. `daemon()` still shows it. */
+  disownDaemon(): void;
+  /** The processes besides the daemon. */
+  readonly processes: FakeProcess[];
 }
 
-const BOOT_ID = "00000000-0000-4000-8000-000000000000";
 /** In virtual time. It applies when a test sets no `timeoutMs`. */
 const DEFAULT_TIMEOUT_MS = 60_000;
 const TICKS_PER_WORLD = 1_000;
@@ -122,79 +118,6 @@ interface FakeDeps {
   readonly signal: AbortSignal;
   /** Throws when the call is aborted or the world is dead. Otherwise it yields, as every real capability does. */
   readonly guard: () => Promise<void>;
-}
-
-interface FakeDaemon {
-  running:
-    | { readonly program: string; readonly args: readonly string[]; readonly identity: ProcessIdentity }
-    | undefined;
-  ended: string | undefined;
-  leftBehind: readonly number[];
-  started: number;
-  /** Differs between worlds, so that their processes never have the same identity. */
-  readonly baseTicks: number;
-}
-
-function fakeDaemon({ options, world, daemon, guard }: FakeDeps) {
-  return {
-    async start(program: string, args: readonly string[] = []): Promise<ProcessIdentity> {
-      await guard();
-      if (daemon.running !== undefined) return daemon.running.identity;
-      if (daemon.leftBehind.length > 0)
-        throw new AgentError("generic", `Pids ${daemon.leftBehind.join(", ")} are left behind.`);
-      if (options.programs?.includes(program) === false)
-        throw new AgentError("not-installed", `The program ${program} is not installed on this node.`);
-
-      daemon.started += 1;
-      daemon.running = {
-        program,
-        args,
-        identity: { pid: 1_000 + daemon.started, startTicks: daemon.baseTicks + daemon.started, bootId: BOOT_ID },
-      };
-      daemon.ended = undefined;
-      return daemon.running.identity;
-    },
-    async check(program: string): Promise<PreflightResult> {
-      await guard();
-      if (options.programs?.includes(program) !== false) return "ready";
-      return { notReady: `The program ${program} is not installed.`, cause: "local" };
-    },
-    async adopt(): Promise<DaemonState> {
-      await guard();
-      if (daemon.running !== undefined) return { identity: daemon.running.identity, leftBehind: [] };
-      return { leftBehind: daemon.leftBehind, ...(daemon.ended === undefined ? {} : { ended: daemon.ended }) };
-    },
-    async signal(signal: string): Promise<void> {
-      await guard();
-      if (daemon.running === undefined) throw new AgentError("generic", "It does not run.");
-      world.signals.push(signal);
-    },
-    async stop(): Promise<void> {
-      await guard();
-      Object.assign(daemon, { running: undefined, ended: undefined, leftBehind: [] });
-    },
-  };
-}
-
-function fakeProcesses({ processes, guard }: FakeDeps) {
-  const same = (a: ProcessIdentity, b: ProcessIdentity): boolean => a.pid === b.pid && a.startTicks === b.startTicks;
-  return {
-    bootId: () => guard().then(() => BOOT_ID),
-    async find(query: ProcessQuery): Promise<readonly ProcessIdentity[]> {
-      await guard();
-      if ("identities" in query)
-        return query.identities.filter((wanted) => processes.some(({ identity }) => same(identity, wanted)));
-      const [name = "", ...value] = query.marker.split("=");
-      return processes
-        .filter(({ environment }) => environment[name] === value.join("="))
-        .map(({ identity }) => identity);
-    },
-    async kill(identities: readonly ProcessIdentity[]): Promise<void> {
-      await guard();
-      const kept = processes.filter(({ identity }) => !identities.some((wanted) => same(identity, wanted)));
-      processes.splice(0, processes.length, ...kept);
-    },
-  };
 }
 
 const DEFAULT_NODE = "node1";
@@ -265,6 +188,30 @@ function fakeCapabilities(deps: FakeDeps, intervalMs: number): Capabilities<Requ
   };
 }
 
+function daemonControls(
+  daemon: FakeDaemon,
+  processes: FakeProcess[],
+): Pick<FakeWorld, "daemon" | "endDaemon" | "freezeDaemon" | "disownDaemon"> {
+  let disowned: FakeDaemon["running"];
+  const disownedAt = () => processes.findIndex(({ identity }) => identity === disowned?.identity);
+  return {
+    daemon: () => daemon.running ?? (disownedAt() < 0 ? undefined : disowned),
+    endDaemon(how, leftBehind = []) {
+      if (daemon.running === undefined && disownedAt() >= 0) processes.splice(disownedAt(), 1);
+      else Object.assign(daemon, { running: undefined, ended: how, leftBehind });
+    },
+    freezeDaemon() {
+      daemon.frozen = daemon.running?.identity;
+    },
+    disownDaemon() {
+      if (daemon.running === undefined) return;
+      disowned = daemon.running;
+      daemon.running = undefined;
+      processes.push(asProcess(disowned));
+    },
+  };
+}
+
 /** Creates a fake world. It models one instance on one node, and keeps its state between calls. */
 export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
   worlds += 1;
@@ -330,10 +277,8 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
     signals: [],
     record: options.record ?? {},
     rechecks: [],
-    daemon: () => daemon.running,
-    endDaemon(how, leftBehind = []) {
-      Object.assign(daemon, { running: undefined, ended: how, leftBehind });
-    },
+    processes,
+    ...daemonControls(daemon, processes),
   };
   return world;
 }

@@ -108,11 +108,12 @@ interface AgentRun extends Pick<AgentDeps, "cluster" | "report"> {
 async function runResourceAgent(agent: StandaloneAgent, run: AgentRun): Promise<number> {
   const { verb, resource, flags, cluster, report } = run;
   const operation = operationOf(agent, run);
-  if (verb === "preflight") {
+  if (verb === "preflight" || verb === "paths") {
+    const call = flags.inspect ? { ...operation, timeoutMs: Infinity } : operation;
     report.call(verb);
-    return report.endPreflight(
-      await agent.preflight(flags.inspect ? { ...operation, timeoutMs: Infinity } : operation),
-    );
+    return verb === "paths"
+      ? report.endPaths(await agent.paths(call))
+      : report.endPreflight(await agent.preflight(call));
   }
 
   const ended = endWithoutParameters(agent, operation, cluster);

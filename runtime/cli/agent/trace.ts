@@ -5,7 +5,7 @@ import type { PreflightResult } from "../../../sdk/mod.ts";
 import { ocfResultText } from "../../model/cib/ocf-codes.ts";
 import type { Report as MonitorReport } from "../../model/records/resource-report.ts";
 import { plural } from "../../model/values/wording.ts";
-import type { PluginEvent, PluginLogLine } from "../../plugin-host/contracts.ts";
+import type { PathsFinding, PluginEvent, PluginLogLine } from "../../plugin-host/contracts.ts";
 import { type CapabilityCall, formatValue, type StandaloneAgent } from "../../plugin-host/sandboxing.ts";
 import type { AgentOutcome, DeviceOutcome } from "../../services/calls.ts";
 import type { ExitStatus } from "../../services/executor/ocf.ts";
@@ -146,11 +146,22 @@ export class TracePrinter {
     return this.end("preflight", { rc: 1, status: "done", reason: result.notReady }, "not ready");
   }
 
-  /** Returns the exit code. `meaning`: that of the code, if it is not OCF's. */
-  end(verb: string, { rc, status, reason }: ExitStatus, meaning?: string): number {
+  endPaths(finding: PathsFinding | undefined): number {
+    if (finding === undefined) return this.end("paths", { rc: 3, status: "done", reason: "" }, "not declared");
+
+    for (const { kind, path, realPath } of finding.paths)
+      this.#print([span(`  ${kind} ${path}${realPath === path ? "" : ` -> ${realPath}`}`, "good")]);
+
+    const rc = finding.problems.length === 0 ? 0 : 1;
+    const reason = finding.problems.join(" ");
+    return this.end("paths", { rc, status: "done", reason }, rc === 0 ? "complete" : "incomplete", finding);
+  }
+
+  /** Returns the exit code. `meaning`: that of the code, if it is not OCF's. `members`: for `--json`. */
+  end(verb: string, { rc, status, reason }: ExitStatus, meaning?: string, members: object = {}): number {
     if (this.#asJson) {
       const document = { verb, ...this.#heading, exitCode: rc, status, reason, calls: this.#calls, log: this.#log };
-      this.#io.out(`${JSON.stringify(document)}\n`);
+      this.#io.out(`${JSON.stringify({ ...document, ...members })}\n`);
       return rc;
     }
     this.#printRepeats(this.#calls.at(-1));

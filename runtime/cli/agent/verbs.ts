@@ -3,6 +3,7 @@
 
 export const AGENT_VERBS: readonly string[] = [
   ...["monitor", "start", "stop", "promote", "demote", "notify", "reload", "veto", "action", "preflight"],
+  "paths",
   "validate",
 ];
 

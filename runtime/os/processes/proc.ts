@@ -19,7 +19,12 @@ export interface ProcessFacts {
   readonly ended: boolean;
   /** False for a kernel thread, and for a process whose main thread has exited. */
   readonly hasMemory: boolean;
+  readonly isKernel: boolean;
+  /** Stopped by a signal. */
+  readonly isFrozen: boolean;
 }
+
+const PF_KTHREAD = 0x20_0000;
 
 /** Reused: a scan reads hundreds of small files, and is done with each before the next. */
 let page = Buffer.alloc(64 * 1024);
@@ -67,14 +72,19 @@ export function processFacts(pid: number): ProcessFacts | undefined {
     startTicks: field(19),
     ended: /^[ZXx]/.test(fields[0] ?? "X") && field(17) <= 1,
     hasMemory: field(20) > 0,
+    isKernel: (field(6) & PF_KTHREAD) !== 0,
+    isFrozen: fields[0] === "T",
   };
 }
 
-/** Whether that same process is still running. */
+/** Undefined unless that same process is still running. */
+export function liveFacts(identity: ProcessIdentity): ProcessFacts | undefined {
+  const facts = identity.bootId === bootId() ? processFacts(identity.pid) : undefined;
+  return facts?.startTicks === identity.startTicks && !facts.ended ? facts : undefined;
+}
+
 export function isAlive(identity: ProcessIdentity): boolean {
-  if (identity.bootId !== bootId()) return false;
-  const facts = processFacts(identity.pid);
-  return facts !== undefined && !facts.ended && facts.startTicks === identity.startTicks;
+  return liveFacts(identity) !== undefined;
 }
 
 export function allPids(): number[] {

@@ -16,7 +16,7 @@ export const SHEBANG_BYTES = 256;
 export const MAX_INTERPRETERS = 4;
 export const ANYBODY_MAY_EXECUTE = 0o111;
 
-function placesOf({ program, directory, path = "" }: ProgramSearch): string[] {
+export function placesOf({ program, directory, path = "" }: ProgramSearch): string[] {
   const places = program.includes("/") ? [program] : path.split(":").map((entry) => `${entry || "."}/${program}`);
   return places.map((place) => (place.startsWith("/") ? place : `${resolve(directory)}/${place}`));
 }

@@ -3,7 +3,7 @@
 
 import { actionPath } from "../../../sdk/agent-traits.ts";
 import type { FailoverReport } from "../../../sdk/failover-report.ts";
-import { parseMonitorResult, type ReportContent } from "../../../sdk/monitor-result.ts";
+import { parseMonitorResult, plainMonitorResult, type ReportContent } from "../../../sdk/monitor-result.ts";
 import { renamesOf } from "../../../sdk/parameters.ts";
 import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
@@ -85,7 +85,7 @@ function monitorResult(agent: CallableAgent, response: unknown): VerbResult {
   const { name, functions } = agent.manifest;
   const read = parseMonitorResult(response);
   if (read === undefined || (read.state === "promoted" && !functions.includes("promotion.promote")))
-    return { outcome: invalidResult(agent, "monitor", response, "a state") };
+    return { outcome: invalidResult(agent, "monitor", plainMonitorResult(response), "a state") };
   if (read.state === "failed")
     return { outcome: { outcome: "state", ...read, reason: redactedLine(agent, read.reason) } };
   const outcome = { outcome: "state", state: read.state } as const;

@@ -13,7 +13,7 @@ import { type CapabilityCall, createTracer } from "../capabilities/call-trace.ts
 import { ownAttribute } from "../capabilities/cluster.ts";
 import { type Caller, type ContextParts, createContext, type MonitorParts } from "../capabilities/context.ts";
 import type { Daemons } from "../capabilities/daemons.ts";
-import { createGrants } from "../capabilities/grants.ts";
+import { createGrants, type PathGrants } from "../capabilities/grants.ts";
 import { type InProcessContext, inProcessContext } from "../capabilities/in-process.ts";
 import type { InstanceLimits, Limits } from "../capabilities/limits.ts";
 import { ownedState, type StateStore } from "../capabilities/state.ts";
@@ -42,6 +42,7 @@ export interface InstanceDeps extends NodeAccess {
 }
 
 export interface Instance {
+  readonly grants: PathGrants;
   readonly params: Readonly<Record<string, unknown>>;
   /** `endsMs`: the deadline, by `performance.now()`. */
   readonly caller: (signal: AbortSignal, endsMs?: number, monitor?: MonitorParts) => Caller;
@@ -210,6 +211,7 @@ export function bindInstance(
   const traceCall = onCapabilityCall && createTracer(resource, clean, onCapabilityCall);
   return {
     params: values,
+    grants: parts.grants,
     caller: (signal, endsMs, monitor) => ({
       signal,
       contextOf: (attempt) =>

@@ -1,6 +1,7 @@
-// Performs one preflight: the checks that need no agent code (agent, secrets, parameters), and then the agent's own.
+// Performs one preflight: the checks that need no agent code (agent, secrets, parameters), and then the agent's own. Also
+// asks an agent for its paths.
 //
-// It bypasses the executor and the start records. So it leaves no history, and no operation ever waits for it.
+// Both bypass the executor and the start records. So they leave no history, and no operation ever waits for them.
 
 import { AgentError, isAgentError, type PreflightResult } from "../../../sdk/mod.ts";
 import { parsePreflightResult } from "../../../sdk/preflight-result.ts";
@@ -12,6 +13,7 @@ import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import { isNative } from "../../services/executor/ocf.ts";
 import { agentName } from "../../services/start-records/records.ts";
+import type { Caller } from "../capabilities/context.ts";
 import { followTrustedLinks } from "../capabilities/files/links.ts";
 import { readOnlyContext } from "../capabilities/read-only.ts";
 import { readParameters } from "../catalogue/parameters.ts";
@@ -25,10 +27,10 @@ import {
 } from "../catalogue/secret-references.ts";
 import { PluginError, ResourceError } from "../plugin-error.ts";
 import { GuestFailure } from "../sandbox/session.ts";
-import type { PreflightCall } from "../types.ts";
+import type { PathsFinding, PreflightCall } from "../types.ts";
 import { exclusiveRefusal } from "./agent-verbs.ts";
-import { bindInstance, type InstanceDeps } from "./instance.ts";
-import type { AgentSource } from "./plugin-agents.ts";
+import { bindInstance, createInstance, type Instance, type InstanceDeps } from "./instance.ts";
+import type { AgentSource, LoadedAgent } from "./plugin-agents.ts";
 
 /** As for an operation without a timeout. A check that takes longer gives "unknown", which harms nothing. */
 const TIMEOUT_MS = 20_000;
@@ -109,11 +111,52 @@ export class PreflightCalls {
     }
   }
 
+  /** Like `check`. Undefined if the agent declares no paths. */
+  async paths(call: PreflightCall, closing?: AbortSignal): Promise<PathsFinding | undefined> {
+    const { resource, parameters } = call;
+    if (!isNative(resource)) return undefined;
+
+    const timeoutMs = call.timeoutMs ?? (await this.#advisedTimeoutMs(call, "paths"));
+    const endsMs = performance.now() + timeoutMs;
+    let instance: Instance | undefined;
+    const find = async (signal: AbortSignal): Promise<PathsFinding | undefined> => {
+      const plugin = await this.#plugins.load("resource-agent", resource.type);
+      if (!plugin.manifest.functions.includes("paths")) return undefined;
+      if (this.#isHung(plugin)) throw new Error("An earlier call has not returned: the agent ignores ctx.signal.");
+
+      instance = await createInstance(plugin.manifest, resource.id, parameters, { ...this.#deps, onEvent() {} });
+      const answer = await this.#callReadOnly(plugin, "paths", instance.caller(signal, endsMs));
+      return await (await import("./paths.ts")).checkPaths(answer, instance, signal);
+    };
+
+    try {
+      return await withDeadline(timeoutMs, (signal) => unlessAborted(find(signal), signal), closing);
+    } catch (error) {
+      return { paths: [], problems: [oneLine(instance?.redact(errorText(error)) ?? errorText(error))] };
+    }
+  }
+
+  #isHung({ manifest }: LoadedAgent): boolean {
+    return [...this.#hung.values()].includes(manifest.name);
+  }
+
+  #callReadOnly({ manifest, pluginProcess }: LoadedAgent, member: string, { signal, contextOf }: Caller) {
+    const caller = { signal, contextOf: (attempt: AbortSignal) => readOnlyContext(contextOf(attempt)) };
+    const answer = pluginProcess.call(member, [], 0, caller);
+    const noteHung = (): void => void this.#hung.set(answer, manifest.name);
+    signal.addEventListener("abort", noteHung, { once: true });
+
+    return answer.finally(() => {
+      signal.removeEventListener("abort", noteHung);
+      this.#hung.delete(answer);
+    });
+  }
+
   /** Also waits for a sandbox that is still starting, which is not the agent's time. */
-  async #advisedTimeoutMs({ resource }: PreflightCall): Promise<number> {
+  async #advisedTimeoutMs({ resource }: PreflightCall, member = "preflight"): Promise<number> {
     if (!isNative(resource)) return TIMEOUT_MS;
     const plugin = await this.#plugins.load("resource-agent", resource.type).catch(() => undefined);
-    return parseMilliseconds(plugin?.manifest.timeouts["preflight"] ?? "") || TIMEOUT_MS;
+    return parseMilliseconds(plugin?.manifest.timeouts[member] ?? "") || TIMEOUT_MS;
   }
 
   async #resultOf(call: PreflightCall, signal: AbortSignal): Promise<PreflightResult> {
@@ -147,7 +190,8 @@ export class PreflightCalls {
     signal: AbortSignal,
   ): Promise<PreflightResult> {
     const { id, type } = call.resource;
-    const { manifest, pluginProcess } = await this.#plugins.load("resource-agent", type);
+    const plugin = await this.#plugins.load("resource-agent", type);
+    const { manifest } = plugin;
     const refusal = exclusiveRefusal(manifest, { ...call, id: 0, verb: "start", timeoutMs: 0, intervalMs: 0 })?.reason;
     if (refusal !== undefined) return { notReady: refusal, cause: "local" };
 
@@ -158,15 +202,11 @@ export class PreflightCalls {
     };
     const instance = bindInstance(manifest, id, resolved, { ...this.#deps, onEvent }, {}, readParameters);
     if (!manifest.functions.includes("preflight")) return { unknown: `The agent ${type} has no preflight.` };
-    if ([...this.#hung.values()].includes(type))
+    if (this.#isHung(plugin))
       return { unknown: `An earlier preflight of the agent ${type} has not returned: it ignores ctx.signal.` };
 
     const timeoutMs = call.timeoutMs ?? (await this.#advisedTimeoutMs(call));
-    const { contextOf } = instance.caller(signal, performance.now() + timeoutMs);
-    const caller = { signal, contextOf: (attempt: AbortSignal) => readOnlyContext(contextOf(attempt)) };
-    const answer = pluginProcess.call("preflight", [], 0, caller);
-    const noteHung = (): void => void this.#hung.set(answer, type);
-    signal.addEventListener("abort", noteHung, { once: true });
+    const answer = this.#callReadOnly(plugin, "preflight", instance.caller(signal, performance.now() + timeoutMs));
 
     const invalid = {
       unknown: `The preflight of the agent ${type} gave an invalid answer; this is a bug of the agent.`,
@@ -175,8 +215,6 @@ export class PreflightCalls {
       (value) => parsePreflightResult(value) ?? invalid,
       (error) => resultOfError(error, wasDenied),
     );
-    signal.removeEventListener("abort", noteHung);
-    this.#hung.delete(answer);
     return withText(result, instance.redact);
   }
 }

@@ -4,7 +4,13 @@
 import { setTimeout as wait } from "node:timers/promises";
 import { commandTimeout } from "../../../sdk/errors.ts";
 import { ResolvedNames } from "../../../sdk/grants/names.ts";
-import { daemonRequests, httpRequests, proxyRequest } from "../../../sdk/grants/requests.ts";
+import {
+  daemonRequests,
+  httpRequests,
+  listenerRequest,
+  pidRequest,
+  proxyRequest,
+} from "../../../sdk/grants/requests.ts";
 import type {
   Attributes,
   BaseContext,
@@ -22,17 +28,17 @@ import type {
   SharedRecord,
   Udp,
 } from "../../../sdk/mod.ts";
-import { AgentError } from "../../../sdk/mod.ts";
+import { AgentError, isStoppableCopy } from "../../../sdk/mod.ts";
 import { linkWait } from "../../os/clock.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { bootId, findProcesses, signalProcess } from "../../os/processes/find.ts";
+import { liveProcess } from "../../os/processes/inspect.ts";
 import { keepMemoryReader } from "../../os/processes/memory-files.ts";
 import { runCommand } from "../../os/programs/run.ts";
 import type { ClusterReader, PluginHostOptions } from "../types.ts";
 import { grantedAttributes } from "./attributes.ts";
 import type { TraceCall } from "./call-trace.ts";
 import { type Guard, grantedCluster } from "./cluster.ts";
-import { checkDaemonStart } from "./daemon-check.ts";
 import type { Daemons } from "./daemons.ts";
 import { checkPath } from "./files/paths.ts";
 import { type Grants, type InstanceGrants, withResolvedNames } from "./grants.ts";
@@ -57,7 +63,7 @@ export interface HostContext extends BaseContext<Readonly<Record<string, unknown
   readonly attributes?: Attributes;
   /** Files and streams, created on first use. They always exist, and deny what is not granted. */
   readonly io: () => HostIo;
-  readonly processes?: Processes;
+  readonly processes?: Required<Processes>;
   readonly cluster?: Cluster;
   readonly record?: SharedRecord;
   readonly schedule?: Schedule;
@@ -232,9 +238,11 @@ function checkScore(score: number | undefined): number | null {
 }
 
 function grantedDaemon(parts: ContextParts, { signal, endsMs }: CallParts, guard: Guard): Required<Daemon> {
-  const { grants, log } = parts;
+  const { grants, limits, log } = parts;
   const deadlineMs = endsMs === undefined ? undefined : linkWait.postpone(endsMs);
   const daemon = parts.daemons.of(parts.resource, signal, parts.redact, parts.forResource);
+  const stopCall = () => deadlineMs && { endsMs: deadlineMs(), log };
+  const stoppable = new Set<string>();
   const permitted = async (program: string, args: readonly string[], options: DaemonOptions) => {
     grants.check({ kind: "daemon", program, args });
     for (const request of daemonRequests(options.group, options.limits)) grants.check(request);
@@ -248,7 +256,7 @@ function grantedDaemon(parts: ContextParts, { signal, endsMs }: CallParts, guard
       daemon.start(program, args, await permitted(program, args, options)),
     ),
     check: guard(async (program, args = [], options = {}) =>
-      checkDaemonStart(program, await permitted(program, args, options), {
+      (await import("./daemon-check.ts")).checkDaemonStart(program, await permitted(program, args, options), {
         signal,
         childEnvironment: parts.childEnvironment,
         forResource: parts.forResource,
@@ -256,7 +264,22 @@ function grantedDaemon(parts: ContextParts, { signal, endsMs }: CallParts, guard
     ),
     adopt: guard(() => daemon.adopt()),
     signal: guard((name) => daemon.signal(name)),
-    stop: guard((options = {}) => daemon.stop(withSignal(options, log), deadlineMs && { endsMs: deadlineMs(), log })),
+    stop: guard((options = {}) => daemon.stop(withSignal(options, log), stopCall())),
+    findCopies: guard(async (program, args, addresses, options = {}) => {
+      await permitted(program, args, options);
+      for (const address of addresses) grants.check(listenerRequest(address));
+
+      const { findCopies } = await import("./daemon-copies.ts");
+      const search = { ...options, program, args, addresses };
+      const copies = await limits.during("processes", () => findCopies(search, daemon, signal));
+      for (const { identity } of copies.filter(isStoppableCopy)) if (identity) stoppable.add(keyOf(identity));
+      return copies;
+    }),
+    stopCopy: guard(async (identity, options = {}) => {
+      if (!stoppable.has(keyOf(identity)))
+        throw new AgentError("generic", `Process ${identity.pid} is not a stoppable copy that this call has found.`);
+      await (await import("./daemon-copies.ts")).stopCopy(identity, withSignal(options, log), signal, stopCall());
+    }),
   };
 }
 
@@ -269,12 +292,28 @@ function withSignal(options: DaemonStop, log: Log): DaemonStop {
   return { ...options, signal: signal ?? "SIGTERM" };
 }
 
-/** `ctx.processes`. Only processes that this call has found by a granted marker can be killed. */
-function grantedProcesses(grants: Grants, limits: InstanceLimits, guard: Guard): Processes {
+function keyOf({ pid, startTicks, bootId: boot }: ProcessIdentity): string {
+  return `${pid} ${startTicks} ${boot}`;
+}
+
+/** `ctx.processes`. Only processes that this call has found by a granted marker or pid can be signalled. */
+function grantedProcesses(grants: Grants, limits: InstanceLimits, guard: Guard): Required<Processes> {
   keepMemoryReader();
 
   const shown = new Set<string>();
-  const key = ({ pid, startTicks, bootId: boot }: ProcessIdentity): string => `${pid} ${startTicks} ${boot}`;
+  const send = async (identities: readonly ProcessIdentity[], signal: NodeJS.Signals): Promise<void> => {
+    for (const identity of identities) {
+      if (!shown.has(keyOf(identity)))
+        throw new AgentError(
+          "generic",
+          `Process ${identity.pid} was not found by a granted marker or pid in this call, so it is not killed.`,
+        );
+      if (identity.pid === process.pid)
+        throw new AgentError("generic", "That process is this node itself: a node does not fence itself this way.");
+    }
+    for (const identity of identities) signalProcess(identity, signal);
+  };
+
   return {
     bootId: guard(async () => {
       const boot = bootId();
@@ -285,21 +324,16 @@ function grantedProcesses(grants: Grants, limits: InstanceLimits, guard: Guard):
     find: guard(async (query) => {
       if ("marker" in query) grants.check({ kind: "processes", marker: query.marker });
       const found = await limits.during("processes", () => findProcesses(query));
-      if ("marker" in query) for (const identity of found) shown.add(key(identity));
+      if ("marker" in query) for (const identity of found) shown.add(keyOf(identity));
       return found;
     }),
-    kill: guard(async (identities) => {
-      for (const identity of identities) {
-        if (!shown.has(key(identity))) {
-          throw new AgentError(
-            "generic",
-            `Process ${identity.pid} was not found by a granted marker in this call, so it is not killed.`,
-          );
-        }
-        if (identity.pid === process.pid)
-          throw new AgentError("generic", "That process is this node itself: a node does not fence itself this way.");
-      }
-      for (const identity of identities) signalProcess(identity, "SIGKILL");
+    inspect: guard(async (pid) => {
+      grants.check(pidRequest(pid));
+      const found = await limits.during("processes", () => liveProcess(pid));
+      if (found !== undefined) shown.add(keyOf(found.identity));
+      return found;
     }),
+    signal: guard((identity, signal) => send([identity], signal)),
+    kill: guard((identities) => send(identities, "SIGKILL")),
   };
 }

@@ -28,7 +28,7 @@ import { concurrencyLimit } from "../../os/concurrency.ts";
 import { resultWithin } from "../../os/deadline.ts";
 import { bootId, lives, signalProcess } from "../../os/processes/find.ts";
 import { freeMark, markProcess, newMark } from "../../os/processes/marks.ts";
-import { trySignal } from "../../os/processes/proc.ts";
+import { liveFacts, trySignal } from "../../os/processes/proc.ts";
 import { findLeftBehind, findService, registerService, TOKEN_NAME } from "../../os/processes/service-search.ts";
 import type { Child } from "../../os/programs/child.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
@@ -81,6 +81,8 @@ interface StartCall {
 
 export interface HostDaemon extends Daemon {
   stop(options?: DaemonStop, call?: StopCall): Promise<void>;
+  /** The daemon and all that it has started. */
+  processes(): Promise<readonly ProcessIdentity[]>;
 }
 
 /** The output of the current and earlier daemons of instances. */
@@ -235,11 +237,18 @@ async function adopt(instance: string, deps: DaemonDeps, exits: Exits, redact: R
     state.remove(RECORD_KEY);
     return { leftBehind: [], ended: `${record.program} ended with the restart of the machine` };
   }
-  if (lives(record.identity)) return { identity: record.identity, leftBehind: [] };
+  const facts = liveFacts(record.identity);
+  if (facts !== undefined)
+    return { identity: record.identity, leftBehind: [], ...(facts.isFrozen && { isFrozen: true }) };
   const left = await findLeftBehind(record.identity, record);
   const { ended } = await formatExit(record, instance, deps, exits, redact);
   const output = redact((await lastWords.get(record)) ?? "");
   return { leftBehind: left.map(({ pid }) => pid), ended, ...(output === "" ? {} : { output }) };
+}
+
+async function processesOf(state: InstanceState): Promise<ProcessIdentity[]> {
+  const known = await knownDaemon(state);
+  return known === undefined ? [] : await findLeftBehind(known.identity, known);
 }
 
 const oneAtATime = concurrencyLimit(1);
@@ -443,6 +452,7 @@ export function openDaemons(deps: DaemonDeps): Daemons {
       return {
         start: (program, args = [], options = {}) =>
           start(program, args, options, { instance, signal, redact, forResource }),
+        processes: () => processesOf(states.of(instance)),
         adopt: () => adopt(instance, deps, exits, redact),
         signal: async (name) => signalLeader(name, await adopt(instance, deps, exits, redact)),
         stop: (options = {}, call = undefined) => stop(instance, options, signal, call),

@@ -5,12 +5,11 @@
 // and every other service with it.
 
 import type { Log } from "../../../sdk/mod.ts";
+import { GRACE_SHARE } from "../../../sdk/processes/control.ts";
 import { detectSaving } from "../../os/processes/saving.ts";
 
 /** The default that sdk/context.ts documents. */
 const DEFAULT_GRACE_MS = 5_000;
-/** Share of the call's time that is reserved for killing a daemon and confirming its exit. */
-const KILL_SHARE = 0.2;
 
 /** The call that stops a daemon. */
 export interface StopCall {
@@ -29,7 +28,7 @@ export async function beginGracePeriod(
   call: StopCall | undefined,
 ): Promise<GracePeriod> {
   const beganMs = performance.now();
-  const limitMs = beganMs + ((call?.endsMs ?? Number.POSITIVE_INFINITY) - beganMs) * (1 - KILL_SHARE);
+  const limitMs = beganMs + ((call?.endsMs ?? Number.POSITIVE_INFINITY) - beganMs) * GRACE_SHARE;
   let dueMs = Math.min(beganMs + (graceMs ?? DEFAULT_GRACE_MS), limitMs);
   if (graceMs !== undefined || call === undefined) return async () => performance.now() >= dueMs;
 

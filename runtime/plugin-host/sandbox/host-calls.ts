@@ -62,6 +62,17 @@ const daemonStop = closed({
   to: Optional(Type.Enum(["group", "leader"])),
   graceMs: Optional(Integer({ minimum: 0 })),
 });
+const listenAddress = Union([
+  closed({ protocol: Type.Enum(["tcp", "udp"]), host: Text(), port: Integer({ minimum: 0, maximum: 65_535 }) }),
+  closed({ protocol: Type.Literal("unix"), path: Text() }),
+]);
+const copySearch = Form({
+  program: Text(),
+  args: stringList,
+  addresses: List(listenAddress, { maxItems: 64 }),
+  options: Optional(daemonOptions),
+});
+const processSignal = Type.Enum(["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP", "SIGCONT"]);
 const attributeOptions = closed({ dampeningMs: Optional(Integer({ minimum: 0, maximum: 2_147_483_647 })) });
 const tls = Optional(tlsOptions);
 const fetchOptions = closed({
@@ -117,6 +128,12 @@ const METHODS: readonly HostMethod[] = [
   method("daemon.stop", Form({ options: Optional(daemonStop) }), (context, { options }) =>
     granted(context, "daemon").stop(options),
   ),
+  method("daemon.findCopies", copySearch, (context, { program, args, addresses, options }) =>
+    granted(context, "daemon", program).findCopies(program, args, addresses, options),
+  ),
+  method("daemon.stopCopy", Form({ identity, options: Optional(daemonStop) }), (context, { identity: copy, options }) =>
+    granted(context, "daemon").stopCopy(copy, options),
+  ),
   method("fetch", Form({ url: Text(), options: Optional(fetchOptions) }), (context, { url, options }) =>
     granted(context, "fetch", url)(url, options),
   ),
@@ -158,6 +175,12 @@ const METHODS: readonly HostMethod[] = [
   ),
   method("processes.kill", Form({ identities }), (context, { identities: victims }) =>
     granted(context, "processes").kill(victims),
+  ),
+  method("processes.signal", Form({ identity, signal: processSignal }), (context, { identity: target, signal }) =>
+    granted(context, "processes").signal(target, signal),
+  ),
+  method("processes.inspect", Form({ pid: Integer({ minimum: 1 }) }), (context, { pid }) =>
+    granted(context, "processes", "pid *").inspect(pid),
   ),
   method("cluster.nodes", Form({}), (context) => granted(context, "cluster").nodes()),
   method("cluster.instances", Form({}), (context) => granted(context, "cluster").instances()),

@@ -38,6 +38,7 @@ const ATTEMPT_ENDED = new Error("The call has ended, or its process has exited."
 const IDEMPOTENT: ReadonlySet<string> = new Set([
   "monitor",
   "preflight",
+  "paths",
   "stop",
   "promotion.demote",
   "power",
@@ -200,7 +201,7 @@ export class PluginProcess {
   async call(member: string, args: readonly unknown[], contextAt: number, caller: Caller): Promise<unknown> {
     const { signal } = caller;
     const announce = !IDEMPOTENT.has(member);
-    const keepMs = member === "preflight" ? KEEP_BRIEFLY_MS : KEEP_MS;
+    const keepMs = member === "preflight" || member === "paths" ? KEEP_BRIEFLY_MS : KEEP_MS;
 
     this.#calls += 1;
     try {

@@ -12,6 +12,8 @@ import {
   type GrantRequest,
   httpRequests,
   isFreeDirectory,
+  listenerRequest,
+  pidRequest,
   pipelineRequests,
   programRequests,
   proxyRequest,
@@ -147,6 +149,14 @@ function requestsOf({ name, args }: CapabilityCall, permissions: Permissions, va
       return [{ kind: "listen", address: String(member(first, "address")), port }];
     case "unix.connect":
       return [{ kind: "unix", path: absolutePath(String(first)) }];
+    case "daemon.findCopies":
+      return [
+        { kind: "daemon", program: String(first), args: texts(second) },
+        ...(Array.isArray(third) ? third.map(listenerRequest) : []),
+        ...optionRequests(args[3], values),
+      ];
+    case "processes.inspect":
+      return [pidRequest(Number(first))];
     case "processes.find": {
       const marker = text(member(first, "marker"));
       return marker === undefined ? [] : [{ kind: "processes", marker }];

@@ -65,6 +65,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
       return { outcome: "done" };
     },
     preflight: async () => ({ result: "ready", paths: [] }),
+    paths: async () => undefined,
     cutsOff: () => Promise.resolve(undefined),
     output: { read: async () => undefined, numberedInstances: async () => [] },
     expireOutput: () => Promise.resolve(),

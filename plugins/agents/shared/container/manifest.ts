@@ -2,7 +2,6 @@
 
 import { type Context, Duration, Secret, type Static, Type, Words } from "systole/sdk";
 import { ReadyUrl } from "../http.ts";
-import { PID_PERMISSIONS } from "../pids.ts";
 
 /** For pid files, and briefly for environment files. Like the containers' processes, it does not survive a reboot. */
 export const RUNTIME_DIRECTORY = "/run/systole-containers";
@@ -43,8 +42,9 @@ export const parameters = Type.Object({
 });
 
 export const permissions = {
-  run: ["podman", "test -e /*", "kill -CONT *", ...PID_PERMISSIONS.run],
-  read: [`${RUNTIME_DIRECTORY}/{resource}.pid`, ...PID_PERMISSIONS.read],
+  run: ["podman", "test -e /*"],
+  read: [`${RUNTIME_DIRECTORY}/{resource}.pid`],
+  processes: ["pid *"],
   write: [RUNTIME_DIRECTORY, `${RUNTIME_DIRECTORY}/{resource}.pid`, `${RUNTIME_DIRECTORY}/{resource}.env`],
   net: ["{readyUrl}"],
 } as const;

@@ -1,8 +1,8 @@
 // Reads the state of the container. Podman knows most, but the pid file decides while Podman does not answer.
 
-import { isAgentError, quotedOutput } from "systole/sdk";
+import { inspectProcess, isAgentError, quotedOutput } from "systole/sdk";
+import { frozenHealth } from "../frozen.ts";
 import { type Health, urlHealth } from "../http.ts";
-import { frozenHealth, liveProcess } from "../pids.ts";
 import type { Observation } from "../startup.ts";
 import type { Ctx } from "./manifest.ts";
 import {
@@ -78,12 +78,15 @@ export async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation>
     return wasStarted ? { failed: "The container has exited.", final: true } : "stopped";
   }
   if (!container?.isOwn) {
-    const isLost = main !== undefined && (await isContainerProcess(ctx, main));
-    return isLost ? { failed: `The container runs (pid ${main.pid}), but Podman does not know its name.` } : "stopped";
+    // A process that is still exiting has no command line, and may have lost its conmon.
+    const isLost = main !== undefined && (main.command === undefined || (await isContainerProcess(ctx, main)));
+    return isLost
+      ? { failed: `The container runs (pid ${main.identity.pid}), but Podman does not know its name.` }
+      : "stopped";
   }
 
   // Podman learns of an exit later than the node does.
-  const alive = await liveProcess(ctx, container.pid);
+  const alive = await inspectProcess(ctx, container.pid);
   if (alive === undefined) return wasStarted ? await describeExit(ctx, container, podmanMs) : "stopped";
   if (alive.isFrozen) return await frozenHealth(ctx, "the container", alive, healthMs);
   if (container.status === "paused")

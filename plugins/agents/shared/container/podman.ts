@@ -1,8 +1,7 @@
 // Finds, creates and removes the resource's container. Sources: podman-run(1), podman-stop(1), podman-rm(1), and the
 // behaviour of Podman 4.3.
 
-import { AgentError, quotedOutput } from "systole/sdk";
-import { commandLine, type LiveProcess, liveProcess } from "../pids.ts";
+import { AgentError, inspectProcess, type LiveProcess, quotedOutput } from "systole/sdk";
 import { type Ctx, RUNTIME_DIRECTORY } from "./manifest.ts";
 
 /** Its value is the id of the resource that has created the container. */
@@ -56,12 +55,12 @@ export async function inspect(ctx: Ctx, timeoutMs: number): Promise<Container | 
 /** What the pid file shows, without Podman. `wasStarted`: since the last stop or boot. */
 export async function readPidFile(ctx: Ctx): Promise<{ wasStarted: boolean; main: LiveProcess | undefined }> {
   const text = await ctx.fs.readText(runtimeFile(ctx, "pid"));
-  return { wasStarted: text !== undefined, main: await liveProcess(ctx, Number(text)) };
+  return { wasStarted: text !== undefined, main: await inspectProcess(ctx, Number(text)) };
 }
 
 /** Rules out a reused pid: the parent of a container is its conmon, which was given the pid file. */
 export async function isContainerProcess(ctx: Ctx, { parent }: LiveProcess): Promise<boolean> {
-  return (await commandLine(ctx, parent)).includes(runtimeFile(ctx, "pid"));
+  return (await inspectProcess(ctx, parent))?.command?.includes(runtimeFile(ctx, "pid")) === true;
 }
 
 /** False if Podman cannot tell. */

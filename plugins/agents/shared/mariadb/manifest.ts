@@ -1,7 +1,6 @@
 // Parameters and permissions of the agent. The defaults are those of Debian's packages.
 
 import { type Context, type Static, Type } from "systole/sdk";
-import { PID_PERMISSIONS } from "../pids.ts";
 
 function Path(description: string, preset: string) {
   return Type.String({ description, default: preset, title: "an absolute path", pattern: "^/" });
@@ -27,9 +26,9 @@ export const permissions = {
     "test /proc/*/cwd -ef {dataDirectory}",
     "test -d /run/*",
     "test -w /*",
-    ...PID_PERMISSIONS.run,
   ],
-  read: ["{configuration}", "{dataDirectory}/mysql", ...PID_PERMISSIONS.read],
+  read: ["{configuration}", "{dataDirectory}/mysql"],
+  processes: ["pid *"],
   user: ["{user}"],
 } as const;
 

@@ -1,8 +1,14 @@
 // Starts, pings and finds MariaDB servers. Sources: mariadbd(8), mariadb-admin(1), and the behaviour of MariaDB 10.11.
 
-import { AgentError, type DaemonState, isAgentError, quotedOutput } from "systole/sdk";
+import {
+  AgentError,
+  type DaemonState,
+  inspectProcess,
+  isAgentError,
+  type LiveProcess,
+  quotedOutput,
+} from "systole/sdk";
 import type { Health } from "../http.ts";
-import { type LiveProcess, liveProcess } from "../pids.ts";
 import type { Ctx } from "./manifest.ts";
 
 /**
@@ -90,11 +96,11 @@ export async function strayServer(ctx: Ctx): Promise<LiveProcess | undefined> {
   for (const pid of stdout.match(/\d+/g) ?? []) {
     // A server works in its data directory, whatever its options, pid file and mount namespace are.
     const same = await ctx.run("test", [`/proc/${pid}/cwd`, "-ef", dataDirectory], { allowFailure: true });
-    if (same.code === 0) return await liveProcess(ctx, Number(pid));
+    if (same.code === 0) return await inspectProcess(ctx, Number(pid));
   }
   return undefined;
 }
 
-export function describeStray({ params }: Ctx, { pid }: LiveProcess): string {
+export function describeStray({ params }: Ctx, { identity: { pid } }: LiveProcess): string {
   return `A server that the cluster has not started (pid ${pid}) uses ${params.dataDirectory}. Disable its unit: systemctl disable --now mariadb`;
 }

@@ -1,7 +1,6 @@
 // Queries libvirt, and finds the domain's QEMU without it. Sources: virsh(1), and the behaviour of libvirt 9.0.
 
-import { AgentError } from "systole/sdk";
-import { commandLine, type LiveProcess, liveProcess } from "../pids.ts";
+import { AgentError, inspectProcess, type LiveProcess } from "systole/sdk";
 import type { Ctx } from "./manifest.ts";
 
 const NOT_FOUND = /failed to get (domain|network)/;
@@ -41,9 +40,10 @@ export async function activeDomain(ctx: Ctx, timeoutMs: number): Promise<Domain 
 /** QEMU keeps running while libvirtd is down, and its pid file stays when it dies meanwhile. */
 export async function findQemu(ctx: Ctx): Promise<LiveProcess | undefined> {
   const { name } = ctx.params;
-  const found = await liveProcess(ctx, Number(await ctx.fs.readText(`/run/libvirt/qemu/${name}.pid`)));
+  const found = await inspectProcess(ctx, Number(await ctx.fs.readText(`/run/libvirt/qemu/${name}.pid`)));
   if (found === undefined) return undefined;
 
-  const isGuest = (await commandLine(ctx, found.pid)).some((word) => word.split(",")[0] === `guest=${name}`);
+  // A QEMU that hangs on a disk may show no command line, and can still write.
+  const isGuest = found.command?.some((word) => word.split(",")[0] === `guest=${name}`) ?? true;
   return isGuest ? found : undefined;
 }

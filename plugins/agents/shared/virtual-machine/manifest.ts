@@ -2,7 +2,6 @@
 
 import { type Context, Duration, type Static, Type } from "systole/sdk";
 import { ReadyUrl } from "../http.ts";
-import { PID_PERMISSIONS } from "../pids.ts";
 
 export const parameters = Type.Object({
   // virsh would take a number for the id of another domain.
@@ -30,8 +29,9 @@ export const parameters = Type.Object({
 });
 
 export const permissions = {
-  run: ["virsh --quiet --connect qemu:///system ...", "test -e /*", ...PID_PERMISSIONS.run],
-  read: ["{definition}", "/run/libvirt/qemu/{name}.pid", ...PID_PERMISSIONS.read],
+  run: ["virsh --quiet --connect qemu:///system ...", "test -e /*"],
+  read: ["{definition}", "/run/libvirt/qemu/{name}.pid"],
+  processes: ["pid *"],
   net: ["{readyUrl}"],
 } as const;
 

@@ -1,7 +1,15 @@
 // Stops the domain: by its operating system, then through libvirt, then with signals.
 
-import { AgentError, backoff, pollUntil } from "systole/sdk";
-import { exitsWithin, gracePeriodMs, type LiveProcess, terminate } from "../pids.ts";
+import {
+  AgentError,
+  backoff,
+  exitsWithin,
+  gracePeriodMs,
+  type LiveProcess,
+  pollUntil,
+  terminateProcess,
+} from "systole/sdk";
+import { awaitExit } from "../frozen.ts";
 import { activeDomain, type Domain, findQemu, virsh } from "./libvirt.ts";
 import type { Ctx } from "./manifest.ts";
 
@@ -51,7 +59,9 @@ export async function stop(ctx: Ctx): Promise<void> {
       ctx.log.debug(error.message),
     );
 
-  const left = await findQemu(ctx);
-  if (left !== undefined) await terminate(ctx, left, ctx.remainingMs() / 3);
+  // libvirt may have removed the pid file while a thread is left.
+  const left = (await findQemu(ctx)) ?? qemu;
+  if (left?.command !== undefined) await terminateProcess(ctx, left, ctx.remainingMs() / 3);
+  else if (left !== undefined) await awaitExit(ctx, left);
   await untilReleased(ctx);
 }

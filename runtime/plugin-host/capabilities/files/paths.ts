@@ -84,7 +84,7 @@ export function checkedRequest(grants: PathGrants, request: PathRequest): PathRe
 }
 
 /** Resolves the links in the literal part of the grant. `whole`: including the last component. */
-async function intendedPath(grants: PathGrants, request: PathRequest, whole: boolean): Promise<string> {
+export async function intendedPath(grants: PathGrants, request: PathRequest, whole: boolean): Promise<string> {
   const { path } = request;
   const written = grants.literalPrefix(request);
   const part = whole || written !== path ? written : dirname(path);
@@ -141,15 +141,16 @@ export async function withHeldPath<Result>(held: HeldPath, perform: (held: HeldP
   }
 }
 
-/**
- * The target of a trusted link. Below the literal part of a grant it keeps that spelling, by which the grant is
- * matched.
- */
-export async function linkTarget(grants: PathGrants, request: PathRequest, held: HeldPath): Promise<string> {
-  const target = await followTrustedLinks(held.real);
-  const written = grants.literalPrefix({ ...request, path: held.granted });
+/** Below the literal part of a grant, a link's target keeps that spelling, by which the grant is matched. */
+export async function grantedSpelling(grants: PathGrants, request: PathRequest, target: string): Promise<string> {
+  const written = grants.literalPrefix(request);
   const base = await followTrustedLinks(written);
   return target.startsWith(`${base}/`) ? written + target.slice(base.length) : target;
+}
+
+/** The target of a trusted link. */
+export async function linkTarget(grants: PathGrants, request: PathRequest, held: HeldPath): Promise<string> {
+  return await grantedSpelling(grants, { ...request, path: held.granted }, await followTrustedLinks(held.real));
 }
 
 /**

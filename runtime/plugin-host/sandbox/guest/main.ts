@@ -5,6 +5,7 @@
 // but not for static ones.
 
 import { AgentError, isAgentError } from "../../../../sdk/errors.ts";
+import { plainMonitorResult } from "../../../../sdk/monitor-result.ts";
 import { isRecord } from "../../../kernel/objects.ts";
 import { defaultExport, summarize } from "../../catalogue/summary.ts";
 import { splitMap } from "../../package/mappings.ts";
@@ -182,7 +183,7 @@ async function performCall(id: number, request: CallRequest): Promise<void> {
     args.splice(request.contextAt, 0, context);
     if (request.announce) send({ method: "begun", params: { call: id } });
     const result = await functionAt(plugin?.spec, request.member)(...args);
-    send({ id, result: result ?? null }, "soon");
+    send({ id, result: (request.member === "monitor" ? plainMonitorResult(result) : result) ?? null }, "soon");
     errors.callSucceeded(request.resource, request.member);
   } catch (error) {
     // After a cancellation, the error is only its consequence.

@@ -1,0 +1,88 @@
+// Finds the sockets of this network namespace that occupy an address. Source: proc_net(5).
+
+import { lookup } from "node:dns/promises";
+import { readFile } from "node:fs/promises";
+import { isIPv6, SocketAddress } from "node:net";
+import { endianness } from "node:os";
+import { basename, dirname } from "node:path";
+import type { ListenAddress } from "../../../sdk/mod.ts";
+import { systemCode } from "../errors.ts";
+import { visibleFacts } from "../files/resource-files.ts";
+
+export interface Listener {
+  /** As a link in /proc/PID/fd names it. */
+  readonly socket: string;
+  readonly address: ListenAddress;
+  /** False if the address is a wildcard, of which the socket occupies only a part. */
+  readonly isCovering: boolean;
+}
+
+/** Listening, and unconnected. */
+const STATES = { tcp: "0A", udp: "07" };
+/** Inode and path of a socket that accepts connections or datagrams. */
+const UNIX_ROW = /^\S+ \S+ \S+ (?:00010000 \S+|\S+ 0002) \S+ +(\d+) (\/.*)$/gm;
+
+/** Asynchronous, because a table has a row for each connection. A kernel without IPv6 lacks some tables. */
+function readTable(name: string): Promise<string> {
+  return readFile(`/proc/self/net/${name}`, "utf8").catch((error: unknown) => {
+    if (name.endsWith("6") && systemCode(error) === "ENOENT") return "";
+    throw error;
+  });
+}
+
+function canonical(address: string): string {
+  if (!isIPv6(address)) return address;
+  return new SocketAddress({ address, family: "ipv6" }).address.replace(/^::ffff:(?=.*\.)/, "");
+}
+
+/** The kernel prints 32-bit words in the machine's byte order. */
+function parseHost(hex: string): string {
+  const bytes = Buffer.from(hex, "hex");
+  if (endianness() === "LE") bytes.swap32();
+  return bytes.length === 4 ? bytes.join(".") : canonical(bytes.toString("hex").replace(/.{4}(?!$)/g, "$&:"));
+}
+
+/** The tables do not show IPV6_V6ONLY, so `::` counts for IPv4 too. */
+function covers(wide: string, narrow: string): boolean {
+  return wide === narrow || wide === "::" || (wide === "0.0.0.0" && !isIPv6(narrow));
+}
+
+async function ipListeners(address: Extract<ListenAddress, { port: number }>): Promise<Listener[]> {
+  const { protocol, host, port } = address;
+  const hexPort = port.toString(16).toUpperCase().padStart(4, "0");
+  const row = new RegExp(`^ *\\d+: (\\w+):${hexPort} \\S+ ${STATES[protocol]}(?: +\\S+){5} +(\\d+)`, "gm");
+  const rows = [...`${await readTable(protocol)}${await readTable(`${protocol}6`)}`.matchAll(row)];
+  if (rows.length === 0) return [];
+
+  const resolved = await lookup(host.replace(/^\[|\]$/g, ""), { all: true });
+  const hosts = resolved.map((result) => canonical(result.address));
+  return rows.flatMap(([, hex = "", inode]) => {
+    const bound = parseHost(hex);
+    const isCovering = hosts.some((wanted) => covers(bound, wanted));
+    const overlaps = isCovering || hosts.some((wanted) => covers(wanted, bound));
+    return overlaps ? [{ socket: `socket:[${inode}]`, address, isCovering }] : [];
+  });
+}
+
+/** Compares the directories, because the socket's file may have been deleted. */
+async function isSamePath(bound: string, wanted: string): Promise<boolean> {
+  if (bound === wanted) return true;
+  if (basename(bound) !== basename(wanted)) return false;
+
+  const directory = await visibleFacts(dirname(wanted));
+  return directory !== undefined && directory.identity === (await visibleFacts(dirname(bound)))?.identity;
+}
+
+async function unixListeners(address: Extract<ListenAddress, { path: string }>): Promise<Listener[]> {
+  const found: Listener[] = [];
+  for (const [, inode, path = ""] of (await readTable("unix")).matchAll(UNIX_ROW))
+    if (await isSamePath(path, address.path)) found.push({ socket: `socket:[${inode}]`, address, isCovering: true });
+  return found;
+}
+
+export async function findListeners(addresses: readonly ListenAddress[]): Promise<Listener[]> {
+  const found: Listener[] = [];
+  for (const address of addresses)
+    found.push(...(await (address.protocol === "unix" ? unixListeners(address) : ipListeners(address))));
+  return found;
+}

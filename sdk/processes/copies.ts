@@ -1,0 +1,33 @@
+// Finds and stops copies of a daemon that the instance has not started.
+
+import type { Daemon, DaemonStop } from "../context.ts";
+import { unsupported } from "./control.ts";
+import type { CopyOptions, DaemonCopy, ListenAddress, ProcessIdentity } from "./types.ts";
+
+/**
+ * Lists the processes that run this command or listen on one of the addresses, oldest first. The command needs
+ * `permissions.daemon`, and each address `net` or `unix`. It scans all processes, so avoid it while the daemon runs.
+ */
+export async function findCopies(
+  { daemon }: { readonly daemon: Daemon },
+  program: string,
+  args: readonly string[],
+  addresses: readonly ListenAddress[] = [],
+  options: CopyOptions = {},
+): Promise<readonly DaemonCopy[]> {
+  return await (daemon.findCopies?.(program, args, addresses, options) ?? unsupported("daemon.findCopies"));
+}
+
+/** Whether `stopCopy` accepts it. An address alone does not tell what a process is. */
+export function isStoppableCopy({ startedBy, match }: DaemonCopy): boolean {
+  return startedBy === "other" && match !== "address";
+}
+
+/** Terminates a stoppable copy that this call has found, and then its descendants. Resolves when all are gone. */
+export async function stopCopy(
+  { daemon }: { readonly daemon: Daemon },
+  identity: ProcessIdentity,
+  options: Omit<DaemonStop, "to"> = {},
+): Promise<void> {
+  await (daemon.stopCopy?.(identity, options) ?? unsupported("daemon.stopCopy"));
+}

@@ -1,0 +1,54 @@
+// What the node tells a plugin about the processes of its machine.
+
+/** Identifies a process uniquely. A pid can be reused; together with start time and boot id it cannot. */
+export interface ProcessIdentity {
+  readonly pid: number;
+  /** Clock ticks between boot and the process's start (field 22 of /proc/PID/stat). */
+  readonly startTicks: number;
+  /** /proc/sys/kernel/random/boot_id when it started. */
+  readonly bootId: string;
+}
+
+/** A process of which at least one thread is left. */
+export interface LiveProcess {
+  readonly identity: ProcessIdentity;
+  /** The pid of its parent. */
+  readonly parent: number;
+  /** Stopped by a signal, such as SIGSTOP. */
+  readonly isFrozen: boolean;
+  /** Program and arguments. Absent while they cannot be read, as when the process exits or hangs on a disk. */
+  readonly command?: readonly string[];
+}
+
+/** Where a server listens. `host` is an address or a name; `0.0.0.0` is any IPv4 address, and `::` any address. */
+export type ListenAddress =
+  | { readonly protocol: "tcp" | "udp"; readonly host: string; readonly port: number }
+  | { readonly protocol: "unix"; readonly path: string };
+
+/** What a process must have, besides program and arguments, to run the same command. */
+export interface CopyOptions {
+  readonly env?: Readonly<Record<string, string>>;
+  readonly directory?: string;
+}
+
+/** A process that runs a daemon's command, or listens on one of its addresses. */
+export interface DaemonCopy {
+  /** Absent if the holder of a socket is not visible, such as the kernel, or another user if the node is not root. */
+  readonly identity?: ProcessIdentity;
+  /** Its short name, without arguments. */
+  readonly name?: string;
+  /** The systemd service in which it runs as a child of systemd, and which may start it again. */
+  readonly unit?: string;
+  /**
+   * `instance`: it belongs to `ctx.daemon`. `cluster`: to another resource, or to another node on this machine.
+   * `other`: Systole has not started it. `unknown`: it has no `identity`.
+   */
+  readonly startedBy: "instance" | "cluster" | "other" | "unknown";
+  /**
+   * `command`: it has the same program and arguments. `program`: the same executable or script serves one of the
+   * addresses. `address`: it only occupies one.
+   */
+  readonly match: "command" | "program" | "address";
+  /** Those of the given addresses that it occupies. */
+  readonly addresses: readonly ListenAddress[];
+}
