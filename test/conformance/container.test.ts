@@ -44,7 +44,7 @@ test("a process that has taken over the pid is never signalled", async () => {
   const { podman, ctx, own } = await started();
   const { pid } = own;
   podman.kill();
-  showProcess(podman.world, pid, ["sshd"]);
+  showProcess(podman.world, pid, { command: ["sshd"] });
 
   podman.isBroken = true;
   await assert.rejects(spec.stop(ctx()), /database is locked/);
@@ -52,7 +52,17 @@ test("a process that has taken over the pid is never signalled", async () => {
   await spec.stop(ctx());
 
   assert.equal(await spec.monitor(ctx()), "stopped");
-  assert.ok(!podman.world.commands.some((line) => line.startsWith("kill")));
+  assert.equal(podman.world.processes.length, 1);
+});
+
+test("a container of which a thread is left is not stopped, whatever Podman says", async () => {
+  const { podman, ctx, own } = await started();
+  const { pid } = own;
+  podman.kill();
+  showProcess(podman.world, pid, {});
+
+  await assert.rejects(spec.stop(ctx()), { code: "generic" });
+  assert.equal(parseMonitorResult(await spec.monitor(ctx()))?.state, "failed");
 });
 
 test("a container that a power loss has left behind is stopped, and the next start replaces it", async () => {

@@ -1,7 +1,7 @@
 // libvirt 9 for a fake world, with the QEMU process and the pid file of each transient domain.
 
 import { createFakeWorld, type FakeWorld, type ScriptedRun, type TruthfulService } from "systole/sdk/testing";
-import { fakeKill, hideProcess, showProcess } from "./process-fake.ts";
+import { hideProcess, showProcess } from "./process-fake.ts";
 
 export interface FakeDomain {
   readonly pid: number;
@@ -27,11 +27,6 @@ export class FakeLibvirt implements TruthfulService {
   readonly world: FakeWorld = createFakeWorld({
     commands: {
       virsh: (args) => (this.isDown ? failure("failed to connect to the hypervisor") : this.#virsh(args.slice(3))),
-      kill: fakeKill((pid) => {
-        const [name] = [...this.domains].find(([, domain]) => domain.pid === pid) ?? [];
-        if (name !== undefined) this.#end(name);
-        return name !== undefined;
-      }),
       test: ([, path = ""]) => ({ code: this.world.files.has(path) ? 0 : 1 }),
     },
     files: { "/srv/guest.xml": definition("guest"), "/srv/other.xml": definition("other") },
@@ -62,7 +57,10 @@ export class FakeLibvirt implements TruthfulService {
     this.#created += 1;
     const pid = 4_000 + this.#created;
     this.domains.set(name, { pid, state: "paused (user)" });
-    showProcess(this.world, pid, ["/usr/bin/qemu-system-x86_64", "-name", `guest=${name},debug-threads=on`]);
+    showProcess(this.world, pid, {
+      command: ["/usr/bin/qemu-system-x86_64", "-name", `guest=${name},debug-threads=on`],
+      onSignal: () => this.#end(name),
+    });
     this.world.files.set(`/run/libvirt/qemu/${name}.pid`, `${pid}`);
     return {};
   }

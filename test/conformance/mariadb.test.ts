@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { createFakeWorld, type ScriptedRun, testResourceAgent } from "systole/sdk/testing";
 import mariadb from "../../plugins/agents/mariadb.ts";
 import { mariadbService } from "./mariadb-fake.ts";
+import { showProcess } from "./process-fake.ts";
 
 const { spec } = mariadb;
 const PARAMETERS = {
@@ -30,11 +31,12 @@ test("a server on other data keeps its socket and its life", async () => {
     test: () => ({ code: 1 }),
     "mariadb-admin": () => ({ stdout: "mysqld is alive\n" }),
   });
+  showProcess(world, 77, { command: ["mariadbd"] });
 
   assert.equal(await spec.monitor(world.context(PARAMETERS)), "stopped");
   await assert.rejects(spec.start(world.context(PARAMETERS)), /\/run\/db\.sock/);
   await spec.stop(world.context(PARAMETERS));
-  assert.ok(!world.commands.some((line) => line.startsWith("kill")));
+  assert.equal(world.processes.length, 1);
 });
 
 test("the preflight refuses an invalid value, and leaves an unknown option open", async () => {

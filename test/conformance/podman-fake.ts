@@ -1,7 +1,7 @@
 // Podman 4.3 for a fake world, with the processes and the pid file of each container.
 
 import { createFakeWorld, type FakeWorld, type ScriptedRun, type TruthfulService } from "systole/sdk/testing";
-import { fakeKill, hideProcess, showProcess } from "./process-fake.ts";
+import { hideProcess, showProcess } from "./process-fake.ts";
 
 export interface FakeContainer {
   readonly id: string;
@@ -26,11 +26,6 @@ export class FakePodman implements TruthfulService {
   readonly world: FakeWorld = createFakeWorld({
     commands: {
       podman: (args) => (this.isBroken ? failure("database is locked") : this.#podman(args)),
-      kill: fakeKill((pid, signal) => {
-        const container = [...this.containers].find((one) => one.pid === pid);
-        if (container !== undefined && (signal === "KILL" || !this.#isHung)) this.#end(container);
-        return container !== undefined;
-      }),
       test: () => ({}),
     },
   });
@@ -60,9 +55,13 @@ export class FakePodman implements TruthfulService {
     this.#created += 1;
     const pid = 3_000 + 2 * this.#created;
     const id = `${this.#created}`.padStart(64, "c");
-    this.containers.add({ id, name, owner: option("--label=systole.resource="), pid, status: "running" });
-    showProcess(this.world, pid - 1, ["/usr/bin/conmon", "-p", pidFile]);
-    showProcess(this.world, pid, ["server"], "S", pid - 1);
+    const container: FakeContainer = { id, name, owner: option("--label=systole.resource="), pid, status: "running" };
+    const onSignal = (signal: string) => {
+      if (signal === "SIGKILL" || !this.#isHung) this.#end(container);
+    };
+    this.containers.add(container);
+    showProcess(this.world, pid - 1, { command: ["/usr/bin/conmon", "-p", pidFile] });
+    showProcess(this.world, pid, { command: ["server"], parent: pid - 1, onSignal });
     this.world.files.set(pidFile, `${pid}`);
     return { stdout: `${id}\n` };
   }

@@ -1,19 +1,11 @@
-// Processes of a fake world that are not its daemon: their files below /proc, and `kill`.
+// Processes of a fake world that are not its daemon.
 
-import type { FakeWorld, ScriptedRun } from "systole/sdk/testing";
+import type { FakeProcess, FakeWorld } from "systole/sdk/testing";
 
-export function showProcess({ files }: FakeWorld, pid: number, args: readonly string[], state = "S", parent = 1): void {
-  const counters = Array.from({ length: 17 }, () => 0).join(" ");
-  files.set(`/proc/${pid}/stat`, `${pid} (a (b) c) ${state} ${parent} ${counters} ${100 * pid} 0 0\n`);
-  files.set(`/proc/${pid}/cmdline`, `${args.join("\0")}\0`);
+export function showProcess({ processes }: FakeWorld, pid: number, members: Partial<FakeProcess>): void {
+  processes.push({ identity: { pid, startTicks: 100 * pid, bootId: "boot" }, environment: {}, ...members });
 }
 
-export function hideProcess({ files }: FakeWorld, pid: number): void {
-  for (const name of ["stat", "cmdline"]) files.delete(`/proc/${pid}/${name}`);
-}
-
-/** `deliver` returns whether there is such a process. */
-export function fakeKill(deliver: (pid: number, signal: string) => boolean): ScriptedRun {
-  return ([signal = "", pid]) =>
-    deliver(Number(pid), signal.slice(1)) ? {} : { code: 1, stderr: `kill: (${pid}): No such process` };
+export function hideProcess({ processes }: FakeWorld, pid: number): void {
+  processes.splice(0, processes.length, ...processes.filter(({ identity }) => identity.pid !== pid));
 }

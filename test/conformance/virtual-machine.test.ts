@@ -56,11 +56,20 @@ test("a stale pid file does not make another guest this one", async () => {
   const { libvirt, ctx } = machine();
   libvirt.isDown = true;
   libvirt.world.files.set("/run/libvirt/qemu/guest.pid", "77");
-  showProcess(libvirt.world, 77, ["qemu-system-x86_64", "-name", "guest=guest2,debug-threads=on"]);
+  showProcess(libvirt.world, 77, { command: ["qemu-system-x86_64", "-name", "guest=guest2,debug-threads=on"] });
 
   assert.equal(await spec.monitor(ctx()), "stopped");
   await spec.stop(ctx());
-  assert.ok(!libvirt.world.commands.some((line) => line.startsWith("kill")));
+  assert.equal(libvirt.world.processes.length, 1);
+});
+
+test("a QEMU whose command line is unreadable is neither stopped nor signalled", async () => {
+  const { libvirt, ctx } = machine();
+  libvirt.world.files.set("/run/libvirt/qemu/guest.pid", "77");
+  showProcess(libvirt.world, 77, {});
+
+  await assert.rejects(spec.stop(ctx()), { code: "generic" });
+  assert.equal(parseMonitorResult(await spec.monitor(ctx()))?.state, "failed");
 });
 
 test("the preflight finds a stopped libvirtd, and missing bridges, networks and disks", async () => {

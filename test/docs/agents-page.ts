@@ -70,7 +70,7 @@ const PERMISSIONS: Readonly<Record<string, string>> = {
   read: "read files",
   write: "write files",
   attributes: "set and read node attributes",
-  processes: "find and kill processes with the marker",
+  processes: "find and kill processes with",
   promotionScore: "set the promotion score",
   cluster: "list the nodes and its other instances",
   record: "use the shared record",

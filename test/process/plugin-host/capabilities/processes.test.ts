@@ -1,0 +1,222 @@
+// What a strict plugin in the sandbox learns about real processes, which it may stop, and how its results are checked.
+
+import assert from "node:assert/strict";
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { processFacts, threadsOf } from "../../../../runtime/os/processes/proc.ts";
+import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
+import { eventually } from "../../../eventually.ts";
+import { requires } from "../../../lab/requires.ts";
+import { systole } from "../../../unit/cli/fake-node.ts";
+
+const directory = realpathSync(mkdtempSync(join(tmpdir(), "systole-processes-")));
+const agentFile = join(directory, "probe.ts");
+const children: ChildProcess[] = [];
+
+writeFileSync(
+  agentFile,
+  `import { defineResourceAgent, findCopies, inspectProcess, Secret, stopCopy, terminateProcess, Type } from "systole/sdk";
+const action = (run) => ({ summary: "Probes", run: async (ctx) => JSON.stringify((await run(ctx, ...JSON.parse(ctx.params.input))) ?? null) });
+export default defineResourceAgent({
+  name: "probe", summary: "Probes", strict: true,
+  parameters: Type.Object({ input: Type.String(), word: Secret("A secret", { default: "hush-hush" }) }),
+  permissions: {
+    daemon: ["sleep", "${process.execPath}", "${directory}/*"], processes: ["pid *"], unix: ["${directory}/**"],
+    net: ["127.0.0.*:*/tcp", "0.0.0.0:*/tcp", "127.0.0.1:*/udp"], read: ["${directory}/etc/*", "/srv/absent"],
+  },
+  async monitor() {
+    const figures = { kept: 1, big: 1n, nan: NaN, get thrown() { throw new Error("oops"); } };
+    figures.cycle = figures;
+    return { state: "running", figures, failover: figures, detail: "x".repeat(2e6), get degraded() { throw 1; } };
+  },
+  async start() {}, async stop() {},
+  async paths({ params, state }) {
+    if (params.input === "0") await state.set("key", "value");
+    return JSON.parse(params.input);
+  },
+  actions: {
+    find: action(async (ctx, ...search) => (await findCopies(ctx, ...search)).map((copy) => [copy.identity?.pid, copy.startedBy, copy.match])),
+    end: action(async (ctx, ...search) => stopCopy(ctx, (await findCopies(ctx, ...search))[0].identity, { graceMs: 50 })),
+    launch: action(async (ctx, ...command) => (await ctx.daemon.start(...command)).pid),
+    frozen: action(async (ctx) => (await ctx.daemon.adopt()).isFrozen),
+    halt: action((ctx) => ctx.daemon.stop({ graceMs: 0 })),
+    inspect: action(async (ctx, pid) => (await inspectProcess(ctx, pid))?.command?.at(-1)),
+    terminate: action(async (ctx, pid) => terminateProcess(ctx, await inspectProcess(ctx, pid), 50)),
+  },
+});`,
+);
+
+const host = createPluginHost({
+  nodeName: "n1",
+  stateDirectory: join(directory, "state"),
+  plugins: ["./probe.ts"],
+  pluginsBase: directory,
+  agentFolders: [],
+  childEnvironment: {},
+  sandbox: { requireSandbox: true },
+  cluster: { nodes: () => [], instances: () => [], attribute: () => undefined },
+  log: () => undefined,
+  onEvent: () => undefined,
+  onAttribute: () => undefined,
+});
+
+after(async () => {
+  for (const child of children) child.kill("SIGKILL");
+  await host.close({ stopDaemons: true });
+  rmSync(directory, { recursive: true, force: true });
+});
+
+let calls = 0;
+function callWith(input: unknown, id = "first") {
+  const resource = { id, class: "ocf", provider: "systole", type: "probe" };
+  return {
+    id: ++calls,
+    resource,
+    parameters: { input: JSON.stringify(input) },
+    meta: {},
+    timeoutMs: 60_000,
+    intervalMs: 0,
+  };
+}
+
+/** The action's result, or the code of its error. */
+async function act(action: string, input: unknown[], resource?: string): Promise<unknown> {
+  const outcome = await host.call("resource-agent", { ...callWith(input, resource), verb: "action", meta: { action } });
+  if (outcome.outcome === "done") return JSON.parse(outcome.reason ?? "");
+  return outcome.outcome === "error" ? outcome.code : outcome;
+}
+
+/** Waits for its first output. */
+async function startByHand(program: string, args: string[]) {
+  const child = spawn(program, args);
+  children.push(child);
+  const [output] = await once(child.stdout, "data");
+  return { pid: child.pid ?? 0, printed: Number(String(output)) };
+}
+
+const isGone = (pid: number) => processFacts(pid)?.ended !== false;
+const LISTEN = `const s = require("net").createServer().listen(0, "127.0.0.1", () => console.log("" + s.address().port))`;
+
+test("a copy is found by its command, and stopped with its descendants", async () => {
+  const script = join(directory, "stubborn");
+  writeFileSync(script, "#!/bin/sh\ntrap '' TERM\nsleep 300 &\necho $!\nwait\n", { mode: 0o755 });
+  const { pid, printed: child } = await startByHand(script, ["a b"]);
+  await eventually(async () => (await act("inspect", [child])) === "300", "the child runs");
+
+  assert.deepEqual(await act("find", [script, ["a b"]]), [[pid, "other", "command"]]);
+  assert.deepEqual(await act("find", [script, ["a", "b"]]), []);
+  assert.deepEqual(await act("find", [script, ["a b"], [], { env: { SHARD: "2" } }]), []);
+
+  assert.equal(await act("end", [script, ["a b"]]), null);
+  assert.deepEqual([isGone(pid), isGone(child)], [true, true]);
+});
+
+test("a listener is found by its address, and a shared interpreter is no reason to stop it", async () => {
+  symlinkSync(directory, join(directory, "link"));
+  const tcp = await startByHand(process.execPath, ["-e", LISTEN]);
+  const both = `require("net").createServer().listen("${directory}/socket");
+    const s = require("dgram").createSocket("udp4").bind(0, "127.0.0.1", () => console.log("" + s.address().port))`;
+  const udp = await startByHand(process.execPath, ["-e", both]);
+
+  for (const [address, { pid }] of [
+    [{ protocol: "tcp", host: "127.0.0.1", port: tcp.printed }, tcp],
+    [{ protocol: "udp", host: "127.0.0.1", port: udp.printed }, udp],
+    [{ protocol: "unix", path: `${directory}/link/socket` }, udp],
+  ] as const) {
+    const search = [process.execPath, ["absent.js"], [address]];
+    assert.deepEqual(await act("find", search), [[pid, "other", "address"]]);
+    assert.deepEqual([await act("end", search), isGone(pid)], ["generic", false]);
+  }
+});
+
+test("the same program with other arguments is a copy only at the exact address", async () => {
+  const script = join(directory, "server.cjs");
+  writeFileSync(script, `#!${process.execPath}\n${LISTEN}`, { mode: 0o755 });
+  const { pid, printed: port } = await startByHand(script, ["--verbose"]);
+  const at = (host: string) => act("find", [script, [], [{ protocol: "tcp", host, port }]]);
+
+  assert.deepEqual(await at("127.0.0.1"), [[pid, "other", "program"]]);
+  assert.deepEqual(await at("0.0.0.0"), [[pid, "other", "address"]]);
+  assert.deepEqual(await at("127.0.0.213"), []);
+  assert.equal(await at("::1"), "privileges");
+  assert.equal(await act("find", ["sshd", []]), "privileges");
+});
+
+test("the daemon of a resource is not stopped as a copy", async (t) => {
+  const command = ["sleep", [`300.${process.pid}`]];
+  const pid = Number(await act("launch", command, "owner"));
+  t.after(() => act("halt", [], "owner"));
+  await eventually(async () => String(await act("find", command)) === `${pid},cluster,command`, "it runs");
+
+  assert.deepEqual(await act("find", command, "owner"), [[pid, "instance", "command"]]);
+  assert.equal(await act("end", command), "generic");
+
+  assert.equal(await act("frozen", [], "owner"), null);
+  process.kill(pid, "SIGSTOP");
+  await eventually(async () => (await act("frozen", [], "owner")) === true, "it is frozen");
+});
+
+test("a process lives until its last thread has exited", { skip: requires({ python3: "python3" }) }, async () => {
+  const code =
+    "import ctypes, threading, time; threading.Thread(target=time.sleep, args=[300]).start(); print(1, flush=True); ctypes.CDLL(None).pthread_exit(0)";
+  const { pid } = await startByHand("python3", ["-c", code, "last"]);
+  await eventually(() => processFacts(pid)?.hasMemory === false, "the main thread has exited");
+
+  assert.equal(await act("inspect", [pid]), "last");
+  assert.equal(await act("inspect", [threadsOf(pid).find((thread) => thread !== pid)]), null);
+  assert.deepEqual([await act("terminate", [pid]), isGone(pid)], [null, true]);
+  assert.equal(await act("terminate", [process.pid]), "generic");
+});
+
+test("declared paths stay within the read permission", async () => {
+  const etc = join(directory, "etc");
+  mkdirSync(etc);
+  symlinkSync("main.conf", `${etc}/inside`);
+  symlinkSync(agentFile, `${etc}/outside`);
+  const refused = [agentFile, `${etc}/outside`, `${etc}/../probe.ts`, "relative", `${etc}/hush-hush`];
+
+  const found = await host.paths(
+    callWith({ configuration: [`${etc}/inside`, ...refused], data: ["/srv/absent", "/opt/x"] }),
+  );
+  assert.deepEqual(found?.paths, [
+    { kind: "configuration", path: `${etc}/inside`, realPath: `${etc}/main.conf` },
+    { kind: "data", path: "/srv/absent", realPath: "/srv/absent" },
+  ]);
+  assert.equal(found.problems.length, refused.length + 1);
+  assert.doesNotMatch(found.problems.join(), /hush-hush/);
+
+  const many = Array.from({ length: 257 }, (_, index) => `${etc}/${index}`);
+  for (const answer of [{ data: many }, { data: "/srv/absent" }, { incomplete: "It is not mounted." }])
+    assert.equal((await host.paths(callWith(answer)))?.problems.length, 1);
+  assert.match(String((await host.paths(callWith(0)))?.problems), /ctx\.state\.set/);
+});
+
+async function agentRun(verb: string, input: string) {
+  const state = join(directory, verb);
+  const { out } = await systole([
+    "agent",
+    "run",
+    verb,
+    agentFile,
+    "--json",
+    "--state",
+    state,
+    "--params",
+    `input=${input}`,
+  ]);
+  return JSON.parse(out);
+}
+
+test("agent run shows the paths", async () => {
+  const { exitCode, paths } = await agentRun("paths", '{"data":["/srv/absent"]}');
+  assert.deepEqual([exitCode, paths[0].path], [0, "/srv/absent"]);
+});
+
+test("the malformed parts of a report are dropped, and the rest is kept", async () => {
+  const { exitCode, calls } = await agentRun("monitor", "0");
+  assert.deepEqual([exitCode, calls[0].report.figures], [0, { kept: 1 }]);
+});
