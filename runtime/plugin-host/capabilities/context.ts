@@ -32,7 +32,6 @@ import { AgentError, isStoppableCopy } from "../../../sdk/mod.ts";
 import { linkWait } from "../../os/clock.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { bootId, findProcesses, signalProcess } from "../../os/processes/find.ts";
-import { liveProcess } from "../../os/processes/inspect.ts";
 import { keepMemoryReader } from "../../os/processes/memory-files.ts";
 import { runCommand } from "../../os/programs/run.ts";
 import type { ClusterReader, PluginHostOptions } from "../types.ts";
@@ -329,6 +328,7 @@ function grantedProcesses(grants: Grants, limits: InstanceLimits, guard: Guard):
     }),
     inspect: guard(async (pid) => {
       grants.check(pidRequest(pid));
+      const { liveProcess } = await import("../../os/processes/inspect.ts");
       const found = await limits.during("processes", () => liveProcess(pid));
       if (found !== undefined) shown.add(keyOf(found.identity));
       return found;
