@@ -8,7 +8,7 @@ import {
   checkAll,
   checkDaemon,
   checkFile,
-  defineResourceAgent,
+  defineDaemon,
   type PreflightResult,
   type ReadFiles,
   type Run,
@@ -17,7 +17,7 @@ import {
 import { type Bind, checkPorts, haproxyBinds } from "./shared/binds.ts";
 import { CLIENTS_COMMAND, WORKER_FILES } from "./shared/connections.ts";
 import {
-  monitorServer,
+  WEB_SERVER,
   refusal,
   refusedConfiguration,
   reloadServer,
@@ -65,45 +65,42 @@ async function checkAddresses(fs: ReadFiles, binds: readonly Bind[]): Promise<Pr
   return absent === undefined ? "ready" : { unknown: `It listens on ${absent}, which the node does not have now.` };
 }
 
-export default defineResourceAgent({
+export default defineDaemon({
   name: "haproxy",
   summary: "The load balancer HAProxy",
-  traits: { stateless: true, supplies: "service" },
+  ...WEB_SERVER,
   parameters: Type.Object(
     serverParameters("haproxy", "/etc/haproxy/haproxy.cfg", "Time for connections to drain on stop"),
   ),
   permissions: {
     run: ["{program} -c -f {configuration}", WORKER_PERMISSIONS.run, CLIENTS_COMMAND],
-    read: ["{configuration}", NONLOCAL_BIND, ROUTES, WORKER_PERMISSIONS.read, ...WORKER_FILES],
+    read: [NONLOCAL_BIND, ROUTES, WORKER_PERMISSIONS.read, ...WORKER_FILES],
     daemon: ["{program} -W -db -f {configuration}"],
-    net: ["{url}"],
   },
-  timeouts: { monitor: "20s", start: "40s", stop: "60s" },
-  monitor: (ctx) => monitorServer(ctx),
-  async preflight(ctx) {
+  command: ({ params }) => ({ program: params.program, args: [...AS_MASTER, "-f", params.configuration] }),
+  async preflight(ctx, standard) {
     const { fs, params, run } = ctx;
     const binds = (await readBinds(fs, params.configuration)) ?? [];
     return await checkAll(
-      () => checkDaemon(ctx, params.program, [...AS_MASTER, "-f", params.configuration]),
-      () => checkFile(ctx, params.configuration),
+      standard.preflight,
       () => checkConfiguration(run, params, "start").then(() => "ready", refusedConfiguration),
       () => checkPorts(run, binds),
       () => checkAddresses(fs, binds),
     );
   },
-  async start(ctx) {
+  async start(ctx, standard) {
     const { daemon, params, run } = ctx;
     if ((await daemon.adopt()).identity === undefined) {
       await checkConfiguration(run, params, "start");
       await startServer(ctx, [...AS_MASTER, "-f", params.configuration]);
     }
-    await untilServing(ctx);
+    await untilServing(ctx, standard);
   },
   stop: (ctx) => stopServer(ctx, "SIGUSR1"),
-  async reload(ctx) {
+  async reload(ctx, standard) {
     const { fs, params, run } = ctx;
     await checkConfiguration(run, params, "reload");
-    await reloadServer(ctx, {
+    await reloadServer(ctx, standard, {
       words: [...AS_MASTER, "-f", params.configuration],
       binds: await readBinds(fs, params.configuration),
       signals: { reload: "SIGUSR2", stop: "SIGUSR1" },

@@ -8,7 +8,7 @@ import {
   checkAll,
   checkDaemon,
   checkFile,
-  defineResourceAgent,
+  defineDaemon,
   type PreflightResult,
   type Run,
   Type,
@@ -16,7 +16,7 @@ import {
 import { checkPorts, nginxBinds } from "./shared/binds.ts";
 import { CLIENTS_COMMAND, WORKER_FILES } from "./shared/connections.ts";
 import {
-  monitorServer,
+  WEB_SERVER,
   refusal,
   refusedConfiguration,
   reloadServer,
@@ -91,10 +91,10 @@ async function testConfiguration(run: Run, params: Parameters): Promise<Prefligh
   };
 }
 
-export default defineResourceAgent({
+export default defineDaemon({
   name: "nginx",
   summary: "The web server nginx",
-  traits: { stateless: true, supplies: "service" },
+  ...WEB_SERVER,
   parameters: Type.Object(serverParameters("nginx", "/etc/nginx/nginx.conf", "Time for requests to finish on stop")),
   permissions: {
     run: [
@@ -104,32 +104,23 @@ export default defineResourceAgent({
       WORKER_PERMISSIONS.run,
       CLIENTS_COMMAND,
     ],
-    read: ["{configuration}", WORKER_PERMISSIONS.read, ...WORKER_FILES],
+    read: [WORKER_PERMISSIONS.read, ...WORKER_FILES],
     daemon: ["{program} -c {configuration}", "{program} -c {configuration} -g *"],
-    net: ["{url}"],
   },
-  timeouts: { monitor: "20s", start: "40s", stop: "60s" },
-  monitor: (ctx) => monitorServer(ctx),
-  preflight(ctx) {
-    const { params, run } = ctx;
-    return checkAll(
-      () => checkDaemon(ctx, params.program, ["-c", params.configuration]),
-      () => checkFile(ctx, params.configuration),
-      () => testConfiguration(run, params),
-    );
-  },
-  async start(ctx) {
+  command: ({ params }) => ({ program: params.program, args: ["-c", params.configuration] }),
+  preflight: ({ params, run }, standard) => checkAll(standard.preflight, () => testConfiguration(run, params)),
+  async start(ctx, standard) {
     const { daemon, params, run } = ctx;
     if ((await daemon.adopt()).identity === undefined)
       await startServer(ctx, await checkConfiguration(run, params, "start"));
-    await untilServing(ctx);
+    await untilServing(ctx, standard);
   },
   stop: (ctx) => stopServer(ctx, "SIGQUIT"),
-  async reload(ctx) {
+  async reload(ctx, standard) {
     const { params, run } = ctx;
     const args = await checkConfiguration(run, params, "reload");
     const dump = await dumpConfiguration(run, params);
-    await reloadServer(ctx, {
+    await reloadServer(ctx, standard, {
       words: args,
       binds: dump === undefined ? undefined : nginxBinds(dump),
       signals: { reload: "SIGHUP", stop: "SIGQUIT" },

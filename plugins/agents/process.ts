@@ -6,9 +6,9 @@
 import {
   AgentError,
   checkDaemon,
-  type DaemonOptions,
+  type DaemonCommand,
   Duration,
-  defineResourceAgent,
+  defineDaemon,
   LIMIT_NAMES,
   type ProcessLimits,
   Signal,
@@ -66,9 +66,11 @@ const parameters = Type.Object({
   ),
 });
 
-function daemonOptions(params: Static<typeof parameters>): DaemonOptions {
+function commandOf(params: Static<typeof parameters>): DaemonCommand {
   const { directory, environment, user, group, limits, logFile } = params;
   return {
+    program: params.program,
+    args: params.arguments,
     directory,
     env: readEnvironment(environment),
     ...(user === undefined ? {} : { user }),
@@ -84,10 +86,7 @@ function portsOf(url: string | undefined): string[] {
   return [port || (protocol === "https:" ? "443" : "80")];
 }
 
-/** The resources whose start no monitor has followed yet. */
-const starting = new Set<string>();
-
-export default defineResourceAgent({
+export default defineDaemon({
   name: "process",
   summary: "Runs a program in the foreground and monitors it",
   parameters,
@@ -99,31 +98,14 @@ export default defineResourceAgent({
     user: ["{user}"],
     group: ["{group}"],
     limits: ["*"],
-    net: ["{readyUrl}"],
     write: ["{logFile}"],
   },
   timeouts: { monitor: "10s", start: "20s", stop: "20s" },
-  async monitor(ctx) {
-    const daemon = starting.delete(ctx.resource) ? await ctx.daemon.adopt() : undefined;
-    // Otherwise the start would wait for it until its timeout.
-    if (daemon?.ended !== undefined && daemon.leftBehind.length === 0) return { failed: daemon.ended, final: true };
-
-    // Nothing tells a program that leaves connections waiting from one that hangs.
-    return await serverState(
-      ctx,
-      ctx.params.readyUrl,
-      async (symptom) => symptom === "dropped" && (await hasClients(ctx.run, portsOf(ctx.params.readyUrl))),
-    );
-  },
-  preflight: async (ctx) => checkDaemon(ctx, ctx.params.program, ctx.params.arguments, daemonOptions(ctx.params)),
-  async start({ daemon, fetch, params, remainingMs, resource, sleep }) {
-    await daemon.start(params.program, params.arguments, daemonOptions(params));
-    if (params.readyUrl !== undefined) await untilReady(params.readyUrl, { daemon, fetch, remainingMs, sleep });
-    starting.add(resource);
-  },
-  async stop({ daemon, params, resource }) {
-    starting.delete(resource);
-    const { stopSignal: signal, killAfter } = params;
-    await daemon.stop({ signal, ...(killAfter === undefined ? {} : { graceMs: killAfter }) });
-  },
+  command: ({ params }) => commandOf(params),
+  // The command can be anything, so an equal one does not prove the same service.
+  ignoresCopies: true,
+  health: "{readyUrl}",
+  // Nothing tells a program that leaves connections waiting from one that hangs.
+  isFull: async ({ params, run }, symptom) => symptom === "dropped" && (await hasClients(run, portsOf(params.readyUrl))),
+  shutdown: ({ params: { stopSignal: signal, killAfter } }) => (killAfter === undefined ? { signal } : { signal, graceMs: killAfter }),
 });

@@ -50,7 +50,8 @@ for (const stderr of ["Error: Connection reset by peer\n", "Error: Broken pipe\n
     await world.context(parameters).daemon.start("redis-server");
     assert.deepEqual(await agent.spec.monitor(world.context(parameters)), {
       state: "running",
-      degraded: "It has too many clients.",
+      detail: "busy",
+      degraded: "It has too many clients, so its health is unknown.",
     });
   });
 }

@@ -5,13 +5,12 @@ import { test } from "node:test";
 import { createFakeWorld, testResourceAgent } from "systole/sdk/testing";
 import agent from "./example-agent.ts";
 
-const parameters = { file: "/run/example", text: "here" };
+const parameters = { file: "/run/example" };
 
 testResourceAgent(agent, { parameters });
 
-test("a file with other contents is a failure, not a service", async () => {
-  const world = createFakeWorld({ files: { "/run/example": "something else" } });
-  assert.deepEqual(await agent.spec.monitor(world.context(parameters)), {
-    failed: "/run/example holds something else",
-  });
+test("the daemon gets the file", async () => {
+  const world = createFakeWorld();
+  await agent.spec.start(world.context(parameters));
+  assert.equal(world.daemon()?.args.at(-1), "/run/example");
 });

@@ -1,7 +1,6 @@
 // Tells a server that is out of connections from one that is broken. Both drop a new connection, or leave it waiting.
 
-import { pollUntil, type Run } from "systole/sdk";
-import type { Symptom } from "./http.ts";
+import { pollUntil, type Run, type Symptom } from "systole/sdk";
 import { isOwn, type PollingDeps, socketsOf } from "./workers.ts";
 
 export const CLIENTS_COMMAND = "ss -Htn state established sport = :*";

@@ -7,12 +7,12 @@ import {
   type NotReady,
   type ResourceReport,
   type ResourceState,
+  type StandardVerbs,
   type State,
   Type,
 } from "systole/sdk";
 import { type Bind, bindProblem } from "./binds.ts";
 import { areWorkersFull } from "./connections.ts";
-import { checkTimeMs, type ReadinessDeps, type Symptom, untilReady, urlHealth } from "./http.ts";
 import {
   formatPortInUse,
   listening,
@@ -66,7 +66,7 @@ const STATE_KEY = "runs-with";
 /** State key, set when another server shares one of the ports after a reload. */
 const SHARES_KEY = "shares-port";
 
-interface Service extends ReadinessDeps, PollingDeps {
+interface Service extends PollingDeps {
   readonly params: {
     readonly program: string;
     readonly configuration: string;
@@ -122,7 +122,7 @@ interface Reload {
  * Reloads the server, and waits until the new configuration serves all new requests. A changed program or configuration
  * path needs a restart.
  */
-export async function reloadServer(service: Service, { words: args, binds, signals }: Reload): Promise<void> {
+export async function reloadServer(service: Service, standard: StandardVerbs, { words: args, binds, signals }: Reload): Promise<void> {
   const { daemon, params, state } = service;
   const before = await socketsOf(service);
   const problem = before && binds && bindProblem(binds, before, params.url);
@@ -136,31 +136,16 @@ export async function reloadServer(service: Service, { words: args, binds, signa
   }
   // The reload has already happened, so a shared port is only a monitor warning.
   if (sharedPort(await untilStarted(service)) !== undefined) await state.set(SHARES_KEY, "yes");
-  if (params.url === undefined) return;
-  await untilReady(params.url, service).catch((error: unknown) => {
+  await standard.untilReady().catch((error: unknown) => {
     if (!isAgentError(error)) throw error;
     throw new AgentError("generic", `It has loaded the new configuration, but its url fails. ${error.message}`);
   });
 }
 
-/** Checks the daemon, and the URL if there is one. `isFull`: see `urlHealth`. */
-export async function serverState(
-  { daemon, fetch, remainingMs }: ReadinessDeps,
-  url: string | undefined,
-  isFull?: (symptom: Symptom) => Promise<boolean>,
-): Promise<ResourceState | ResourceReport> {
-  const { identity, leftBehind, ended } = await daemon.adopt();
-  if (identity === undefined && leftBehind.length === 0) return "stopped";
-  if (identity === undefined)
-    return { failed: `${ended ?? "It exited"}, and left pids ${leftBehind.join(", ")} behind` };
-  return url === undefined ? "running" : await urlHealth(fetch, url, { timeoutMs: checkTimeMs(remainingMs()) }, isFull);
-}
-
 /** Also warns while the server shares a port after a reload. */
-export async function monitorServer(service: Service): Promise<ResourceState | ResourceReport> {
-  const { params, state } = service;
-  const isFull = (symptom: Symptom) => areWorkersFull(service, symptom);
-  const [seen, shares] = await Promise.all([serverState(service, params.url, isFull), state.get(SHARES_KEY)]);
+async function monitorServer(service: Service, standard: StandardVerbs): Promise<ResourceState | ResourceReport> {
+  const { state } = service;
+  const [seen, shares] = await Promise.all([standard.monitor(), state.get(SHARES_KEY)]);
   if (seen !== "running" || shares === undefined) return seen;
   const other = sharedPort(await socketsOf(service));
   if (other !== undefined)
@@ -180,8 +165,21 @@ async function untilStarted(deps: PollingDeps): Promise<Sockets | undefined> {
 }
 
 /** Waits until the server owns its ports exclusively and the URL responds. */
-export async function untilServing(service: Service): Promise<void> {
+export async function untilServing(service: Service, standard: StandardVerbs): Promise<void> {
   const other = sharedPort(await untilStarted(service));
   if (other !== undefined) throw new AgentError("generic", formatPortInUse(other));
-  if (service.params.url !== undefined) await untilReady(service.params.url, service);
+  await standard.untilReady();
 }
+
+/** The declarations that both servers share. */
+export const WEB_SERVER = {
+  traits: { stateless: true, supplies: "service" },
+  timeouts: { monitor: "20s", start: "40s", stop: "60s" },
+  reloadable: ["configuration", "url", "finishWithin", "revision", "program"],
+  configuration: "{configuration}",
+  // Their addresses are in their files. `start` and `preflight` look for another server there.
+  ignoresCopies: true,
+  health: "{url}",
+  isFull: areWorkersFull,
+  monitor: monitorServer,
+} as const;

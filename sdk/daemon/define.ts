@@ -1,0 +1,65 @@
+// `defineDaemon`: builds an ordinary resource agent from the declarations of a daemon.
+
+import type { TObject } from "typebox";
+import type { Permissions } from "../permissions.ts";
+import { brand, type Plugin } from "../plugin.ts";
+import type { ResourceAgentSpec, ResourceReport, ResourceState } from "../resource-agent.ts";
+import { definitionProblem, fill, permissionsOf, reloadableOf } from "./declarations.ts";
+import type { AnyDaemonSpec, DaemonContext, DaemonPermissions, DaemonSpec } from "./spec.ts";
+import { reloadBySignal, standardVerbs, withCommandWarning } from "./verbs.ts";
+
+type Placeholders<Text> = Text extends `${string}{${infer Name}}${infer Rest}`
+  ? Exclude<Name, "" | `${string}${'"' | " " | ":" | "," | "{"}${string}`> | Placeholders<Rest>
+  : never;
+
+/** Makes a misspelled placeholder a type error that names it. */
+type KnownPlaceholders<Schema extends TObject, Text> = {
+  readonly [Name in Exclude<Placeholders<Text>, keyof Schema["properties"] | "node" | "resource"> as `a parameter for {${Name}}`]: never;
+};
+
+/** The members that an agent has too. */
+function withoutDeclarations(spec: AnyDaemonSpec): object {
+  const declarations = /^(command|user|env|directory|address|health|isFull|configuration|data|validate|shutdown|ignoresCopies)$/;
+  return Object.fromEntries(Object.entries(spec).filter(([name]) => !declarations.test(name)));
+}
+
+/**
+ * Defines a resource agent for a service that is one process, without running anything. It is `strict` by default.
+ * Throws if the declarations contradict each other.
+ */
+export function defineDaemon<
+  Schema extends TObject,
+  const P extends Permissions = Record<never, never>,
+  Text extends string = string,
+>(
+  spec: DaemonSpec<Schema, P, Text> & NoInfer<KnownPlaceholders<Schema, Text>>,
+): Plugin<"resource-agent", ResourceAgentSpec<Schema, DaemonPermissions<P>, ResourceState | ResourceReport>>;
+export function defineDaemon(spec: AnyDaemonSpec): Plugin<"resource-agent"> {
+  const problem = definitionProblem(spec);
+  if (problem !== undefined) throw new Error(`The daemon ${spec.name} is invalid: ${problem}.`);
+
+  const { reload, configuration, data } = spec;
+  const starting = new Set<string>();
+  const standard = (ctx: DaemonContext) => standardVerbs(spec, ctx, starting);
+  const verb = (name: "preflight" | "start" | "stop") => (ctx: DaemonContext) =>
+    spec[name] === undefined ? standard(ctx)[name]() : spec[name](ctx, standard(ctx));
+  const paths = (ctx: DaemonContext) => ({ configuration: fill(ctx, configuration), data: fill(ctx, data) });
+
+  return brand("resource-agent", {
+    strict: true,
+    ...((configuration ?? data) !== undefined && { paths }),
+    ...withoutDeclarations(spec),
+    permissions: permissionsOf(spec),
+    timeouts: { monitor: "10s", start: "30s", stop: "30s", ...spec.timeouts },
+    monitor: async (ctx: DaemonContext) =>
+      withCommandWarning(spec, ctx, await (spec.monitor?.(ctx, standard(ctx)) ?? standard(ctx).monitor())),
+    preflight: verb("preflight"),
+    start: verb("start"),
+    stop: verb("stop"),
+    ...(reload !== undefined && {
+      reloadable: spec.reloadable ?? reloadableOf(spec),
+      reload: (ctx: DaemonContext) =>
+        typeof reload === "function" ? reload(ctx, standard(ctx)) : reloadBySignal(spec, ctx, reload),
+    }),
+  });
+}

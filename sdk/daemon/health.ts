@@ -1,0 +1,78 @@
+// Runs the health check of a daemon, in any of its three forms, within a time limit.
+
+import { isAgentError } from "../errors.ts";
+import type { ListenAddress } from "../processes/types.ts";
+import { addressesOf, fillUrl, formatAddress } from "./declarations.ts";
+import { type Finding, type HealthCheck, problemOf } from "./findings.ts";
+import { urlProblem } from "./http.ts";
+import { quotedOutput } from "../quoted-output.ts";
+import type { AnyDaemonSpec, DaemonContext, DaemonExchange, DaemonHealth } from "./spec.ts";
+
+async function exchange(ctx: DaemonContext, address: ListenAddress, script: DaemonExchange): Promise<Finding> {
+  const { send = "", expect } = script;
+  const connection =
+    address.protocol === "unix"
+      ? await ctx.unix.connect(address.path)
+      : await ctx.tcp.connect({ host: address.host, port: address.port });
+
+  let reply = "";
+  try {
+    if (send !== "") await connection.write(Uint8Array.from(send, (character) => character.charCodeAt(0)));
+    while (reply.length < expect.length && expect.startsWith(reply)) {
+      const bytes = await connection.read();
+      if (bytes === undefined) break;
+      for (const byte of bytes) reply += String.fromCharCode(byte);
+    }
+  } finally {
+    await connection.close();
+  }
+
+  if (reply.startsWith(expect)) return "running";
+  if (reply === "") return { reason: `${formatAddress(address)} closed the connection.`, symptom: "dropped" };
+  return { reason: `${formatAddress(address)} gave an unexpected reply${quotedOutput(reply)}`, symptom: "busy" };
+}
+
+function findingOf(health: DaemonHealth): Finding {
+  return typeof health === "object" && "busy" in health ? { reason: health.busy, symptom: "busy" } : health;
+}
+
+/** Such as a missing tool, a denial or a bug. It says nothing about the daemon, and waiting does not cure it. */
+function isFaultOfAgent(error: unknown): boolean {
+  if (isAgentError(error)) return error.code !== "generic" || error.denied === true;
+  return error instanceof ReferenceError || (error instanceof TypeError && error.cause === undefined);
+}
+
+/** What a late check has opened ends with the call. */
+async function within(timeoutMs: number, check: () => Promise<Finding>): Promise<Finding> {
+  const timeout = AbortSignal.timeout(timeoutMs);
+  const late = new Promise<Finding>((resolve) => {
+    timeout.onabort = () => resolve({ reason: `It did not answer within ${timeoutMs} ms.`, symptom: "silent" });
+  });
+
+  try {
+    return await Promise.race([check(), late]);
+  } catch (error) {
+    if (isFaultOfAgent(error)) throw error;
+    return problemOf(error);
+  } finally {
+    timeout.onabort = null;
+  }
+}
+
+/** Undefined if there is none with these parameters. */
+export function healthCheckOf(spec: AnyDaemonSpec, ctx: DaemonContext): HealthCheck | undefined {
+  const { health } = spec;
+  if (health === undefined) return undefined;
+  if (typeof health === "function")
+    return { subject: "the service", run: (timeoutMs) => within(timeoutMs, async () => findingOf(await health(ctx))) };
+
+  if (typeof health === "string") {
+    const url = fillUrl(ctx, health);
+    if (url === undefined) return undefined;
+    return { subject: url, run: async (timeoutMs) => (await urlProblem(ctx.fetch, url, { timeoutMs })) ?? "running" };
+  }
+
+  const address = addressesOf(spec, ctx).find(({ protocol }) => protocol !== "udp");
+  if (address === undefined) return undefined;
+  return { subject: formatAddress(address), run: (timeoutMs) => within(timeoutMs, () => exchange(ctx, address, health)) };
+}

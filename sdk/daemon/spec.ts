@@ -1,0 +1,94 @@
+// The contract of `defineDaemon`: what an author declares about a service that is one process.
+
+import type { Static, TObject } from "typebox";
+import type { Context, DaemonOptions, DaemonStop } from "../context.ts";
+import type { Permissions } from "../permissions.ts";
+import type { PreflightResult } from "../preflight-result.ts";
+import type { ResourceAgentSpec, ResourceReport, ResourceState } from "../resource-agent.ts";
+
+/** A computed command, with its options. */
+export interface DaemonCommand extends DaemonOptions {
+  readonly program: string;
+  readonly args: readonly string[];
+}
+
+/** The result of a health check. `busy`: the daemon is alive but refuses the check, which only degrades it. */
+export type DaemonHealth = Exclude<ResourceState, "stopped"> | ResourceReport | { readonly busy: string };
+
+/** A health check at the first TCP address or Unix socket of a daemon. Each character stands for one byte. */
+export interface DaemonExchange {
+  /** Default: nothing, for a server that greets its clients. */
+  readonly send?: string;
+  /** The beginning of a healthy reply. With any other reply, the daemon is busy. */
+  readonly expect: string;
+}
+
+/** `dropped`: the server closed the connection without a response. `silent`: the request timed out. */
+export type Symptom = "dropped" | "silent";
+
+/** What `defineDaemon` does by default, for a function that overrides it. */
+export interface StandardVerbs {
+  monitor(): Promise<ResourceState | ResourceReport>;
+  preflight(): Promise<PreflightResult>;
+  start(): Promise<void>;
+  stop(): Promise<void>;
+  /** The end of `start`: waits until the daemon listens and is healthy. Rejects if it exits. */
+  untilReady(): Promise<void>;
+}
+
+/** The declared permissions, and the one that every daemon has. */
+export type DaemonPermissions<P> = P & { readonly daemon: readonly string[] };
+
+/**
+ * The definition of a daemon. In each `Text`, `{name}` stands for a parameter, `{node}` for the node and `{resource}` for
+ * the resource. A list gives one text per value, and an unset parameter gives none.
+ */
+export interface DaemonSpec<
+  Schema extends TObject = TObject,
+  P extends Permissions = Permissions,
+  Text extends string = string,
+  Ctx = Context<Static<Schema>, DaemonPermissions<P>>,
+> extends Omit<ResourceAgentSpec<Schema, DaemonPermissions<P>>, keyof StandardVerbs | "reload" | "permissions"> {
+  /** What your own functions need. The permissions for the declarations are added. */
+  readonly permissions?: P;
+  /**
+   * The program and its arguments, separated by spaces or as a list. It must stay in the foreground. No shell is
+   * involved, and a value is never split. A function needs `permissions.daemon`.
+   */
+  readonly command: Text | readonly Text[] | ((ctx: Ctx) => DaemonCommand);
+  /** The user to run as. Default: the node's. */
+  readonly user?: Text;
+  /** Environment variables. Secrets belong here: `command` refuses them. */
+  readonly env?: Readonly<Record<string, Text>>;
+  /** The working directory. Default `/`. */
+  readonly directory?: Text;
+  /**
+   * Where it listens: `HOST:PORT/tcp`, `HOST:PORT/udp` or the path of a Unix socket. Default: that of a `health` URL
+   * with a loopback host and a port.
+   */
+  readonly address?: Text | readonly Text[];
+  /** A URL that responds with a status below 400, an exchange, or a function. A rejection or a timeout is a failure. */
+  readonly health?: Text | DaemonExchange | ((ctx: Ctx) => Promise<DaemonHealth>);
+  /** Whether a health check without a response means that it is out of connections. Default: if it was dropped. */
+  isFull?(ctx: Ctx, symptom: Symptom): Promise<boolean>;
+  /** Its configuration files. They must exist before a start. */
+  readonly configuration?: Text | readonly Text[];
+  /** The files and directories with its data. */
+  readonly data?: Text | readonly Text[];
+  /** Rejects if a start would fail. The standard start, reload and preflight call it, so it changes nothing. */
+  validate?(ctx: Ctx): Promise<unknown>;
+  /** The signal that makes it read its files again, or a function that does the whole reload. */
+  readonly reload?: "SIGHUP" | "SIGUSR1" | "SIGUSR2" | ((ctx: Ctx, standard: StandardVerbs) => Promise<void>);
+  /** How it is stopped. Default: SIGTERM, and SIGKILL after 5 s unless it saves data. */
+  readonly shutdown?: DaemonStop | ((ctx: Ctx) => DaemonStop);
+  /** Never searches for other processes with its command or address, and so neither reports nor stops them. */
+  readonly ignoresCopies?: boolean;
+  monitor?(ctx: Ctx, standard: StandardVerbs): Promise<ResourceState | ResourceReport>;
+  preflight?(ctx: Ctx, standard: StandardVerbs): Promise<PreflightResult>;
+  start?(ctx: Ctx, standard: StandardVerbs): Promise<void>;
+  stop?(ctx: Ctx, standard: StandardVerbs): Promise<void>;
+}
+
+/** Inside the SDK, `ctx` has every capability. The node denies those that no declaration has granted. */
+export type DaemonContext = Context<Readonly<Record<string, unknown>>, Required<Permissions>>;
+export type AnyDaemonSpec = DaemonSpec<TObject, Permissions, string, DaemonContext>;

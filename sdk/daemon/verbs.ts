@@ -1,0 +1,132 @@
+// The standard verbs of a daemon.
+
+import { AgentError, isAgentError } from "../errors.ts";
+import { backoff, pollUntil } from "../poll.ts";
+import { checkAll, checkDaemon, checkFile, requireReady } from "../preflight.ts";
+import type { PreflightResult } from "../preflight-result.ts";
+import type { ResourceReport, ResourceState } from "../resource-agent.ts";
+import { checkVacancy, stateOfCopies, stopCopies } from "./copies.ts";
+import { commandDigest, commandOf, fill } from "./declarations.ts";
+import { assess, checkTimeMs } from "./findings.ts";
+import { healthCheckOf } from "./health.ts";
+import { untilReady } from "./readiness.ts";
+import type { AnyDaemonSpec, DaemonContext, StandardVerbs } from "./spec.ts";
+
+type Observation = ResourceState | ResourceReport;
+
+/** The key in `ctx.state` of the digest of the declared command with which the daemon was started. */
+const COMMAND_KEY = "daemon:command";
+
+async function monitor(spec: AnyDaemonSpec, ctx: DaemonContext, followsStart: boolean): Promise<Observation> {
+  const { identity, leftBehind, ended, isFrozen } = await ctx.daemon.adopt();
+  if (leftBehind.length > 0) return { failed: `${ended ?? "It exited"}, and left pids ${leftBehind.join(", ")} behind` };
+  // Otherwise the start would wait for it until its timeout.
+  if (followsStart && ended !== undefined) return { failed: ended, final: true };
+  if (identity === undefined) return await stateOfCopies(spec, ctx);
+
+  const timeoutMs = checkTimeMs(ctx.remainingMs());
+  if (isFrozen && spec.health === undefined) {
+    // It may be frozen only briefly, as for a core dump.
+    const hasThawed = async () => (await ctx.daemon.adopt()).isFrozen !== true;
+    if (await pollUntil(ctx, { interval: backoff(10, 500), timeoutMs }, hasThawed)) return await monitor(spec, ctx, followsStart);
+    return { failed: `A signal has frozen it (pid ${identity.pid}).` };
+  }
+
+  const check = healthCheckOf(spec, ctx);
+  if (check === undefined) return "running";
+  return await assess(
+    check.subject,
+    () => check.run(timeoutMs),
+    async (symptom) => (await spec.isFull?.(ctx, symptom)) ?? symptom === "dropped",
+  );
+}
+
+async function checkValidity(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<PreflightResult> {
+  try {
+    await spec.validate?.(ctx);
+    return "ready";
+  } catch (error) {
+    // Other errors have their own meaning, or show that the validation could not run.
+    if (!isAgentError(error) || error.code !== "generic" || error.systemCode !== undefined) throw error;
+    return { notReady: error.message };
+  }
+}
+
+function checkConfiguration(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<PreflightResult> {
+  const files = fill(ctx, spec.configuration).map((path) => () => checkFile(ctx, path));
+  return checkAll(...files, () => checkValidity(spec, ctx));
+}
+
+/** The daemon may create what is missing. */
+async function checkData(ctx: DaemonContext, path: string): Promise<PreflightResult> {
+  return (await checkFile(ctx, path)) === "ready" ? "ready" : { unknown: `${path} does not exist on this node now.` };
+}
+
+async function preflight(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<PreflightResult> {
+  const { program, args, ...options } = commandOf(spec, ctx);
+  return await checkAll(
+    () => checkDaemon(ctx, program, args, options),
+    () => checkVacancy(spec, ctx),
+    () => checkConfiguration(spec, ctx),
+    ...fill(ctx, spec.data).map((path) => () => checkData(ctx, path)),
+  );
+}
+
+async function launch(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<void> {
+  const { program, args, ...options } = commandOf(spec, ctx);
+  requireReady(await checkConfiguration(spec, ctx));
+  requireReady(await checkVacancy(spec, ctx));
+
+  // It reaches the disk with the record of the daemon.
+  if (typeof spec.command !== "function") await ctx.state.set(COMMAND_KEY, commandDigest(spec, ctx), { lazy: true });
+  await ctx.daemon.start(program, args, options);
+}
+
+async function stop(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<void> {
+  const options = typeof spec.shutdown === "function" ? spec.shutdown(ctx) : (spec.shutdown ?? {});
+  await ctx.daemon.stop(options);
+  await stopCopies(spec, ctx, options);
+
+  if (typeof spec.command !== "function") await ctx.state.remove(COMMAND_KEY);
+}
+
+/** `starting`: the resources whose start no monitor has followed yet. */
+export function standardVerbs(spec: AnyDaemonSpec, ctx: DaemonContext, starting: Set<string>): StandardVerbs {
+  return {
+    monitor: () => monitor(spec, ctx, starting.delete(ctx.resource)),
+    preflight: () => preflight(spec, ctx),
+    untilReady: () => untilReady(spec, ctx),
+    async start() {
+      if ((await ctx.daemon.adopt()).identity === undefined) await launch(spec, ctx);
+      await untilReady(spec, ctx);
+      starting.add(ctx.resource);
+    },
+    stop() {
+      starting.delete(ctx.resource);
+      return stop(spec, ctx);
+    },
+  };
+}
+
+export async function reloadBySignal(
+  spec: AnyDaemonSpec,
+  ctx: DaemonContext,
+  signal: Parameters<DaemonContext["daemon"]["signal"]>[0],
+): Promise<void> {
+  requireReady(await checkConfiguration(spec, ctx));
+  await ctx.daemon.signal(signal);
+  await untilReady(spec, ctx);
+}
+
+/** The update of a plugin stops no service, so the operator chooses the time of that restart. */
+export async function withCommandWarning(spec: AnyDaemonSpec, ctx: DaemonContext, seen: Observation): Promise<Observation> {
+  if (seen === "stopped" || typeof spec.command === "function") return seen;
+  const report = typeof seen === "string" ? { state: seen } : seen;
+  if (!("state" in report)) return seen;
+
+  const digest = await ctx.state.get(COMMAND_KEY);
+  if (digest === undefined || digest === commandDigest(spec, ctx)) return seen;
+
+  const id = ctx.resource.replace(/:\d+$/, "");
+  return { degraded: `Its command has changed since its start. To apply that: systole resource restart ${id}`, ...report };
+}
