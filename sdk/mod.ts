@@ -58,7 +58,15 @@ export type {
 export { defineDaemon } from "./daemon/define.ts";
 export { checkTimeMs, type HealthProblem } from "./daemon/findings.ts";
 export { type ExpectedResponse, urlHealth, urlProblem } from "./daemon/http.ts";
-export type { DaemonCommand, DaemonExchange, DaemonHealth, DaemonPermissions, DaemonSpec, StandardVerbs, Symptom } from "./daemon/spec.ts";
+export type {
+  DaemonCommand,
+  DaemonExchange,
+  DaemonHealth,
+  DaemonPermissions,
+  DaemonSpec,
+  StandardVerbs,
+  Symptom,
+} from "./daemon/spec.ts";
 export {
   connectUdp,
   type DatagramContext,

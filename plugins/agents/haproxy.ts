@@ -4,20 +4,10 @@
 // The master process runs in the foreground. On a reload it passes its sockets to a new worker and lets the old one
 // drain, so no connection is lost.
 
-import {
-  checkAll,
-  checkDaemon,
-  checkFile,
-  defineDaemon,
-  type PreflightResult,
-  type ReadFiles,
-  type Run,
-  Type,
-} from "systole/sdk";
+import { checkAll, defineDaemon, type PreflightResult, type ReadFiles, type Run, Type } from "systole/sdk";
 import { type Bind, checkPorts, haproxyBinds } from "./shared/binds.ts";
 import { CLIENTS_COMMAND, WORKER_FILES } from "./shared/connections.ts";
 import {
-  WEB_SERVER,
   refusal,
   refusedConfiguration,
   reloadServer,
@@ -25,6 +15,7 @@ import {
   startServer,
   stopServer,
   untilServing,
+  WEB_SERVER,
 } from "./shared/web-server.ts";
 import { WORKER_PERMISSIONS } from "./shared/workers.ts";
 

@@ -3,20 +3,10 @@
 //
 // nginx runs in the foreground, so a monitor costs one read below /proc, and one request if there is a URL.
 
-import {
-  AgentError,
-  checkAll,
-  checkDaemon,
-  checkFile,
-  defineDaemon,
-  type PreflightResult,
-  type Run,
-  Type,
-} from "systole/sdk";
+import { AgentError, checkAll, defineDaemon, type PreflightResult, type Run, Type } from "systole/sdk";
 import { checkPorts, nginxBinds } from "./shared/binds.ts";
 import { CLIENTS_COMMAND, WORKER_FILES } from "./shared/connections.ts";
 import {
-  WEB_SERVER,
   refusal,
   refusedConfiguration,
   reloadServer,
@@ -24,6 +14,7 @@ import {
   startServer,
   stopServer,
   untilServing,
+  WEB_SERVER,
 } from "./shared/web-server.ts";
 import { WORKER_PERMISSIONS } from "./shared/workers.ts";
 

@@ -5,7 +5,6 @@
 
 import {
   AgentError,
-  checkDaemon,
   type DaemonCommand,
   Duration,
   defineDaemon,
@@ -17,8 +16,7 @@ import {
   Words,
 } from "systole/sdk";
 import { CLIENTS_COMMAND, hasClients } from "./shared/connections.ts";
-import { ReadyUrl, untilReady } from "./shared/http.ts";
-import { serverState } from "./shared/web-server.ts";
+import { ReadyUrl } from "./shared/http.ts";
 
 const LIMIT = `(${LIMIT_NAMES.join("|")})=(\\d{1,15}|unlimited)`;
 
@@ -106,6 +104,8 @@ export default defineDaemon({
   ignoresCopies: true,
   health: "{readyUrl}",
   // Nothing tells a program that leaves connections waiting from one that hangs.
-  isFull: async ({ params, run }, symptom) => symptom === "dropped" && (await hasClients(run, portsOf(params.readyUrl))),
-  shutdown: ({ params: { stopSignal: signal, killAfter } }) => (killAfter === undefined ? { signal } : { signal, graceMs: killAfter }),
+  isFull: async ({ params, run }, symptom) =>
+    symptom === "dropped" && (await hasClients(run, portsOf(params.readyUrl))),
+  shutdown: ({ params: { stopSignal: signal, killAfter } }) =>
+    killAfter === undefined ? { signal } : { signal, graceMs: killAfter },
 });

@@ -138,6 +138,10 @@ export default defineResourceAgent({
   timeouts: { monitor: "20s", start: "120s", stop: "300s", promote: "30s", demote: "30s", notify: "20s" },
   monitor,
   preflight,
+  paths: ({ params }) => ({
+    configuration: [params.configuration, params.tlsCa ?? []].flat(),
+    incomplete: "The data directory and the files that the configuration names are not listed.",
+  }),
   async start(ctx) {
     if (!(await isAlive(ctx))) {
       await refuseHeldPort(ctx);

@@ -1,12 +1,12 @@
 // Decides what another process with a daemon's command or address means. docs/daemon-agents.md has the table.
 
-import { AgentError, isAgentError } from "../errors.ts";
 import type { DaemonStop } from "../context.ts";
+import { AgentError, isAgentError } from "../errors.ts";
 import type { PreflightResult } from "../preflight-result.ts";
 import { findCopies, isStoppableCopy, stopCopy } from "../processes/copies.ts";
 import type { DaemonCopy, ListenAddress } from "../processes/types.ts";
-import { addressesOf, commandOf, formatAddress } from "./declarations.ts";
-import { checkTimeMs, whyNotServing } from "./findings.ts";
+import { addressesOf, commandOf, fill, formatAddress, unitTemplate } from "./declarations.ts";
+import { checkTimeMs, problemOf, whyNotServing } from "./findings.ts";
 import { healthCheckOf } from "./health.ts";
 import type { AnyDaemonSpec, DaemonContext } from "./spec.ts";
 
@@ -27,12 +27,16 @@ function canSearch(spec: AnyDaemonSpec, ctx: DaemonContext): boolean {
 async function search(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<readonly DaemonCopy[]> {
   if (!canSearch(spec, ctx)) return [];
 
-  const { program, args } = commandOf(spec, ctx);
-  return await findCopies(ctx, program, args, addressesOf(spec, ctx));
+  const { program, args, env, directory } = commandOf(spec, ctx);
+  return await findCopies(ctx, program, args, addressesOf(spec, ctx), {
+    ...(env && { env }),
+    ...(directory && { directory }),
+  });
 }
 
-function describe({ identity, name = "A process", startedBy, addresses: [address] }: DaemonCopy): string {
-  const subject = identity === undefined ? name : `${name} (pid ${identity.pid})`;
+function describe({ identity, name = "A process", unit, startedBy, addresses: [address] }: DaemonCopy): string {
+  const subject =
+    identity === undefined ? name : `${name} (pid ${identity.pid}${unit === undefined ? "" : ` of ${unit}`})`;
   const activity = address === undefined ? "runs the same command" : `listens on ${formatAddress(address)}`;
   return `${subject} ${activity}, but ${startedBy === "cluster" ? "belongs to another resource" : "the cluster did not start it"}.`;
 }
@@ -88,14 +92,24 @@ export async function whyNotListening(spec: AnyDaemonSpec, ctx: DaemonContext): 
   return missing && `It does not listen on ${missing}.`;
 }
 
+async function terminate(spec: AnyDaemonSpec, ctx: DaemonContext, copy: DaemonCopy, { to: _, ...options }: DaemonStop) {
+  ctx.log.warn(`${describe(copy)} Stopping it.`);
+
+  // Otherwise systemd may restart it. The next search shows whether this has worked.
+  const unit = fill(ctx, unitTemplate(spec)).find((name) => name === copy.unit);
+  if (unit !== undefined)
+    await ctx
+      .run("systemctl", ["stop", "--no-block", unit], { timeoutMs: checkTimeMs(ctx.remainingMs() / 4) })
+      .catch((error: unknown) => ctx.log.warn(problemOf(error).reason));
+
+  if (copy.identity !== undefined) await stopCopy(ctx, copy.identity, options);
+}
+
 /** Stops the proven copies. Rejects if the service may still run. */
 export async function stopCopies(spec: AnyDaemonSpec, ctx: DaemonContext, options: DaemonStop): Promise<void> {
   let found = await search(spec, ctx);
   for (let round = 0; round < MAX_STOP_ROUNDS && found.some(isStoppableCopy); round += 1) {
-    for (const copy of found.filter(isStoppableCopy)) {
-      ctx.log.warn(`${describe(copy)} Stopping it.`);
-      await stopCopy(ctx, copy.identity, options);
-    }
+    for (const copy of found.filter(isStoppableCopy)) await terminate(spec, ctx, copy, options);
 
     await ctx.sleep(Math.min(RESPAWN_MS, ctx.remainingMs() / 4));
     found = await search(spec, ctx);

@@ -44,6 +44,12 @@ function addressTemplates({ address, health }: AnyDaemonSpec): string[] {
   return listOf(address ?? (origin && `${origin}/tcp`));
 }
 
+export function unitTemplate(spec: AnyDaemonSpec): string | undefined {
+  const program = /(?:^|\/)([\w.-]+)$/.exec(wordsOf(spec)[0] ?? "")?.[1];
+  const hasDefault = program !== undefined && addressTemplates(spec).length > 0 && spec.ignoresCopies !== true;
+  return spec.unit?.replace(/(\.service)?$/, ".service") ?? (hasDefault ? `${program}.service` : undefined);
+}
+
 /** The parameters that a running process cannot change. */
 function fixedNames(spec: AnyDaemonSpec): string[] {
   const { user, env = {}, directory, data } = spec;
@@ -58,7 +64,8 @@ export function definitionProblem(spec: AnyDaemonSpec): string | undefined {
 
   const isOptional = (word: string) => namesIn(word).some((name) => word === `{${name}}` && mayBeUnset(spec, name));
   const option = words.find((word, index) => /^-[^=]+$/.test(word) && isOptional(words[index + 1] ?? ""));
-  if (option !== undefined) return `the value after ${option} may be unset. Give it a default, or join them in one word`;
+  if (option !== undefined)
+    return `the value after ${option} may be unset. Give it a default, or join them in one word`;
 
   const fixed = spec.reloadable?.find((name) => fixedNames(spec).includes(name));
   if (fixed !== undefined) return `a change of ${fixed} needs a restart. Remove it from reloadable`;
@@ -89,6 +96,7 @@ export function permissionsOf(spec: AnyDaemonSpec): Permissions {
   const { permissions = {}, health, user, env = {}, directory, configuration, data } = spec;
   const addresses = addressTemplates(spec);
   const derived: Permissions = {
+    run: listOf(unitTemplate(spec)).map((unit) => `systemctl stop --no-block ${unit}`),
     daemon: commandPattern(spec),
     env: Object.entries(env).map(([name, value]) => `${name}=${value}`),
     user: listOf(user),

@@ -14,12 +14,16 @@ type Placeholders<Text> = Text extends `${string}{${infer Name}}${infer Rest}`
 
 /** Makes a misspelled placeholder a type error that names it. */
 type KnownPlaceholders<Schema extends TObject, Text> = {
-  readonly [Name in Exclude<Placeholders<Text>, keyof Schema["properties"] | "node" | "resource"> as `a parameter for {${Name}}`]: never;
+  readonly [Name in Exclude<
+    Placeholders<Text>,
+    keyof Schema["properties"] | "node" | "resource"
+  > as `a parameter for {${Name}}`]: never;
 };
 
 /** The members that an agent has too. */
 function withoutDeclarations(spec: AnyDaemonSpec): object {
-  const declarations = /^(command|user|env|directory|address|health|isFull|configuration|data|validate|shutdown|ignoresCopies)$/;
+  const declarations =
+    /^(command|user|env|directory|address|health|isFull|configuration|data|validate|shutdown|unit|ignoresCopies)$/;
   return Object.fromEntries(Object.entries(spec).filter(([name]) => !declarations.test(name)));
 }
 

@@ -2,10 +2,10 @@
 
 import { isAgentError } from "../errors.ts";
 import type { ListenAddress } from "../processes/types.ts";
+import { quotedOutput } from "../quoted-output.ts";
 import { addressesOf, fillUrl, formatAddress } from "./declarations.ts";
 import { type Finding, type HealthCheck, problemOf } from "./findings.ts";
 import { urlProblem } from "./http.ts";
-import { quotedOutput } from "../quoted-output.ts";
 import type { AnyDaemonSpec, DaemonContext, DaemonExchange, DaemonHealth } from "./spec.ts";
 
 async function exchange(ctx: DaemonContext, address: ListenAddress, script: DaemonExchange): Promise<Finding> {
@@ -74,5 +74,8 @@ export function healthCheckOf(spec: AnyDaemonSpec, ctx: DaemonContext): HealthCh
 
   const address = addressesOf(spec, ctx).find(({ protocol }) => protocol !== "udp");
   if (address === undefined) return undefined;
-  return { subject: formatAddress(address), run: (timeoutMs) => within(timeoutMs, () => exchange(ctx, address, health)) };
+  return {
+    subject: formatAddress(address),
+    run: (timeoutMs) => within(timeoutMs, () => exchange(ctx, address, health)),
+  };
 }

@@ -81,6 +81,11 @@ export interface DaemonSpec<
   readonly reload?: "SIGHUP" | "SIGUSR1" | "SIGUSR2" | ((ctx: Ctx, standard: StandardVerbs) => Promise<void>);
   /** How it is stopped. Default: SIGTERM, and SIGKILL after 5 s unless it saves data. */
   readonly shutdown?: DaemonStop | ((ctx: Ctx) => DaemonStop);
+  /**
+   * The systemd unit of its package, which is stopped if a copy runs in it. Default: `PROGRAM.service`, if it has an
+   * address and a fixed program.
+   */
+  readonly unit?: Text;
   /** Never searches for other processes with its command or address, and so neither reports nor stops them. */
   readonly ignoresCopies?: boolean;
   monitor?(ctx: Ctx, standard: StandardVerbs): Promise<ResourceState | ResourceReport>;

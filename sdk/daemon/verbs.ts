@@ -1,6 +1,6 @@
 // The standard verbs of a daemon.
 
-import { AgentError, isAgentError } from "../errors.ts";
+import { isAgentError } from "../errors.ts";
 import { backoff, pollUntil } from "../poll.ts";
 import { checkAll, checkDaemon, checkFile, requireReady } from "../preflight.ts";
 import type { PreflightResult } from "../preflight-result.ts";
@@ -19,7 +19,8 @@ const COMMAND_KEY = "daemon:command";
 
 async function monitor(spec: AnyDaemonSpec, ctx: DaemonContext, followsStart: boolean): Promise<Observation> {
   const { identity, leftBehind, ended, isFrozen } = await ctx.daemon.adopt();
-  if (leftBehind.length > 0) return { failed: `${ended ?? "It exited"}, and left pids ${leftBehind.join(", ")} behind` };
+  if (leftBehind.length > 0)
+    return { failed: `${ended ?? "It exited"}, and left pids ${leftBehind.join(", ")} behind` };
   // Otherwise the start would wait for it until its timeout.
   if (followsStart && ended !== undefined) return { failed: ended, final: true };
   if (identity === undefined) return await stateOfCopies(spec, ctx);
@@ -28,7 +29,8 @@ async function monitor(spec: AnyDaemonSpec, ctx: DaemonContext, followsStart: bo
   if (isFrozen && spec.health === undefined) {
     // It may be frozen only briefly, as for a core dump.
     const hasThawed = async () => (await ctx.daemon.adopt()).isFrozen !== true;
-    if (await pollUntil(ctx, { interval: backoff(10, 500), timeoutMs }, hasThawed)) return await monitor(spec, ctx, followsStart);
+    if (await pollUntil(ctx, { interval: backoff(10, 500), timeoutMs }, hasThawed))
+      return await monitor(spec, ctx, followsStart);
     return { failed: `A signal has frozen it (pid ${identity.pid}).` };
   }
 
@@ -119,7 +121,11 @@ export async function reloadBySignal(
 }
 
 /** The update of a plugin stops no service, so the operator chooses the time of that restart. */
-export async function withCommandWarning(spec: AnyDaemonSpec, ctx: DaemonContext, seen: Observation): Promise<Observation> {
+export async function withCommandWarning(
+  spec: AnyDaemonSpec,
+  ctx: DaemonContext,
+  seen: Observation,
+): Promise<Observation> {
   if (seen === "stopped" || typeof spec.command === "function") return seen;
   const report = typeof seen === "string" ? { state: seen } : seen;
   if (!("state" in report)) return seen;
@@ -128,5 +134,8 @@ export async function withCommandWarning(spec: AnyDaemonSpec, ctx: DaemonContext
   if (digest === undefined || digest === commandDigest(spec, ctx)) return seen;
 
   const id = ctx.resource.replace(/:\d+$/, "");
-  return { degraded: `Its command has changed since its start. To apply that: systole resource restart ${id}`, ...report };
+  return {
+    degraded: `Its command has changed since its start. To apply that: systole resource restart ${id}`,
+    ...report,
+  };
 }

@@ -32,7 +32,7 @@ function machine(): TruthfulService {
   };
 }
 
-testResourceAgent(agent, { parameters, world: machine });
+testResourceAgent(agent, { edition: 2, parameters, world: machine });
 
 test("a server that lives and cannot be reached is a failure, not a stopped service", async () => {
   const world = createFakeWorld({

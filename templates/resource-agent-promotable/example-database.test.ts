@@ -48,7 +48,7 @@ function machine(options: FakeWorldOptions = {}): TruthfulService {
   return { world, state, hang, busy, save: () => {}, kill: () => world.endDaemon("killed by SIGKILL") };
 }
 
-testResourceAgent(agent, { parameters, world: machine });
+testResourceAgent(agent, { edition: 2, parameters, world: machine });
 
 test("a replica follows the instance that was promoted", async () => {
   const { world } = machine();

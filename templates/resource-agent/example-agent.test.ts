@@ -7,7 +7,7 @@ import agent from "./example-agent.ts";
 
 const parameters = { file: "/run/example" };
 
-testResourceAgent(agent, { parameters });
+testResourceAgent(agent, { edition: 2, parameters });
 
 test("the daemon gets the file", async () => {
   const world = createFakeWorld();

@@ -34,8 +34,8 @@ test("the agent of the README passes its cluster test", (t) => {
   assert.match(output, /pass 1$/m);
 });
 
-test("it compiles, but not without its permission", (t) => {
+test("it compiles, but not with a misspelled parameter", (t) => {
   assert.deepEqual(run(writeExample(t), TYPE_CHECK), { status: 0, output: "" });
-  const unpermitted = writeExample(t, (text) => text.replace('{ daemon: ["{program}"] }', "{}"));
-  assert.match(run(unpermitted, TYPE_CHECK).output, /Property 'daemon' does not exist/);
+  const misspelled = writeExample(t, (text) => text.replace("{queue}", "{qeue}"));
+  assert.match(run(misspelled, TYPE_CHECK).output, /a parameter for \{qeue\}/);
 });

@@ -10,4 +10,3 @@ export function ReadyUrl(subject: "service" | "guest") {
   const description = `Health check URL. The ${subject} counts as started and healthy while it responds with a status below 400`;
   return Type.Optional(Type.String({ description, pattern: "^https?://" }));
 }
-

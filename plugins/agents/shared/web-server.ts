@@ -122,7 +122,11 @@ interface Reload {
  * Reloads the server, and waits until the new configuration serves all new requests. A changed program or configuration
  * path needs a restart.
  */
-export async function reloadServer(service: Service, standard: StandardVerbs, { words: args, binds, signals }: Reload): Promise<void> {
+export async function reloadServer(
+  service: Service,
+  standard: StandardVerbs,
+  { words: args, binds, signals }: Reload,
+): Promise<void> {
   const { daemon, params, state } = service;
   const before = await socketsOf(service);
   const problem = before && binds && bindProblem(binds, before, params.url);
@@ -177,6 +181,10 @@ export const WEB_SERVER = {
   timeouts: { monitor: "20s", start: "40s", stop: "60s" },
   reloadable: ["configuration", "url", "finishWithin", "revision", "program"],
   configuration: "{configuration}",
+  paths: ({ params }: Pick<Service, "params">) => ({
+    configuration: [params.configuration],
+    incomplete: "The files that the configuration names are not listed.",
+  }),
   // Their addresses are in their files. `start` and `preflight` look for another server there.
   ignoresCopies: true,
   health: "{url}",

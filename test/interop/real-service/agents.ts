@@ -23,6 +23,7 @@ const REDIS = { "redis-server": "redis-server" };
 const SERVER = ["busy-is-not-failed", "frozen-is-failed", "stops-a-hung-service", "stops-no-other"];
 const HTTP = ["errors-are-not-stopped", "sees-http-errors"];
 const FILES = ["probes-without-software", "stop-needs-no-file"];
+const COPIES = "sees-a-foreign-copy";
 const PROMOTION = ["promote-works", "demote-works", "restarts-unpromoted"];
 
 function template(path: string): string {
@@ -41,6 +42,10 @@ function webServer(setup: string): RealAgent {
   const instance = (port: number) => ({ configuration: `/tmp/${port}.conf`, url: `http://127.0.0.1:${port}/` });
   const keeps = [...SERVER, ...HTTP, ...FILES, "sees-what-is-left", "reload-keeps-it-running"];
   return { setup, parameters: instance(7001), sibling: instance(7002), keeps };
+}
+
+function daemon(name: string, debianPackage = name): RealAgent {
+  return { file: join(import.meta.dirname, `daemons/${name}.ts`), requires: [{ [name]: debianPackage }], edition: 2 };
 }
 
 function httpd(port: number) {
@@ -163,14 +168,32 @@ export const REAL_AGENTS: Readonly<Record<string, RealAgent>> = {
     keeps: [...SERVER, ...FILES, "ignores-warnings"],
   },
 
+  memcached: { ...daemon("memcached"), sibling: { port: 7002 }, keeps: [...SERVER, COPIES, "reads-whole-replies"] },
+  mosquitto: {
+    ...daemon("mosquitto"),
+    setup: configurations("listener $port"),
+    parameters: { configuration: "/tmp/7001.conf", port: 7001 },
+    sibling: { configuration: "/tmp/7002.conf", port: 7002 },
+    keeps: [...SERVER, ...FILES, COPIES, "reload-keeps-it-running"],
+  },
+  dnsmasq: {
+    ...daemon("dnsmasq", "dnsmasq-base"),
+    setup: configurations("no-resolv"),
+    parameters: { configuration: "/tmp/7001.conf", address: "127.0.0.1" },
+    sibling: { configuration: "/tmp/7002.conf", address: "127.0.0.2" },
+    keeps: [...SERVER, ...FILES, COPIES, "reload-keeps-it-running"],
+  },
+
   "example-agent": {
     file: template("resource-agent/example-agent.ts"),
+    edition: 2,
     parameters: { file: "/run/marker" },
     sibling: { file: "/run/marker2" },
     keeps: ["stops-no-other"],
   },
   "example-service": {
     file: template("resource-agent-command/example-service.ts"),
+    edition: 2,
     requires: [REDIS],
     parameters: { socket: "/run/cache.sock" },
     sibling: { socket: "/run/cache2.sock" },
@@ -178,6 +201,7 @@ export const REAL_AGENTS: Readonly<Record<string, RealAgent>> = {
   },
   "example-database": {
     file: template("resource-agent-promotable/example-database.ts"),
+    edition: 2,
     requires: [REDIS],
     setup: "mkdir /tmp/one /tmp/two",
     parameters: { addresses: "n1=127.0.0.1:7001", directory: "/tmp/one", password: "change-me" },
