@@ -168,10 +168,10 @@ export async function conformAlertSink(
       "nothing-after-the-signal",
       async () => await expectFailure("nothing-after-the-signal", "after its deadline", alerts.node, { aborted: true }),
     ],
-  ]);
+  ], setup);
 }
 
 /** Registers one test per conformance rule of an alert sink. */
 export function testAlertSink(sink: Plugin<"alert", AlertSinkSpec>, setup: AlertSinkSetup): void {
-  registerReport(`alert sink ${sink.spec.name}`, SINK_RULES, () => conformAlertSink(sink, setup));
+  registerReport(`alert sink ${sink.spec.name}`, SINK_RULES, (overrides) => conformAlertSink(sink, { ...setup, ...overrides }));
 }

@@ -165,5 +165,5 @@ export async function conformArbiter(
 
 /** Registers one test per conformance rule of an arbiter. */
 export function testArbiter(arbiter: Plugin<"arbiter", ArbiterSpec>, setup: ArbiterSetup): void {
-  registerReport(`arbiter ${arbiter.spec.name}`, ARBITER_RULES, () => conformArbiter(arbiter, setup));
+  registerReport(`arbiter ${arbiter.spec.name}`, ARBITER_RULES, (overrides) => conformArbiter(arbiter, { ...setup, ...overrides }));
 }

@@ -8,6 +8,16 @@ export interface Rule {
   readonly why: string;
 }
 
+/** A rule, with what the kit needs for its verdict. */
+export interface KitRule extends Rule {
+  /** The edition that has added it. Default 1. */
+  readonly since?: number;
+  /** It needs no fault, so the end of its scenario is its evidence. */
+  readonly faultless?: true;
+  /** A clause: why there may be no evidence for it. */
+  readonly unreached?: string;
+}
+
 /** A violation of a rule. */
 export interface Finding extends Rule {
   /** Id of the rule. */
@@ -37,14 +47,13 @@ export class Violation extends Error {
   }
 }
 
-/** Ends a scenario that the fake world cannot model. The report shows the message as advice. */
+/** Ends a scenario that the fake world cannot model. The message is the reason, and says what to add. */
 export class NotChecked extends Error {
   override readonly name = "NotChecked";
 }
 
 /**
- * Ends a scenario in which the plugin has probably made a mistake, but may have a reason. The report shows the message
- * as advice.
+ * Ends a scenario in which the plugin has probably made a mistake, but may have a reason. The rule counts as not checked.
  */
 export class Advice extends Error {
   override readonly name = "Advice";

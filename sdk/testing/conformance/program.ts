@@ -15,7 +15,7 @@ import { conformTransport } from "../transport-kit.ts";
 import { registerHooks } from "./hooks.ts";
 import { defaultExportOf, testBeside } from "./plugin-file.ts";
 import { collectReports, type ReportMaker } from "./register.ts";
-import type { ConformanceReport } from "./report.ts";
+import { type ConformanceReport, LATEST_EDITION } from "./report.ts";
 import { printFindingAsJson } from "./watchdog.ts";
 
 /** The message to the parent. `note` is printed before the reports. */
@@ -82,16 +82,16 @@ async function reportsOf(file: string): Promise<ConformResponse> {
     const beside = file.replace(/\.(\w+)$/, ".test.$1");
     if (isTransport(plugin)) {
       const note = `There is no test beside ${file}, so its nodes had addresses such as 192.0.2.1:7001. Write ${beside} with ${kit}(plugin, { nodes }) for others.`;
-      return { reports: [await conformTransport(plugin, DEFAULT_NODES)], note };
+      return { reports: [await conformTransport(plugin, { ...DEFAULT_NODES, ...LATEST_EDITION })], note };
     }
     if (!isAgent(plugin))
       return { problem: `${file} needs a fake world for the test. Write ${beside} with ${kit}(plugin, { world }).` };
-    makers.push(async () => await conformResourceAgent(plugin));
+    makers.push((setup) => conformResourceAgent(plugin, setup));
   }
 
   if (makers.length === 0) return { problem: `${test} calls no kit such as ${KITS["resource-agent"]}.` };
   const reports: ConformanceReport[] = [];
-  for (const make of makers) reports.push(await make());
+  for (const make of makers) reports.push(await make(LATEST_EDITION));
   const note = `There is no test beside ${file}, so the plugin was tested on a machine without programs and servers.`;
   return test === undefined ? { reports, note } : { reports };
 }

@@ -1,14 +1,16 @@
 // Registers one test per rule of a report. Under `systole conform`, the reports are collected instead.
 
+import { formatAdvice, formatReason, formatSummary } from "./summary.ts";
 import { describe, test } from "node:test";
-import type { Rule } from "./finding.ts";
-import { type ConformanceReport, NotConforming } from "./report.ts";
+import { formatFinding, type Rule } from "./finding.ts";
+import { type ConformanceReport, type KitSetup, NotConforming } from "./report.ts";
 import { CALL_RULES } from "./rules.ts";
 
 /** Shared by all copies of the kit in a process. */
 const COLLECTOR = Symbol.for("systole.conformance.reports");
 
-export type ReportMaker = () => Promise<ConformanceReport>;
+/** `overrides` replace members of the test's setup. */
+export type ReportMaker = (overrides?: KitSetup) => Promise<ConformanceReport>;
 
 /** Makes the kits collect their reports instead of registering tests. */
 export function collectReports(): ReportMaker[] {
@@ -23,17 +25,25 @@ export function registerReport(plugin: string, rules: Readonly<Record<string, Ru
     collector.push(make);
     return;
   }
-  let report: Promise<ConformanceReport> | undefined;
+
+  let pending: Promise<ConformanceReport> | undefined;
   describe(plugin, () => {
-    for (const [at, [rule, { law }]] of Object.entries({ ...rules, ...CALL_RULES }).entries()) {
+    const entries = Object.entries({ ...rules, ...CALL_RULES });
+    for (const [at, [rule, { law }]] of entries.entries()) {
       test(`${rule}: ${law}`, async (t) => {
-        report ??= make();
-        const { verdicts, advice = [] } = await report;
-        if (at === 0) for (const text of advice) t.diagnostic(`Advice: ${text}`);
-        const verdict = verdicts.find((one) => one.rule === rule);
+        pending ??= make();
+        const report = await pending;
+        if (at === entries.length - 1) for (const note of notesOf(report)) t.diagnostic(note);
+
+        const verdict = report.verdicts.find((candidate) => candidate.rule === rule);
         if (verdict?.is === "broken") throw new NotConforming(verdict.finding);
-        if (verdict?.is === "unchecked") t.skip(`not checked, because ${verdict.because} is broken`);
+        if (verdict?.is !== "kept") t.skip(`not checked: ${formatReason(verdict?.because ?? "no call has shown it")}`);
       });
     }
   });
+}
+
+function notesOf(report: ConformanceReport): string[] {
+  const warnings = (report.warnings ?? []).map((finding) => `Warning: ${formatFinding(finding)}`);
+  return [...formatAdvice(report), ...warnings, formatSummary(report)];
 }

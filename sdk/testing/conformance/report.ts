@@ -1,11 +1,13 @@
 // Runs the checks of a plugin and builds the report, which `systole conform` prints and the kits' tests assert.
 
+import { Evidence } from "./evidence.ts";
 import { AssertionError } from "node:assert/strict";
 import { inspect } from "node:util";
 import {
   Advice,
   type Finding,
   formatFinding,
+  type KitRule,
   NotChecked,
   type PluginFunction,
   type Rule,
@@ -14,11 +16,22 @@ import {
 import { CALL_RULES } from "./rules.ts";
 import { formatLocation, locationOfFunction, locationOfTrace, type SourceLocation } from "./source-location.ts";
 
-/** The result for one rule. */
+/** What the setups of all kits have in common. */
+export interface KitSetup {
+  /**
+   * The edition of the rules to enforce. A violation of a later rule is only a warning, so that an upgrade fails no
+   * test. Default 1. `systole conform` enforces the latest, which is 2.
+   */
+  readonly edition?: number;
+}
+
+export const LATEST_EDITION = { edition: 2 } as const satisfies KitSetup;
+
+/** The result for one rule: passed, failed or not checked. It passes only if its fault has reached the plugin. */
 export type Verdict =
   | { readonly rule: string; readonly is: "kept" }
   | { readonly rule: string; readonly is: "broken"; readonly finding: Finding }
-  /** `because`: the earlier violation that prevented this check. */
+  /** `because`: the reason, or the id of the failed rule that prevented this check. */
   | { readonly rule: string; readonly is: "unchecked"; readonly because: string };
 
 /** The conformance results of a plugin. */
@@ -31,6 +44,8 @@ export interface ConformanceReport {
    * none.
    */
   readonly advice?: readonly string[];
+  /** Violations of rules after the setup's `edition`. Those count as not checked. Absent if there are none. */
+  readonly warnings?: readonly Finding[];
 }
 
 export type Check = readonly [rule: string, prove: () => Promise<void>];
@@ -66,50 +81,57 @@ const PREREQUISITES: Readonly<Record<string, readonly string[]>> = {
   "nothing-after-the-signal": ["unseen-is-not-stopped", "unreached-is-not-off"],
 };
 
+const UNREACHED = "its fault did not reach the plugin";
+
 /** Runs all checks. A check fails by throwing Violation or by an assertion; `work` is the default source location. */
 export async function runChecks(
   plugin: string,
-  rules: Readonly<Record<string, Rule>>,
+  rules: Readonly<Record<string, KitRule>>,
   checks: readonly Check[],
+  { edition = 1 }: KitSetup,
   work?: PluginFunction,
 ): Promise<ConformanceReport> {
-  const all: Readonly<Record<string, Rule>> = { ...rules, ...CALL_RULES };
+  const all: Readonly<Record<string, KitRule>> = { ...rules, ...CALL_RULES };
+  const evidence = new Evidence();
   const broken = new Map<string, Finding>();
   const unchecked = new Map<string, string>();
-  const ids = [...checks.map(([rule]) => rule), ...Object.keys(CALL_RULES)];
   const advice: string[] = [];
+  const warnings: Finding[] = [];
 
-  for (const [rule, runCheck] of checks) {
-    const cause = [...FATAL_RULES, ...(PREREQUISITES[rule] ?? [])].find((one) => broken.has(one));
-    if (cause !== undefined) {
-      unchecked.set(rule, cause);
-      continue;
-    }
-
-    try {
-      await runCheck();
-    } catch (error) {
-      if (error instanceof NotChecked) {
-        advice.push(`${rule} was not fully checked. ${error.message}`);
-        continue;
-      }
-      if (error instanceof Advice) {
-        advice.push(error.message);
-        continue;
-      }
+  const judge = (rule: string, error: unknown): void => {
+    const since = all[rule]?.since ?? 1;
+    if (error instanceof NotChecked || error instanceof Advice) {
+      unchecked.set(rule, error.message);
+      if (since <= edition)
+        advice.push(error instanceof Advice ? error.message : `${rule} was not fully checked. ${error.message}`);
+    } else if (since > edition) {
+      // Whatever a later scenario finds, or breaks in an older fake world, must fail no test.
+      unchecked.set(rule, `it would fail with \`edition: ${since}\` in the setup`);
+      warnings.push(findingOf(error instanceof Violation ? error : new Violation(rule, String(error)), all));
+    } else {
       const found = toViolation(error, rule, work);
       if (!broken.has(found.rule)) broken.set(found.rule, findingOf(found, all));
       if (found.rule !== rule) unchecked.set(rule, found.rule);
     }
+  };
+
+  for (const [rule, runCheck] of checks) {
+    const cause = [...FATAL_RULES, ...(PREREQUISITES[rule] ?? [])].find((earlier) => broken.has(earlier));
+    if (cause !== undefined) unchecked.set(rule, cause);
+    else await evidence.collect(rule, runCheck).catch((error: unknown) => judge(rule, error));
   }
 
-  const verdicts = [...new Set([...ids, ...broken.keys()])].map((rule): Verdict => {
+  const ids = [...checks.map(([rule]) => rule), ...Object.keys(CALL_RULES), ...evidence.rules, ...broken.keys()];
+  const fatal = FATAL_RULES.find((rule) => broken.has(rule));
+  const verdicts = [...new Set(ids.filter((rule) => rule in all))].map((rule): Verdict => {
     const finding = broken.get(rule);
     if (finding !== undefined) return { rule, is: "broken", finding };
-    const because = unchecked.get(rule);
+
+    const isReached = all[rule]?.faultless === true || evidence.rules.has(rule);
+    const because = unchecked.get(rule) ?? (isReached ? undefined : (fatal ?? all[rule]?.unreached ?? UNREACHED));
     return because === undefined ? { rule, is: "kept" } : { rule, is: "unchecked", because };
   });
-  return { plugin, verdicts, ...(advice.length === 0 ? {} : { advice }) };
+  return { plugin, verdicts, ...(advice.length === 0 ? {} : { advice }), ...(warnings.length === 0 ? {} : { warnings }) };
 }
 
 /**
@@ -134,7 +156,8 @@ function findingOf(broken: Violation, rules: Readonly<Record<string, Rule>>): Fi
     place ??= typeof origin === "function" ? locationOfFunction(origin) : locationOfTrace(origin);
   return {
     rule: broken.rule,
-    ...known,
+    law: known.law,
+    why: known.why,
     seen: broken.seen,
     ...(place === undefined ? {} : { at: formatLocation(place) }),
   };

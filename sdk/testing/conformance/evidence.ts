@@ -1,0 +1,31 @@
+// The record of what has really reached the plugin. A rule without evidence is not checked, even if its scenario has
+// found nothing wrong.
+
+import { AsyncLocalStorage } from "node:async_hooks";
+
+const current = new AsyncLocalStorage<{ readonly evidence: Evidence; readonly rule: string }>();
+
+/** The evidence of one report. */
+export class Evidence {
+  /** The rules whose fault or situation the plugin has met. */
+  readonly rules = new Set<string>();
+
+  /** Attributes to `rule` what is recorded during its scenario. */
+  async collect(rule: string, scenario: () => Promise<void>): Promise<void> {
+    await current.run({ evidence: this, rule }, scenario);
+  }
+}
+
+/**
+ * Records that the plugin has met the fault of `rule`; by default, of the rule whose scenario runs. Injected faults are
+ * recorded on delivery. A scenario calls this for a fault that it has made in the fake world.
+ */
+export function recordEvidence(rule?: string): void {
+  const running = current.getStore();
+  running?.evidence.rules.add(rule ?? running.rule);
+}
+
+/** Runs a preparation or a control, whose faults prove nothing about the rule. */
+export async function withoutEvidence<Result>(work: () => Promise<Result>): Promise<Result> {
+  return await current.run({ evidence: new Evidence(), rule: "" }, work);
+}
