@@ -17,13 +17,13 @@ import { type CallOptions, Harness } from "./conformance/harness.ts";
 import { loadAsNode } from "./conformance/load.ts";
 import type { FaultInjector } from "./conformance/recorded-context.ts";
 import { registerReport } from "./conformance/register.ts";
-import { type ConformanceReport, runChecks } from "./conformance/report.ts";
+import { type ConformanceReport, type KitSetup, runChecks } from "./conformance/report.ts";
 import { SINK_RULES } from "./conformance/rules.ts";
 import { createFakeWorld, type FakeWorld } from "./fakes.ts";
 import { filledParameters } from "./parameters.ts";
 
 /** The setup of the conformance kit for an alert sink. */
-export interface AlertSinkSetup {
+export interface AlertSinkSetup extends KitSetup {
   /** Parameters that have no default. */
   readonly parameters?: Readonly<Record<string, unknown>>;
   /** The recipient's value, if the sink needs one. */
@@ -136,42 +136,50 @@ export async function conformAlertSink(
     throw new Violation(rule, seen, trace, deliver);
   };
 
-  return await runChecks(`alert sink ${spec.name}`, SINK_RULES, [
-    ["is-well-defined", async () => checkDefinition(loaded.plugin, "alert", { deliver })],
-    ...loaded.checks,
+  return await runChecks(
+    `alert sink ${spec.name}`,
+    SINK_RULES,
     [
-      "takes-every-kind",
-      async () => {
-        for (const alert of everyKind) await expectDelivery("takes-every-kind", enter(), alert);
-      },
+      ["is-well-defined", async () => checkDefinition(loaded.plugin, "alert", { deliver })],
+      ...loaded.checks,
+      [
+        "takes-every-kind",
+        async () => {
+          for (const alert of everyKind) await expectDelivery("takes-every-kind", enter(), alert);
+        },
+      ],
+      [
+        "takes-it-again",
+        async () => {
+          const harness = enter();
+          for (const when of ["", " that was delivered a second time"])
+            await expectDelivery("takes-it-again", harness, alerts.node, when);
+        },
+      ],
+      [
+        "undelivered-is-no-success",
+        async () => {
+          for (const alert of everyKind) {
+            const nowhere = { world: createFakeWorld({ dead: true }) };
+            await expectFailure("undelivered-is-no-success", "although the recipient was unreachable", alert, nowhere);
+            await expectFailure("undelivered-is-no-success", "that was refused", alert, { fault: () => "refuse" });
+            await expectFailure("undelivered-is-no-success", "that got status 500", alert, { fault: serverError });
+          }
+        },
+      ],
+      [
+        "nothing-after-the-signal",
+        async () =>
+          await expectFailure("nothing-after-the-signal", "after its deadline", alerts.node, { aborted: true }),
+      ],
     ],
-    [
-      "takes-it-again",
-      async () => {
-        const harness = enter();
-        for (const when of ["", " that was delivered a second time"])
-          await expectDelivery("takes-it-again", harness, alerts.node, when);
-      },
-    ],
-    [
-      "undelivered-is-no-success",
-      async () => {
-        for (const alert of everyKind) {
-          const nowhere = { world: createFakeWorld({ dead: true }) };
-          await expectFailure("undelivered-is-no-success", "although the recipient was unreachable", alert, nowhere);
-          await expectFailure("undelivered-is-no-success", "that was refused", alert, { fault: () => "refuse" });
-          await expectFailure("undelivered-is-no-success", "that got status 500", alert, { fault: serverError });
-        }
-      },
-    ],
-    [
-      "nothing-after-the-signal",
-      async () => await expectFailure("nothing-after-the-signal", "after its deadline", alerts.node, { aborted: true }),
-    ],
-  ], setup);
+    setup,
+  );
 }
 
 /** Registers one test per conformance rule of an alert sink. */
 export function testAlertSink(sink: Plugin<"alert", AlertSinkSpec>, setup: AlertSinkSetup): void {
-  registerReport(`alert sink ${sink.spec.name}`, SINK_RULES, (overrides) => conformAlertSink(sink, { ...setup, ...overrides }));
+  registerReport(`alert sink ${sink.spec.name}`, SINK_RULES, (overrides) =>
+    conformAlertSink(sink, { ...setup, ...overrides }),
+  );
 }

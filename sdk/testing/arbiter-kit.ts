@@ -7,13 +7,13 @@ import { checkDefinition } from "./conformance/definition.ts";
 import { Harness as CallBench, type CallOptions, type KitContext } from "./conformance/harness.ts";
 import { loadAsNode } from "./conformance/load.ts";
 import { registerReport } from "./conformance/register.ts";
-import { type ConformanceReport, runChecks } from "./conformance/report.ts";
+import { type ConformanceReport, type KitSetup, runChecks } from "./conformance/report.ts";
 import { ARBITER_RULES } from "./conformance/rules.ts";
 import { createFakeWorld, type FakeWorld } from "./fakes.ts";
 import { filledParameters } from "./parameters.ts";
 
 /** The setup of the conformance kit for an arbiter. */
-export interface ArbiterSetup {
+export interface ArbiterSetup extends KitSetup {
   /** Parameters that have no default. */
   readonly parameters?: Readonly<Record<string, unknown>>;
   /** Creates a fake world with an empty register. Called for each rule. */
@@ -159,11 +159,14 @@ export async function conformArbiter(
       ...loaded.checks,
       ...checks,
     ],
+    setup,
     replace,
   );
 }
 
 /** Registers one test per conformance rule of an arbiter. */
 export function testArbiter(arbiter: Plugin<"arbiter", ArbiterSpec>, setup: ArbiterSetup): void {
-  registerReport(`arbiter ${arbiter.spec.name}`, ARBITER_RULES, (overrides) => conformArbiter(arbiter, { ...setup, ...overrides }));
+  registerReport(`arbiter ${arbiter.spec.name}`, ARBITER_RULES, (overrides) =>
+    conformArbiter(arbiter, { ...setup, ...overrides }),
+  );
 }

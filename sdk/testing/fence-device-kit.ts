@@ -21,14 +21,21 @@ export async function conformFenceDevice(
   const { power, setPower } = spec;
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
   const enter: DeviceFactory = (state) => new DeviceHarness(spec, setup, params, state);
-  return await runChecks(`fence device ${spec.name}`, DEVICE_RULES, [
-    ["is-well-defined", async () => checkDefinition(loaded.plugin, "fence-device", { power, setPower })],
-    ...loaded.checks,
-    ...Object.entries(DEVICE_SCENARIOS).map(([rule, runCheck]) => [rule, async () => await runCheck(enter)] as const),
-  ]);
+  return await runChecks(
+    `fence device ${spec.name}`,
+    DEVICE_RULES,
+    [
+      ["is-well-defined", async () => checkDefinition(loaded.plugin, "fence-device", { power, setPower })],
+      ...loaded.checks,
+      ...Object.entries(DEVICE_SCENARIOS).map(([rule, runCheck]) => [rule, async () => await runCheck(enter)] as const),
+    ],
+    setup,
+  );
 }
 
 /** Registers one test per conformance rule of a fence device. */
 export function testFenceDevice(device: Plugin<"fence-device", FenceDeviceSpec>, setup: FenceDeviceSetup): void {
-  registerReport(`fence device ${device.spec.name}`, DEVICE_RULES, () => conformFenceDevice(device, setup));
+  registerReport(`fence device ${device.spec.name}`, DEVICE_RULES, (overrides) =>
+    conformFenceDevice(device, { ...setup, ...overrides }),
+  );
 }

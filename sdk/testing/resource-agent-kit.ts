@@ -96,17 +96,24 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
     canReload: loaded.reload !== undefined,
     notifications: notifications(),
   };
-  const report = await runChecks(`resource agent ${spec.name}`, AGENT_RULES, [
-    ["is-well-defined", async () => checkDefinition(loaded.plugin, "resource-agent", { monitor, start, stop })],
-    ["promotion-is-whole", async () => checkPromotion(spec.promotion)],
-    ...loaded.checks,
-    ...scenariosOf(spec).map(([rule, runCheck]) => [rule, async () => await runCheck(context)] as const),
-  ]);
+  const report = await runChecks(
+    `resource agent ${spec.name}`,
+    AGENT_RULES,
+    [
+      ["is-well-defined", async () => checkDefinition(loaded.plugin, "resource-agent", { monitor, start, stop })],
+      ["promotion-is-whole", async () => checkPromotion(spec.promotion)],
+      ...loaded.checks,
+      ...scenariosOf(spec).map(([rule, runCheck]) => [rule, async () => await runCheck(context)] as const),
+    ],
+    setup,
+  );
   const advice = [...(report.advice ?? []), ...adviceFor(spec)];
   return advice.length === 0 ? report : { ...report, advice };
 }
 
 /** Registers one test per conformance rule that applies to the agent. */
 export function testResourceAgent(agent: Agent, setup: ResourceAgentSetup = {}): void {
-  registerReport(`resource agent ${agent.spec.name}`, rulesOf(agent.spec), () => conformResourceAgent(agent, setup));
+  registerReport(`resource agent ${agent.spec.name}`, rulesOf(agent.spec), (overrides) =>
+    conformResourceAgent(agent, { ...setup, ...overrides }),
+  );
 }

@@ -6,7 +6,7 @@ import type { Plugin } from "../plugin.ts";
 import type { TransportConnection, TransportPeer, TransportSpec, TransportView } from "../transport.ts";
 import { checkDefinition } from "./conformance/definition.ts";
 import { registerReport } from "./conformance/register.ts";
-import { type ConformanceReport, runChecks } from "./conformance/report.ts";
+import { type ConformanceReport, type KitSetup, runChecks } from "./conformance/report.ts";
 import { TRANSPORT_RULES } from "./conformance/rules.ts";
 import {
   type Arrival,
@@ -26,7 +26,7 @@ import { createFakeWorld } from "./fakes.ts";
 import { filledParameters } from "./parameters.ts";
 
 /** The setup of the conformance kit for a transport. */
-export interface TransportSetup {
+export interface TransportSetup extends KitSetup {
   /** Settings that have no default. */
   readonly parameters?: Readonly<Record<string, unknown>>;
   /** Files on each node, by path. */
@@ -303,14 +303,14 @@ export async function conformTransport(transport: Transport, setup: TransportSet
   const checks = Object.entries(checksOf(transport)).map(
     ([rule, runCheck]) => [rule, async () => await observed(transport, setup, runCheck)] as const,
   );
-  return await runChecks(`transport ${name}`, RULES, [["is-well-defined", define], ...checks], open);
+  return await runChecks(`transport ${name}`, RULES, [["is-well-defined", define], ...checks], setup, open);
 }
 
 /** Registers one test per conformance rule that applies to the transport. */
 export function testTransport(transport: Transport, setup: TransportSetup): void {
   const checks = checksOf(transport);
   const rules = Object.entries(RULES).filter(([rule]) => rule in checks || rule === "is-well-defined");
-  registerReport(`transport ${transport.spec.name}`, Object.fromEntries(rules), () =>
-    conformTransport(transport, setup),
+  registerReport(`transport ${transport.spec.name}`, Object.fromEntries(rules), (overrides) =>
+    conformTransport(transport, { ...setup, ...overrides }),
   );
 }

@@ -107,7 +107,7 @@ class Verdicts {
     const rules: Readonly<Record<string, Rule>> = RULES;
     const text = rules[rule];
     if (text === undefined) throw new Error(`there is no rule ${rule}`);
-    this.byRule.set(rule, { rule, is: "broken", finding: { rule, ...text, seen } });
+    this.byRule.set(rule, { rule, is: "broken", finding: { rule, law: text.law, why: text.why, seen } });
   }
 }
 

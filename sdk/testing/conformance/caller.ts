@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
 import type { DollarContext } from "../../standard/zx/command.ts";
 import { formatCall } from "./capability-call.ts";
+import { recordEvidence } from "./evidence.ts";
 import { type PluginFunction, Violation } from "./finding.ts";
 import { CallRecorder, type RecorderOptions } from "./recorded-context.ts";
 import { CALL_RULES } from "./rules.ts";
@@ -132,7 +133,18 @@ export async function callPlugin<Context extends DollarContext>(
   const [broken] = call.violations.filter(() => options.isTrial !== true);
   if (broken !== undefined) throw broken;
   if (outcome === undefined) throw new Error("a call that has ended has an outcome");
+  recordCall(call, options);
   return { call, outcome };
+}
+
+function recordCall({ requests, signal }: CallRecorder, { aborted, isTimed, isTrial, secrets }: RecorderOptions): void {
+  if (aborted === true || requests.some(({ isFaulted }) => isFaulted)) recordEvidence();
+  if (signal.aborted && !isTimed) recordEvidence("obeys-the-signal");
+  if (isTrial === true) return;
+
+  for (const rule of ["lets-others-run", "declares-what-it-uses", "awaits-its-work", "keeps-parameters"])
+    recordEvidence(rule);
+  if (secrets.length > 0) recordEvidence("keeps-secrets");
 }
 
 async function untilEnded(

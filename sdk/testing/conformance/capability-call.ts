@@ -22,6 +22,8 @@ export interface CapabilityCall {
   /** The part that the plugin has read. */
   reply?: Reply;
   error?: unknown;
+  /** An injected fault has changed what the plugin got. */
+  isFaulted?: true;
 }
 
 const CHANNELS: Readonly<Record<string, Channel>> = {

@@ -1,6 +1,7 @@
 // Forwards a capability call to the fake world and records its reply. A scenario can replace, rewrite or withhold the
 // reply, and treats `spawn` like `run` and `http.request` like `fetch`.
 
+import { isDeepStrictEqual } from "node:util";
 import type { FetchResult, RunResult } from "../../context.ts";
 import { AgentError, commandTimeout } from "../../errors.ts";
 import type { ByteReader, ExitStatus, HttpResponse, Subprocess } from "../../streams.ts";
@@ -61,9 +62,14 @@ function delayOf({ tampering }: Exchange): number | undefined {
   return typeof tampering === "object" && "delayMs" in tampering ? tampering.delayMs : undefined;
 }
 
+function isWithheld(exchange: Exchange): boolean {
+  return exchange.tampering === "hang" || delayOf(exchange) !== undefined;
+}
+
 /** Records the reply as the plugin receives it. */
 function deliver({ call, tampering }: Exchange, reply: Reply): Reply {
   call.reply = typeof tampering === "object" && "rewrite" in tampering ? tampering.rewrite(reply) : reply;
+  if (!isDeepStrictEqual(call.reply, reply)) call.isFaulted = true;
   return call.reply;
 }
 
@@ -98,7 +104,11 @@ function piecesOf(bytes: Uint8Array): Uint8Array[] {
 }
 
 /** Applies the fault "pieces" to each chunk that `isDivisible`. */
-function inPieces({ tampering }: Exchange, reader: ByteReader, isDivisible = (_chunk: Uint8Array) => true): ByteReader {
+function inPieces(
+  { call, tampering }: Exchange,
+  reader: ByteReader,
+  isDivisible = (_chunk: Uint8Array) => true,
+): ByteReader {
   if (tampering !== "pieces") return reader;
   const pending: Uint8Array[] = [];
   return {
@@ -107,6 +117,7 @@ function inPieces({ tampering }: Exchange, reader: ByteReader, isDivisible = (_c
       const chunk = await reader.read();
       if (chunk === undefined || chunk.length === 0 || !isDivisible(chunk)) return chunk;
       pending.push(...piecesOf(chunk));
+      if (pending.length > 1) call.isFaulted = true;
       return pending.shift();
     },
   };
@@ -323,6 +334,7 @@ async function connect(exchange: Exchange): Promise<unknown> {
 
   const overrides = {
     async read(): Promise<Uint8Array | undefined> {
+      if (isWithheld(exchange)) call.isFaulted = true;
       if (tampering === "hang")
         return await Promise.race([closed, wait(Number.POSITIVE_INFINITY)]).then(() => undefined);
       const delayMs = call.reply === undefined ? delayOf(exchange) : undefined;
@@ -369,6 +381,8 @@ export async function perform(given: Exchange): Promise<unknown> {
   const rewrite = typeof tampering === "object" && "request" in tampering ? tampering.request : undefined;
   const send: Exchange["send"] = (args) => given.send(args.map((arg) => rewritten(arg, rewrite)));
   const exchange = hasReplyCode(call) ? { ...given, send } : given;
+  if (hasReplyCode(call) && (isWithheld(given) || substitute(given) !== undefined)) call.isFaulted = true;
+
   switch (channelOf(call)) {
     case "command":
       return call.name === "run" ? await run(exchange) : await spawn(exchange);

@@ -38,6 +38,8 @@ export class Violation extends Error {
   readonly seen: string;
   /** The first one that leads into the plugin locates the violation. */
   readonly origins: readonly Origin[];
+  /** The edition that has added the check, if the rule itself is older. */
+  since = 1;
 
   constructor(rule: string, seen: string, ...origins: readonly Origin[]) {
     super(`${rule}: ${seen}`);

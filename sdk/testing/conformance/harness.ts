@@ -6,6 +6,7 @@ import type { Permissions } from "../../permissions.ts";
 import type { FakeContext, FakeWorld } from "../fakes.ts";
 import { type CallResult, callPlugin } from "./caller.ts";
 import { type CapabilityCall, formatCall } from "./capability-call.ts";
+import { recordEvidence } from "./evidence.ts";
 import { type PluginFunction, Violation } from "./finding.ts";
 import type { Fault, FaultInjector } from "./recorded-context.ts";
 
@@ -59,6 +60,7 @@ export function messageOf(error: unknown): string {
 
 /** Rejects errors without a message, and programming errors of the plugin. */
 function checkError(name: string, work: PluginFunction, error: unknown): void {
+  recordEvidence("says-what-is-wrong");
   const trace = error instanceof Error ? error : undefined;
   if (error instanceof TypeError && /read.only|not extensible|Cannot delete/.test(error.message))
     throw new Violation("keeps-parameters", `\`${name}\` failed: ${error.message}`, trace, work);

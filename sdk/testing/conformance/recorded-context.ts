@@ -149,8 +149,11 @@ export class CallRecorder {
     }
 
     const fault = this.#options.fault?.(at, request, this.clock.remainingMs);
+    // Tampering may change nothing, so the exchange records it.
+    const applied = fault === "refuse" ? refusalOf(request) : fault;
+    if (applied !== undefined && !isTampering(applied)) request.isFaulted = true;
     try {
-      return await this.#applyFault(fault === "refuse" ? refusalOf(request) : fault, request, send);
+      return await this.#applyFault(applied, request, send);
     } catch (error) {
       request.error = error;
       throw error;

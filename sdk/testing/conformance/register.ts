@@ -1,10 +1,10 @@
 // Registers one test per rule of a report. Under `systole conform`, the reports are collected instead.
 
-import { formatAdvice, formatReason, formatSummary } from "./summary.ts";
 import { describe, test } from "node:test";
 import { formatFinding, type Rule } from "./finding.ts";
 import { type ConformanceReport, type KitSetup, NotConforming } from "./report.ts";
 import { CALL_RULES } from "./rules.ts";
+import { formatAdvice, formatReason, formatSummary } from "./summary.ts";
 
 /** Shared by all copies of the kit in a process. */
 const COLLECTOR = Symbol.for("systole.conformance.reports");

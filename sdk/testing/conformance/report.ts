@@ -1,8 +1,8 @@
 // Runs the checks of a plugin and builds the report, which `systole conform` prints and the kits' tests assert.
 
-import { Evidence } from "./evidence.ts";
 import { AssertionError } from "node:assert/strict";
 import { inspect } from "node:util";
+import { Evidence } from "./evidence.ts";
 import {
   Advice,
   type Finding,
@@ -99,7 +99,7 @@ export async function runChecks(
   const warnings: Finding[] = [];
 
   const judge = (rule: string, error: unknown): void => {
-    const since = all[rule]?.since ?? 1;
+    const since = Math.max(all[rule]?.since ?? 1, error instanceof Violation ? error.since : 1);
     if (error instanceof NotChecked || error instanceof Advice) {
       unchecked.set(rule, error.message);
       if (since <= edition)
@@ -131,7 +131,12 @@ export async function runChecks(
     const because = unchecked.get(rule) ?? (isReached ? undefined : (fatal ?? all[rule]?.unreached ?? UNREACHED));
     return because === undefined ? { rule, is: "kept" } : { rule, is: "unchecked", because };
   });
-  return { plugin, verdicts, ...(advice.length === 0 ? {} : { advice }), ...(warnings.length === 0 ? {} : { warnings }) };
+  return {
+    plugin,
+    verdicts,
+    ...(advice.length === 0 ? {} : { advice }),
+    ...(warnings.length === 0 ? {} : { warnings }),
+  };
 }
 
 /**

@@ -1,6 +1,6 @@
 // The conformance rules. Their ids are stable, because users search for them.
 
-import type { Rule } from "./finding.ts";
+import type { KitRule } from "./finding.ts";
 
 /** Rules for every call of every kind of plugin. */
 export const CALL_RULES = {
@@ -19,6 +19,7 @@ export const CALL_RULES = {
   "keeps-secrets": {
     law: "Secrets must not appear in arguments, logs, errors or attributes.",
     why: "Every user of the machine can read the arguments of a program. Pass secrets in `env` or `input`.",
+    unreached: "no secret parameter has a value of four characters or more",
   },
   "awaits-its-work": {
     law: "A function must `await` all work that it starts.",
@@ -27,21 +28,24 @@ export const CALL_RULES = {
   "says-what-is-wrong": {
     law: "A function that fails must throw an error with a message, preferably an AgentError.",
     why: "The message is shown in `systole status`, and is often the operator's only clue.",
+    unreached: "no call has failed",
   },
-} as const satisfies Readonly<Record<string, Rule>>;
+} as const satisfies Readonly<Record<string, KitRule>>;
 
 export const DEFINITION_RULES = {
   "is-well-defined": {
     law: "A node must be able to load the plugin, and its definition must be complete.",
     why: "A node refuses any other plugin.",
+    faultless: true,
   },
-} as const satisfies Readonly<Record<string, Rule>>;
+} as const satisfies Readonly<Record<string, KitRule>>;
 
 export const AGENT_RULES = {
   ...DEFINITION_RULES,
   "promotion-is-whole": {
     law: "An agent with `promote` must also have `demote`.",
     why: "The cluster demotes before it stops or moves the promoted instance. Without `demote` there would be two promoted instances, or none.",
+    faultless: true,
   },
   "monitor-answers": {
     law: '`monitor` must return "running", "promoted", "stopped", { failed: "why" } or a well-formed report.',
@@ -50,38 +54,47 @@ export const AGENT_RULES = {
   "stopped-at-first": {
     law: '`monitor` must return "stopped" where the service has never run.',
     why: "The cluster probes every node before it starts a service. It stops what seems to run in two places.",
+    faultless: true,
   },
   "monitor-only-looks": {
     law: "`monitor` must have no side effects.",
     why: "It runs on every node, also where the service must not run.",
+    faultless: true,
   },
   "start-works": {
     law: "When `start` returns, the service must work.",
     why: "Whatever depends on it is started next.",
+    faultless: true,
   },
   "start-again": {
     law: "`start` must succeed when the service runs already.",
     why: "The cluster repeats a call when it does not know how the last one ended.",
+    faultless: true,
   },
   "stop-leaves-nothing": {
     law: "When `stop` returns, nothing of the service must be left.",
     why: "The service is started on another node next. Two running copies destroy data.",
+    faultless: true,
   },
   "stop-again": {
     law: "`stop` must succeed when the service is stopped already.",
     why: "The cluster repeats a call when it does not know how the last one ended. If a stop fails, the node is fenced.",
+    faultless: true,
   },
   "starts-after-stop": {
     law: "`start` must work after a `stop`.",
     why: "The cluster restarts services on the same node.",
+    faultless: true,
   },
   "sees-its-death": {
     law: '`monitor` must not return "running" after the service was killed.',
     why: "The cluster would never restart it.",
+    unreached: "the service has no daemon, and the world has no `kill`",
   },
   "sees-what-is-left": {
     law: '`monitor` must not return "stopped" while processes of the service are left.',
     why: "The service is started on another node next, and both write the same data.",
+    unreached: "the service has no daemon",
   },
   "unseen-is-not-stopped": {
     law: '`monitor` must not return "stopped" when it could not check.',
@@ -102,6 +115,7 @@ export const AGENT_RULES = {
   "forgets-nothing": {
     law: "An agent must not keep its state in module variables.",
     why: "The plugin's process can be restarted at any time. Use `ctx.state`, or query the service itself.",
+    unreached: "the plugin has no file of its own to load again",
   },
   "remembers-nothing-wrong": {
     law: 'After a reboot, `monitor` must return "stopped".',
@@ -110,6 +124,7 @@ export const AGENT_RULES = {
   "takes-new-parameters": {
     law: "Each call must use the parameters that it gets.",
     why: "An operator can change them while the plugin's process runs. It also serves other resources.",
+    unreached: "no request contains a text parameter",
   },
   "keeps-parameters": {
     law: "A function must not change `ctx.params`.",
@@ -118,74 +133,92 @@ export const AGENT_RULES = {
   "probes-without-software": {
     law: 'Where the software or its files are missing, `monitor` must return "stopped" or fail with `not-installed`.',
     why: "The cluster probes every node, also those that cannot run the service. After any other failure it stops the service there, and fences the node if that fails too.",
+    unreached: "a probe needs no program or file of the service",
   },
   "paused-is-not-stopped": {
     law: '`monitor` must not return "stopped" for a service that is paused, starting or stopping.',
     why: "Its processes still exist and hold its data, while the service is started on another node.",
+    unreached: "`monitor` runs no program whose states the kit knows",
   },
   "ends-in-time": {
     law: "A function must finish within its own entry in `timeouts`.",
     why: "Operations are configured with these timeouts. A timeout is a failure, and a stop that times out gets the node fenced.",
+    unreached: "the plugin declares no `timeouts`",
   },
   "stops-a-hung-service": {
     law: "`stop` must terminate a hung service, by force and within its timeout.",
     why: "A hung service is the usual reason for a stop. If the stop fails, the node is fenced. Give the graceful request a timeout, then kill.",
+    unreached: "the service has no daemon, and the world has no `hang`",
   },
   "busy-is-not-failed": {
     law: "`monitor` must not fail a service that refuses its login, is out of connections or answers slowly.",
     why: "The service still serves its clients, and a restart would interrupt them and cure nothing. Return its role with `degraded`, and let a check take most of `remainingMs()`.",
+    unreached: "`monitor` sends the service no request",
   },
   "frozen-is-failed": {
     law: "`monitor` must fail a service that never answers.",
     why: "A live process is not enough: the cluster would never recover a frozen service.",
+    unreached: "`monitor` sends the service no request",
   },
   "lets-it-save": {
     law: "`stop` must not kill a service that is saving its data, while the stop's timeout allows.",
     why: "The data would be lost in a planned stop. Call `daemon.stop` without `graceMs`, or derive the limit from `remainingMs()`.",
+    unreached: "the world has no `save` that delays `stop`",
   },
   "ignores-warnings": {
     law: "A warning on stderr must not change the result of a command that succeeds.",
     why: "Programs begin to warn after an upgrade, and a healthy service would fail on every node. Read `stdout`: `text()`, `lines()` and `json()` of `$` include stderr.",
+    unreached: "the plugin runs no program that could warn",
   },
   "reads-whole-replies": {
     law: "A reply must be read to its end, in however many pieces it arrives.",
     why: "Sockets and pipes split data at any byte, most often under load. Collect the chunks until the reply is complete.",
+    unreached: "the plugin reads no stream that the kit can split",
   },
   "errors-are-not-stopped": {
     law: '`monitor` must not return "stopped" for a service that responds with an error, or whose daemon runs and does not listen.',
     why: 'Its processes still exist and hold its data, while the service is started on another node. Return { failed: "why" }.',
+    unreached: "`monitor` opens no connection to the service",
   },
   "waits-for-its-daemon": {
     law: "`start` must not expect a daemon to listen as soon as it is started.",
     why: "`daemon.start` does not wait for readiness, so the start would fail on every real machine. Retry, with `pollUntil`.",
+    unreached: "`start` does not connect to a new daemon at once",
   },
   "stop-needs-no-file": {
     law: "`stop` must work when a file of the service was removed or broken while it ran.",
     why: "A bad deployment is a usual reason for a stop. If the stop fails, the node is fenced. Use a default, or keep what `stop` needs in `ctx.state`.",
+    unreached: "`stop` reads no installed file",
   },
   "stops-no-other": {
     law: "`stop` must leave other instances on the same machine running.",
     why: "Several resources can use one agent. Stopping or moving one of them would take the others down.",
+    unreached: "no second instance ran; `conform --real --sibling` runs one",
   },
   "matches-whole-names": {
     law: "A name must be compared as a whole: `web` is not `web2`.",
     why: "The plugin would report the state of another service or machine, or stop that one.",
+    unreached: "the kit found no name to vary",
   },
   "promote-works": {
     law: 'After `promote`, also repeated, `monitor` must return "promoted".',
     why: "Otherwise the cluster treats the promotion as failed.",
+    faultless: true,
   },
   "promote-needs-a-service": {
     law: "`promote` must fail when the service does not run.",
     why: "The cluster would believe that there is a promoted instance.",
+    faultless: true,
   },
   "demote-works": {
     law: "After `demote`, also repeated, the service must run unpromoted.",
     why: "Another node is promoted next. Two promoted instances destroy data.",
+    faultless: true,
   },
   "starts-unpromoted": {
     law: "`start` must never promote.",
     why: "The cluster decides who is promoted, and there may be another one.",
+    faultless: true,
   },
   "restarts-unpromoted": {
     law: "A promoted service that was killed must not start as promoted.",
@@ -194,29 +227,39 @@ export const AGENT_RULES = {
   "veto-changes-nothing": {
     law: "`veto` and `vetoStop` must have no side effects, and must return a reason or undefined.",
     why: "It is called before anything is decided, also for a plan that is never carried out.",
+    faultless: true,
   },
   "reloadable-needs-no-restart": {
     law: "Without `reload`, a `reloadable` parameter must not affect how the daemon is started, and `stop` must work with its new value.",
     why: "The service runs on as it was started. It would never get the new value, or could not be stopped any more.",
+    unreached: "no such parameter has a value that the kit can vary",
   },
   "watch-answers": {
     law: "`watch` must return a list of processes, units, links, addresses and mounts, and change nothing.",
     why: "Otherwise the node ignores it, and notices a crash only at the next recurring monitor.",
+    faultless: true,
   },
   "preflight-changes-nothing": {
     law: "`preflight` must change nothing, and must return ready, or not ready or unknown with a reason.",
     why: "It runs again and again on nodes where the service must not run, and while another node has its data.",
+    faultless: true,
   },
   "actions-answer": {
     law: "An action must return a message or fail, and `stop` must work after it.",
     why: "The message is all that the operator sees. The cluster does not know what the action has begun, and may stop the service next.",
+    unreached: "every action has failed",
   },
   "reload-keeps-it-running": {
     law: "`reload` and `notify` must not disturb the service.",
     why: "They are called while the service is in use.",
+    faultless: true,
   },
-  migrates: { law: "After a migration, the service must run on the target.", why: "It is stopped on the source next." },
-} as const satisfies Readonly<Record<string, Rule>>;
+  migrates: {
+    law: "After a migration, the service must run on the target.",
+    why: "It is stopped on the source next.",
+    faultless: true,
+  },
+} as const satisfies Readonly<Record<string, KitRule>>;
 
 export const DEVICE_RULES = {
   ...DEFINITION_RULES,
@@ -264,10 +307,12 @@ export const DEVICE_RULES = {
   "ends-in-time": {
     law: AGENT_RULES["ends-in-time"].law,
     why: "A call that times out confirms nothing, and the services of the lost node keep waiting.",
+    unreached: "the plugin declares no `timeouts`",
   },
   "ignores-warnings": {
     law: AGENT_RULES["ignores-warnings"].law,
     why: "Programs begin to warn after an upgrade, and every fence would fail. Read `stdout`: `text()`, `lines()` and `json()` of `$` include stderr.",
+    unreached: "the plugin runs no program that could warn",
   },
   "reads-whole-replies": AGENT_RULES["reads-whole-replies"],
   "switches-off": {
@@ -301,7 +346,7 @@ export const DEVICE_RULES = {
   "nothing-after-the-signal": AGENT_RULES["nothing-after-the-signal"],
   "can-be-cut-off": AGENT_RULES["can-be-cut-off"],
   "keeps-parameters": AGENT_RULES["keeps-parameters"],
-} as const satisfies Readonly<Record<string, Rule>>;
+} as const satisfies Readonly<Record<string, KitRule>>;
 
 export const SINK_RULES = {
   ...DEFINITION_RULES,
@@ -318,7 +363,7 @@ export const SINK_RULES = {
     why: "The cluster would not retry, and the alert would be lost.",
   },
   "nothing-after-the-signal": AGENT_RULES["nothing-after-the-signal"],
-} as const satisfies Readonly<Record<string, Rule>>;
+} as const satisfies Readonly<Record<string, KitRule>>;
 
 export const ARBITER_RULES = {
   ...DEFINITION_RULES,
@@ -343,7 +388,7 @@ export const ARBITER_RULES = {
     why: "A partition without the vote would keep running.",
   },
   "nothing-after-the-signal": AGENT_RULES["nothing-after-the-signal"],
-} as const satisfies Readonly<Record<string, Rule>>;
+} as const satisfies Readonly<Record<string, KitRule>>;
 
 export const TRANSPORT_RULES = {
   ...DEFINITION_RULES,
@@ -399,4 +444,4 @@ export const TRANSPORT_RULES = {
     law: "Two views without a common member must never have a quorum at the same time.",
     why: "Split brain: both partitions would run all services, if only the backend counted votes.",
   },
-} as const satisfies Readonly<Record<string, Rule>>;
+} as const satisfies Readonly<Record<string, KitRule>>;

@@ -2,6 +2,7 @@
 
 import type { CallResult } from "./caller.ts";
 import { formatCall } from "./capability-call.ts";
+import { recordEvidence } from "./evidence.ts";
 import { type PluginFunction, Violation } from "./finding.ts";
 
 const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, m: 60_000, min: 60_000, h: 3_600_000 };
@@ -30,6 +31,7 @@ export async function checkTimeout(
 ): Promise<void> {
   if (declared === undefined) return;
   const result = await call({ timeoutMs: timeoutMsOf(declared) });
+  recordEvidence("ends-in-time");
   if (!result.call.timedOut) return;
   const trace = result.call.requests.at(-1)?.trace;
   throw new Violation("ends-in-time", `\`${name}\` ${formatTimeout(result, declared)}`, trace, work);

@@ -2,7 +2,7 @@
 // behave the same with them.
 
 import { type CapabilityCall, channelOf, formatCall, programOf } from "./capability-call.ts";
-import { type PluginFunction, Violation } from "./finding.ts";
+import { NotChecked, type PluginFunction, Violation } from "./finding.ts";
 import type { Fault, FaultInjector } from "./recorded-context.ts";
 
 /** They print no warnings, so their merged output is safe to read. */
@@ -49,7 +49,7 @@ export async function checkVariation(rule: keyof typeof VARIATIONS, lifeCycle: L
   if (failure === undefined || last === undefined) return;
 
   // Another rule reports a failure that needs no variation.
-  if ((await lifeCycle(() => undefined)) !== undefined) return;
+  if ((await lifeCycle(() => undefined)) !== undefined) throw new NotChecked(`Even without a fault, ${failure.seen}`);
   const seen = `when \`${formatCall(last)}\` ${did}, ${failure.seen}`;
   throw new Violation(rule, seen, last.trace, failure.work);
 }

@@ -7,7 +7,7 @@ import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import Type, { type Static } from "typebox";
 import { Value } from "typebox/value";
-import { formatFinding } from "../../../../sdk/testing/conformance/finding.ts";
+import { formatReport } from "../../../../sdk/testing/conformance/summary.ts";
 import { orPluginFailure } from "../../../client/plugins/bundle.ts";
 import { EXIT, SystoleError } from "../../../os/errors.ts";
 import { openPackage } from "../../../plugin-host/bundling.ts";
@@ -27,7 +27,6 @@ const KitResult = Type.Union([
   Type.Object({ problem: Type.String() }),
 ]);
 
-type Report = Static<typeof Report>;
 type KitResult = Static<typeof KitResult>;
 
 /** Sets the exit code to 1 if a rule is broken. */
@@ -43,12 +42,11 @@ export async function conform(
   }
   const result = await runKit(path);
   if ("problem" in result) throw new SystoleError("plugin-invalid", result.problem);
-  const isGood = result.reports.every(({ verdicts }) => verdicts.every(({ is }) => is === "kept"));
+  const isGood = result.reports.every(({ verdicts }) => verdicts.every(({ is }) => is !== "broken"));
   if (json) io.out(`${JSON.stringify({ ok: isGood, reports: result.reports })}\n`);
   else {
     const note = isGood || result.note === undefined ? [] : [result.note];
-    const advice = result.reports.flatMap((report) => report.advice ?? []).map((text) => `Advice: ${text}`);
-    io.out(`${[...result.reports.map(formatReport), ...new Set(advice), ...note].join("\n\n")}\n`);
+    io.out(`${[...result.reports.map(formatReport), ...note].join("\n\n")}\n`);
   }
   if (!isGood) throw new CommandExit(EXIT.failed);
 }
@@ -96,17 +94,4 @@ function watchdogVerdict(stderr: string): Verdict | undefined {
   } catch {
     return undefined;
   }
-}
-
-function formatReport({ plugin, verdicts }: Report): string {
-  const findings = verdicts.flatMap((verdict) => (verdict.is === "broken" ? [verdict.finding] : []));
-  const kept = verdicts.filter(({ is }) => is === "kept").length;
-  if (kept === verdicts.length) return `${plugin} passes all ${kept} rules.`;
-  const unchecked = verdicts.filter(({ is }) => is === "unchecked").map(({ rule }) => rule);
-  const rest = unchecked.length === 0 ? [] : [`Not checked until then: ${unchecked.join(", ")}.`];
-  return [
-    `${plugin} violates ${findings.length} of ${verdicts.length} rules.`,
-    ...findings.map(formatFinding),
-    ...rest,
-  ].join("\n\n");
 }

@@ -2,7 +2,7 @@
 
 import { statSync } from "node:fs";
 import { dirname } from "node:path";
-import { formatFinding } from "../../../../sdk/testing/conformance/finding.ts";
+import { formatReport } from "../../../../sdk/testing/conformance/summary.ts";
 import { given } from "../../../kernel/objects.ts";
 import { didYouMean } from "../../../model/nearest.ts";
 import { EXIT, SystoleError } from "../../../os/errors.ts";
@@ -39,23 +39,10 @@ function pluginDirectories(spec: string): string[] {
   return [facts.isDirectory() ? spec : dirname(spec)];
 }
 
-function formatReport({ plugin, verdicts, needs }: RealReport): string {
-  const findings = verdicts.flatMap((verdict) => (verdict.is === "broken" ? [formatFinding(verdict.finding)] : []));
-  const kept = verdicts.flatMap(({ is, rule }) => (is === "kept" ? [rule] : []));
-
-  const byReason = new Map<string, string[]>();
-  for (const verdict of verdicts)
-    if (verdict.is === "unchecked")
-      byReason.set(verdict.because, [...(byReason.get(verdict.because) ?? []), verdict.rule]);
-  const unchecked = [...byReason].map(([because, rules]) => `  ${rules.join(", ")}: ${because}`);
-
-  const counts = `${kept.length} passed, ${findings.length} violated, ${verdicts.length - kept.length - findings.length} not checked`;
-  return [
-    ...(kept.length === 0 ? [] : [`Kept: ${kept.join(", ")}`]),
-    ...(unchecked.length === 0 ? [] : [["Not checked:", ...unchecked].join("\n")]),
-    ...findings,
-    `${plugin}: ${counts}.${needs === undefined ? "" : ` Its service cannot start here without ${needs}.`}`,
-  ].join("\n\n");
+function formatRealReport(report: RealReport): string {
+  const kept = report.verdicts.flatMap(({ is, rule }) => (is === "kept" ? [rule] : []));
+  const lack = report.needs === undefined ? "" : ` Its service cannot start here without ${report.needs}.`;
+  return `${kept.length === 0 ? "" : `Kept: ${kept.join(", ")}\n\n`}${formatReport(report)}${lack}`;
 }
 
 /** Sets the exit code to 1 if a rule is violated, or if the service needs a real machine. */
@@ -76,6 +63,6 @@ export async function conformReal(io: CliIo, flags: RealFlags, spec: string): Pr
   );
 
   const ok = report.needs === undefined && report.verdicts.every(({ is }) => is !== "broken");
-  io.out(`${json ? JSON.stringify({ ok, reports: [report] }) : formatReport(report)}\n`);
+  io.out(`${json ? JSON.stringify({ ok, reports: [report] }) : formatRealReport(report)}\n`);
   if (!ok) throw new CommandExit(EXIT.failed);
 }

@@ -6,6 +6,7 @@ import { createFakeWorld, type FakeWorld } from "../../fakes.ts";
 import type { CallResult } from "../caller.ts";
 import { type PluginFunction, Violation } from "../finding.ts";
 import { type CallOptions, Harness, type KitContext, messageOf, type ParameterValues } from "../harness.ts";
+import type { KitSetup } from "../report.ts";
 
 /** A fake world that exposes the actual state of the service, so that the kit need not trust `monitor`. */
 export interface TruthfulService {
@@ -31,7 +32,7 @@ export interface TruthfulService {
 }
 
 /** The setup of the conformance kit for a resource agent. */
-export interface ResourceAgentSetup {
+export interface ResourceAgentSetup extends KitSetup {
   /** Parameters that have no default. */
   readonly parameters?: Readonly<Record<string, unknown>>;
   /** Creates a fake world in which the service is installed and stopped. Called for each rule. */

@@ -5,10 +5,11 @@ import type { FakeWorld } from "../../fakes.ts";
 import type { CallResult } from "../caller.ts";
 import { Violation } from "../finding.ts";
 import { type CallOptions, Harness, messageOf, type ParameterValues } from "../harness.ts";
+import type { KitSetup } from "../report.ts";
 import type { DEVICE_RULES } from "../rules.ts";
 
 /** The setup of the conformance kit for a fence device. */
-export interface FenceDeviceSetup {
+export interface FenceDeviceSetup extends KitSetup {
   /** Parameters that have no default. */
   readonly parameters?: Readonly<Record<string, unknown>>;
   /** Creates a fake world in which the device responds, and `victim` and `bystander` are on. Called for each rule. */
