@@ -6,11 +6,13 @@ import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { NotConforming } from "../../sdk/testing/conformance/report.ts";
-import type { ConformanceReport } from "../../sdk/testing/mod.ts";
+import { SECOND_EDITION_RULES } from "../../sdk/testing/conformance/agent/rules.ts";
+import { findingsIn, NotConforming, notEnforced } from "../../sdk/testing/conformance/report.ts";
+import { formatNotes } from "../../sdk/testing/conformance/summary.ts";
+import type { ConformanceReport, KitSetup, Verdict } from "../../sdk/testing/mod.ts";
 
 /** What the check of a real service needs to know. */
-export interface RealServiceSetup {
+export interface RealServiceSetup extends KitSetup {
   /** As they are written in a configuration. */
   readonly parameters?: Readonly<Record<string, string | number | boolean>>;
   /** The parameters in which a second instance on the same machine differs. */
@@ -20,7 +22,7 @@ export interface RealServiceSetup {
    * service.
    */
   readonly setup?: string;
-  /** Checks only these rules. */
+  /** Checks only these rules, and enforces them in any edition. */
   readonly rules?: readonly string[];
   /** Rules that are not checked, each with its reason. */
   readonly skip?: Readonly<Record<string, string>>;
@@ -70,16 +72,24 @@ export async function conformRealService(
   if (report === undefined)
     throw Object.assign(new Error(printed.error?.message ?? err), { code: printed.error?.code });
 
-  const verdicts = report.verdicts.map((verdict) =>
-    verdict.is === "unchecked" ? { ...verdict, because: setup.skip?.[verdict.rule] ?? verdict.because } : verdict,
+  const { edition = 1, rules = [], skip = {} } = setup;
+  const warnings = findingsIn(report).filter(
+    ({ rule }) => edition < 2 && rule in SECOND_EDITION_RULES && !rules.includes(rule),
   );
-  return { ...report, verdicts };
+  const verdicts = report.verdicts.map((verdict): Verdict => {
+    const { rule } = verdict;
+    if (warnings.some((warning) => warning.rule === rule)) return { rule, is: "unchecked", because: notEnforced(2) };
+    return verdict.is === "unchecked" ? { ...verdict, because: skip[rule] ?? verdict.because } : verdict;
+  });
+  return { ...report, verdicts, ...(warnings.length === 0 ? {} : { warnings }) };
 }
 
 /** Registers a test with one subtest for each rule. A rule that was not checked is skipped, with its reason. */
 export function testRealService(agent: string | URL, setup: RealServiceSetup = {}): void {
   test(`${pathOf(agent)} with its real service`, async (t) => {
-    const { verdicts, needs } = await conformRealService(agent, setup);
+    const report = await conformRealService(agent, setup);
+    const { verdicts, needs } = report;
+    for (const note of formatNotes(report)) t.diagnostic(note);
 
     for (const verdict of verdicts)
       await t.test(verdict.rule, { skip: verdict.is === "unchecked" && verdict.because }, () => {

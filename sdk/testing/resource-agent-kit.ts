@@ -2,13 +2,17 @@
 
 import type { Plugin } from "../plugin.ts";
 import type { AnyResourceAgentSpec, Notification } from "../resource-agent.ts";
+import { DOUBLE_PRIMARY_SCENARIOS, DOUBLE_RUN_SCENARIOS } from "./conformance/agent/double-runs.ts";
 import {
+  CHANGE_SCENARIOS,
   MIGRATION_SCENARIOS,
   PARAMETER_SCENARIOS,
   RELOAD_SCENARIOS,
   RELOADABLE_SCENARIOS,
 } from "./conformance/agent/features.ts";
 import { AgentHarness, type ResourceAgentSetup } from "./conformance/agent/harness.ts";
+import { READINESS_SCENARIOS } from "./conformance/agent/preflight.ts";
+import { ERROR_SCENARIOS } from "./conformance/agent/replies.ts";
 import {
   ACTION_SCENARIOS,
   PREFLIGHT_SCENARIOS,
@@ -49,10 +53,11 @@ function notifications(): Notification[] {
   );
 }
 
-/** The scenarios of each optional feature, and whether the agent has it. */
+/** The scenarios in their order, and whether they apply to the agent. Those of a later edition come last. */
 function featuresOf(spec: AnyResourceAgentSpec): (readonly [Scenarios, boolean])[] {
   const { promotion, migration, reload, reloadable, notify, actions, watch, preflight } = spec;
   return [
+    [AGENT_SCENARIOS, true],
     [PROMOTION_SCENARIOS, promotion !== undefined],
     [VETO_SCENARIOS, (promotion?.veto ?? promotion?.vetoStop) !== undefined],
     [WATCH_SCENARIOS, watch !== undefined],
@@ -61,12 +66,17 @@ function featuresOf(spec: AnyResourceAgentSpec): (readonly [Scenarios, boolean])
     [RELOAD_SCENARIOS, reload !== undefined || notify !== undefined],
     [RELOADABLE_SCENARIOS, reload === undefined && reloadable !== undefined],
     [MIGRATION_SCENARIOS, migration !== undefined],
+    [PARAMETER_SCENARIOS, true],
+    [DOUBLE_RUN_SCENARIOS, true],
+    [ERROR_SCENARIOS, true],
+    [DOUBLE_PRIMARY_SCENARIOS, promotion !== undefined],
+    [READINESS_SCENARIOS, preflight !== undefined],
+    [CHANGE_SCENARIOS, reload !== undefined],
   ];
 }
 
 function scenariosOf(spec: AnyResourceAgentSpec): [string, Scenario][] {
-  const optional = featuresOf(spec).flatMap(([scenarios, isPresent]) => (isPresent ? [scenarios] : []));
-  return [AGENT_SCENARIOS, ...optional, PARAMETER_SCENARIOS].flatMap((scenarios) => Object.entries(scenarios));
+  return featuresOf(spec).flatMap(([scenarios, applies]) => (applies ? Object.entries(scenarios) : []));
 }
 
 /** Omits the rules for features that the agent lacks. */

@@ -7,7 +7,7 @@ import { basename, dirname, join } from "node:path";
 import { workingExports, workingZxExports } from "../../runtime/packaging/build/sandbox-surface.ts";
 import { INJECTED_GLOBALS, UNAVAILABLE_MODULES } from "../../runtime/plugin-host/package/standard-modules.ts";
 import { KEPT, WEB_GLOBALS } from "../../runtime/plugin-host/sandbox/guest/lockdown.ts";
-import type { Rule } from "../../sdk/testing/conformance/finding.ts";
+import type { KitRule } from "../../sdk/testing/conformance/finding.ts";
 import {
   AGENT_RULES,
   ARBITER_RULES,
@@ -114,10 +114,14 @@ function moduleSection({ name, file, summary }: (typeof MODULES)[number]): strin
   return [`## ${name}`, summary, table, ...grouped.flatMap(entries)].join("\n\n");
 }
 
-function ruleTable(subject: string, rules: Readonly<Record<string, Rule>>, without: object = DEFINITION_RULES): string {
+function ruleTable(
+  subject: string,
+  rules: Readonly<Record<string, KitRule>>,
+  without: object = DEFINITION_RULES,
+): string {
   const rows = Object.entries(rules)
     .filter(([id]) => !(id in without))
-    .map(([id, { law }]) => `| \`${id}\` | ${law} |`);
+    .map(([id, { law, since }]) => `| \`${id}\` | ${law}${since === undefined ? "" : ` Since edition ${since}.`} |`);
   return `### Rules for ${subject}\n\n| rule | what must hold |\n|---|---|\n${rows.join("\n")}`;
 }
 

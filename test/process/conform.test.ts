@@ -20,7 +20,7 @@ function conform(...args: readonly string[]) {
   return { status, out: stdout, err: stderr };
 }
 
-test("a correct plugin in a directory passes all rules, with parameters and fakes from the test beside it", (t) => {
+test("a correct plugin in a directory fails no rule, with parameters and fakes from the test beside it", (t) => {
   const directory = mkdtempSync(join(tmpdir(), "systole-conform-"));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   for (const [name, text] of [
@@ -30,7 +30,7 @@ test("a correct plugin in a directory passes all rules, with parameters and fake
   ] as const)
     writeFileSync(join(directory, name), text);
   const { status, out, err } = conform(directory);
-  assert.match(out, /^fence device example-device passes all \d+ rules\.\n$/, err);
+  assert.match(out, /fence device example-device: \d+ passed, 0 failed, \d+ not checked\.\n$/, err);
   assert.equal(status, 0);
 
   const empty = conform(join(directory, ".."));
@@ -39,20 +39,17 @@ test("a correct plugin in a directory passes all rules, with parameters and fake
 
 test("a violated rule is reported with its id, the observation, the position and the reason", () => {
   const { status, out } = conform("test/conformance/planted/agents/ignores-what-is-left.ts");
-  assert.match(
-    out,
-    /^resource agent ignores-what-is-left violates 1 of \d+ rules\.\n\nsees-what-is-left: .+\n {2}seen: .+\n/,
-  );
+  assert.match(out, /(^|\n\n)sees-what-is-left: .+\n {2}seen: .+\n/);
   assert.match(out, /\n {2}at: {3}test\/conformance\/planted\/agents\/ignores-what-is-left\.ts:\d+:\d+\n {2}why: /);
-  assert.match(out, /\n\nThere is no test beside /);
+  assert.match(out, /: \d+ passed, 1 failed, \d+ not checked\.\n\nThere is no test beside /);
   assert.equal(status, 1);
 });
 
 test("a transport is tested with its own addresses, or with those of its test", () => {
   const good = conform("templates/transport/example-transport.ts");
-  assert.match(good.out, /^transport example-transport passes all \d+ rules\.\n$/, good.err);
+  assert.match(good.out, /transport example-transport: \d+ passed, 0 failed, \d+ not checked\.\n$/, good.err);
   const { status, out, err } = conform("test/conformance/planted/transports/claims-order.ts");
-  assert.match(out, /^transport claims-order violates 1 of \d+ rules\.\n\nkeeps-order: /, err);
+  assert.match(out, /(^|\n\n)keeps-order: /, err);
   assert.match(out, /\n {2}at: {3}test\/conformance\/planted\/transports\/claims-order\.ts:\d+:\d+\n/);
   assert.match(out, /its nodes had addresses such as 192\.0\.2\.1:7001/);
   assert.equal(status, 1);
@@ -78,4 +75,10 @@ test("a file that is not a plugin, and a plugin that needs fakes, get a clear me
     assert.match(err, output);
     assert.notEqual(status, 0);
   }
+});
+
+test("the latest rules are enforced without the option", () => {
+  const { status, out } = conform("test/conformance/planted/agents/signals-for-an-argument.ts");
+  assert.match(out, /^applies-new-parameters: /m);
+  assert.equal(status, 1);
 });

@@ -202,6 +202,7 @@ function fakeOcfAgent(): ScriptedRun {
 }
 
 testResourceAgent(agent, {
+  edition: 2,
   parameters: ${JSON.stringify(parameters)},
   world: () => createFakeWorld({ commands: { ${JSON.stringify(path)}: fakeOcfAgent() } }),
 });

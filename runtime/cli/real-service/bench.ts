@@ -1,6 +1,7 @@
 // What the checks work with: the agent, its resource and the real service, and the steps that bring them into a known
 // state.
 
+import { recordEvidence } from "../../../sdk/testing/conformance/evidence.ts";
 import { NotChecked, Violation } from "../../../sdk/testing/conformance/finding.ts";
 import type { HostedAgent } from "./hosted-agent.ts";
 import { type Resource, STARTED_PROMOTED } from "./resource.ts";
@@ -112,6 +113,12 @@ export class Bench {
     return parts;
   }
 
+  /** Kills the serving service. */
+  async crash(): Promise<void> {
+    await this.service.destroy(await this.parts());
+    recordEvidence();
+  }
+
   /** Runs `work` while all processes of the serving service are suspended. */
   async whileFrozen<Result>(work: (processes: readonly Part[]) => Promise<Result>): Promise<Result> {
     await this.ensureServing();
@@ -119,6 +126,7 @@ export class Bench {
     if (processes.length === 0) throw new NotChecked("the service has no process");
 
     signalAll(processes, "SIGSTOP");
+    recordEvidence();
     try {
       return await work(processes);
     } finally {

@@ -2,8 +2,7 @@
 // replies that the agent gets.
 
 import { join } from "node:path";
-import Type from "typebox";
-import { Value } from "typebox/value";
+import type { Daemon } from "../../../sdk/mod.ts";
 import { isRecord } from "../../kernel/objects.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { PluginSource } from "../../plugin-host/describing.ts";
@@ -19,16 +18,19 @@ import { SimulatedCluster } from "../agent/simulated-cluster.ts";
 export const NODE = "n1";
 export const STATE_DIRECTORY = "/run/systole-conform";
 
-const StartedDaemon = Type.Object({ pid: Type.Integer() });
+/** The arguments of `ctx.daemon.start`. */
+export type Launch = Parameters<Daemon["start"]>;
 
 export type Interposer = (context: HostContext) => HostContext;
 
 export class HostedAgent {
   readonly cluster = new SimulatedCluster(STATE_DIRECTORY, NODE);
-  /** The pids that `ctx.daemon.start` has returned. */
-  readonly daemons = new Set<number>();
+  /** The daemons that were started, by pid. */
+  readonly daemons = new Map<number, Launch>();
   /** The texts in the arguments of all capability calls: programs, their arguments, and paths. */
   readonly words = new Set<string>();
+  /** The names of all capability calls, in order. */
+  readonly calls: string[] = [];
   readonly denials: string[] = [];
   /** The resources whose last monitor has reported a warning. */
   readonly degraded = new Set<string>();
@@ -81,12 +83,25 @@ export class HostedAgent {
         if (report?.degraded === undefined) this.degraded.delete(resource);
         else this.degraded.add(resource);
       },
-      interpose: (context) => this.interposer?.(context) ?? context,
+      interpose: (context) => this.#notingLaunches(this.interposer?.(context) ?? context),
     });
   }
 
-  #note({ name, args, result, failure }: CapabilityCall): void {
-    if (name === "daemon.start" && Value.Check(StartedDaemon, result)) this.daemons.add(result.pid);
+  /** A traced call would not do: its secrets are redacted. */
+  #notingLaunches(context: HostContext): HostContext {
+    const { daemon } = context;
+    if (daemon === undefined) return context;
+
+    const start: Daemon["start"] = async (...launch) => {
+      const identity = await daemon.start(...launch);
+      if (!this.daemons.has(identity.pid)) this.daemons.set(identity.pid, launch);
+      return identity;
+    };
+    return { ...context, daemon: { ...daemon, start } };
+  }
+
+  #note({ name, args, failure }: CapabilityCall): void {
+    this.calls.push(name);
     for (const word of args.flat()) if (typeof word === "string") this.words.add(word);
 
     const namesIdentity = args.some((options) => isRecord(options) && (options["user"] ?? options["group"]));

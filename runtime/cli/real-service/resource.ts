@@ -2,6 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { PreflightResult } from "../../../sdk/mod.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
 import { runOperation } from "../../plugin-host/agent-operations.ts";
@@ -55,6 +56,11 @@ export class Resource {
     this.#parameters = parameters;
   }
 
+  /** This resource, after an operator has given it the parameters of another. */
+  changedTo(other: Resource): Resource {
+    return new Resource(this.#agent, this.id, other.#parameters);
+  }
+
   /** Whether it was started or found, and not stopped since. */
   get mayRun(): boolean {
     return this.#agent.host.mayRun(this.id);
@@ -89,8 +95,8 @@ export class Resource {
     return false;
   }
 
-  async preflight(): Promise<void> {
-    await this.#agent.host.preflight(this.#operation("preflight"));
+  async preflight(): Promise<PreflightResult> {
+    return await this.#agent.host.preflight(this.#operation("preflight"));
   }
 
   /** Calls the function alone, whatever the state is. Resolves with its failure, as a clause. */

@@ -1,6 +1,6 @@
 // The rules of `systole conform --real`: those of the kit, and those that only a real service shows.
 
-import type { Rule } from "../../../sdk/testing/conformance/finding.ts";
+import type { KitRule, Rule } from "../../../sdk/testing/conformance/finding.ts";
 import { AGENT_RULES, CALL_RULES } from "../../../sdk/testing/conformance/rules.ts";
 
 export const REAL_RULES = {
@@ -18,6 +18,13 @@ export const REAL_RULES = {
   },
 } as const satisfies Readonly<Record<string, Rule>>;
 
-export const RULES = { ...CALL_RULES, ...AGENT_RULES, ...REAL_RULES };
+const RULES = { ...CALL_RULES, ...AGENT_RULES, ...REAL_RULES };
 
 export type RuleName = keyof typeof RULES;
+
+export function ruleOf(name: string): KitRule {
+  const rules: Readonly<Record<string, KitRule>> = RULES;
+  const rule = rules[name];
+  if (rule === undefined) throw new Error(`there is no rule ${name}`);
+  return rule;
+}

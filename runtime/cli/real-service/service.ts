@@ -16,7 +16,7 @@ import {
   procLink,
   procText,
 } from "../../os/processes/proc.ts";
-import type { HostedAgent } from "./hosted-agent.ts";
+import type { HostedAgent, Launch } from "./hosted-agent.ts";
 
 /** What ends by itself within this time, such as the cleanup of a container engine, is not left over. */
 export const SETTLE_MS = 2_000;
@@ -117,6 +117,12 @@ export class Service {
     if (this.#isSetupOver) return;
     this.parts();
     this.#isSetupOver = true;
+  }
+
+  /** The process that `ctx.daemon.start` has started, while it lives. */
+  daemon(): { readonly pid: number; readonly launch: Launch } | undefined {
+    const pids = this.parts().map(({ process }) => process?.pid);
+    return [...this.#agent.daemons].map(([pid, launch]) => ({ pid, launch })).find(({ pid }) => pids.includes(pid));
   }
 
   /** Those of these parts that do not go away by themselves. */

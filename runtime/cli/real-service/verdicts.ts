@@ -1,24 +1,28 @@
 // Runs the checks one after the other on the same service, and gives each rule its verdict. A rule is kept only if its
-// check has run to its end.
+// check has run to its end, and its fault has reached the agent.
 
 import { existsSync } from "node:fs";
 import { basename } from "node:path";
-import { NotChecked, type Rule, Violation } from "../../../sdk/testing/conformance/finding.ts";
+import { Evidence, recordEvidence, UNREACHED } from "../../../sdk/testing/conformance/evidence.ts";
+import { NotChecked, Violation } from "../../../sdk/testing/conformance/finding.ts";
 import { given } from "../../kernel/objects.ts";
 import type { Verdict } from "../commands/conform/verdict.ts";
 import { type Bench, type Check, needing } from "./bench.ts";
 import { CRASH_CHECKS } from "./checks/crashes.ts";
 import { FILE_CHECKS } from "./checks/files.ts";
+import { COPY_CHECKS } from "./checks/foreign-copy.ts";
 import { HANG_CHECKS, SLOWNESS_CHECKS } from "./checks/freezes.ts";
 import { LIFE_CYCLE_CHECKS } from "./checks/life-cycle.ts";
+import { PREFLIGHT_CHECKS } from "./checks/preflight.ts";
 import { PROMOTION_CHECKS } from "./checks/promotion.ts";
+import { RELOAD_CHECKS } from "./checks/reload.ts";
 import { REPLY_CHECKS } from "./checks/replies.ts";
 import { SIBLING_CHECKS } from "./checks/siblings.ts";
 import type { RealReport, Request } from "./messages.ts";
-import { RULES, type RuleName } from "./rules.ts";
+import { type RuleName, ruleOf } from "./rules.ts";
 
 /**
- * It judges the calls of all other checks, so it comes last. A denial is reported even if it has caused another
+ * It judges the calls of the checks before it. A denial is reported even if it has caused another
  * violation.
  */
 const PERMISSIONS: RuleName = "declares-what-it-uses";
@@ -38,7 +42,12 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     const { denials } = bench.agent;
     if (denials.length === 0 && !bench.hasStarted) await bench.ensureRunning();
     if (denials[0] !== undefined) throw new Violation(PERMISSIONS, denials[0]);
+    recordEvidence();
   },
+  // The second edition, which must not change the verdicts of the first.
+  ...PREFLIGHT_CHECKS,
+  ...RELOAD_CHECKS,
+  ...COPY_CHECKS,
 };
 
 /** The other checks rely on these. */
@@ -76,7 +85,7 @@ class Verdicts {
   get obstacle(): string | undefined {
     if (this.needs !== undefined) return onRealMachine(this.needs);
     const broken = BASIC_RULES.find((rule) => this.byRule.get(rule)?.is === "broken");
-    return broken && `${broken} is violated`;
+    return broken && `${broken} has failed`;
   }
 
   skip(rule: string, because: string): void {
@@ -84,8 +93,12 @@ class Verdicts {
   }
 
   async check(rule: string, run: Check, bench: Bench): Promise<void> {
+    const { faultless, since } = ruleOf(rule);
+    const evidence = new Evidence();
+
     try {
-      await run(bench);
+      await evidence.collect(rule, () => run(bench));
+      if (!faultless && !evidence.rules.has(rule)) return this.skip(rule, UNREACHED);
       this.byRule.set(rule, { rule, is: "kept" });
     } catch (error) {
       if (error instanceof NotChecked) return this.skip(rule, error.message);
@@ -94,6 +107,7 @@ class Verdicts {
       if (!bench.hasStarted && rule !== PERMISSIONS) this.needs ??= unmetNeed(bench, error.seen);
       if (this.needs !== undefined) this.skip(rule, onRealMachine(this.needs));
       else if (error.rule !== rule && this.#wasReset) this.skip(rule, `after an earlier violation, ${error.seen}`);
+      else if (error.rule !== rule && since !== undefined && bench.hasStarted) this.skip(rule, error.seen);
       else this.#blame(rule, error);
 
       await bench.reset();
@@ -102,12 +116,10 @@ class Verdicts {
   }
 
   #blame(checked: string, { rule, seen }: Violation): void {
-    if (rule !== checked) this.skip(checked, `${rule} is violated`);
+    if (rule !== checked) this.skip(checked, `${rule} has failed`);
 
-    const rules: Readonly<Record<string, Rule>> = RULES;
-    const text = rules[rule];
-    if (text === undefined) throw new Error(`there is no rule ${rule}`);
-    this.byRule.set(rule, { rule, is: "broken", finding: { rule, law: text.law, why: text.why, seen } });
+    const { law, why } = ruleOf(rule);
+    this.byRule.set(rule, { rule, is: "broken", finding: { rule, law, why, seen } });
   }
 }
 

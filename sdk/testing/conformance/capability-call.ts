@@ -21,6 +21,7 @@ export interface CapabilityCall {
   sent?: string;
   /** The part that the plugin has read. */
   reply?: Reply;
+  result?: unknown;
   error?: unknown;
   /** An injected fault has changed what the plugin got. */
   isFaulted?: true;

@@ -3,6 +3,8 @@
 
 import { AsyncLocalStorage } from "node:async_hooks";
 
+export const UNREACHED = "its fault did not reach the plugin";
+
 const current = new AsyncLocalStorage<{ readonly evidence: Evidence; readonly rule: string }>();
 
 /** The evidence of one report. */

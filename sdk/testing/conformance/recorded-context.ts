@@ -153,7 +153,8 @@ export class CallRecorder {
     const applied = fault === "refuse" ? refusalOf(request) : fault;
     if (applied !== undefined && !isTampering(applied)) request.isFaulted = true;
     try {
-      return await this.#applyFault(applied, request, send);
+      request.result = await this.#applyFault(applied, request, send);
+      return request.result;
     } catch (error) {
       request.error = error;
       throw error;

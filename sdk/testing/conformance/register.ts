@@ -1,10 +1,10 @@
 // Registers one test per rule of a report. Under `systole conform`, the reports are collected instead.
 
 import { describe, test } from "node:test";
-import { formatFinding, type Rule } from "./finding.ts";
+import type { Rule } from "./finding.ts";
 import { type ConformanceReport, type KitSetup, NotConforming } from "./report.ts";
 import { CALL_RULES } from "./rules.ts";
-import { formatAdvice, formatReason, formatSummary } from "./summary.ts";
+import { formatNotes, formatReason } from "./summary.ts";
 
 /** Shared by all copies of the kit in a process. */
 const COLLECTOR = Symbol.for("systole.conformance.reports");
@@ -33,7 +33,7 @@ export function registerReport(plugin: string, rules: Readonly<Record<string, Ru
       test(`${rule}: ${law}`, async (t) => {
         pending ??= make();
         const report = await pending;
-        if (at === entries.length - 1) for (const note of notesOf(report)) t.diagnostic(note);
+        if (at === entries.length - 1) for (const note of formatNotes(report)) t.diagnostic(note);
 
         const verdict = report.verdicts.find((candidate) => candidate.rule === rule);
         if (verdict?.is === "broken") throw new NotConforming(verdict.finding);
@@ -41,9 +41,4 @@ export function registerReport(plugin: string, rules: Readonly<Record<string, Ru
       });
     }
   });
-}
-
-function notesOf(report: ConformanceReport): string[] {
-  const warnings = (report.warnings ?? []).map((finding) => `Warning: ${formatFinding(finding)}`);
-  return [...formatAdvice(report), ...warnings, formatSummary(report)];
 }

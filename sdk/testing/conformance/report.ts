@@ -2,7 +2,7 @@
 
 import { AssertionError } from "node:assert/strict";
 import { inspect } from "node:util";
-import { Evidence } from "./evidence.ts";
+import { Evidence, UNREACHED } from "./evidence.ts";
 import {
   Advice,
   type Finding,
@@ -58,6 +58,12 @@ const FATAL_RULES = [
 
 /** For each rule, the rules whose violation would also violate it. */
 const PREREQUISITES: Readonly<Record<string, readonly string[]>> = {
+  "stops-what-is-left": ["sees-what-is-left", "sees-its-death", "stop-leaves-nothing"],
+  "silence-is-not-stopped": ["unseen-is-not-stopped", "errors-are-not-stopped"],
+  "unseen-is-not-demoted": ["unseen-is-not-stopped", "promote-works"],
+  "preflight-says-ready": ["preflight-changes-nothing"],
+  "preflight-sees-a-lack": ["preflight-changes-nothing", "preflight-says-ready"],
+  "applies-new-parameters": ["reload-keeps-it-running"],
   "stop-again": ["stop-leaves-nothing"],
   "sees-its-death": ["stop-again"],
   "can-be-cut-off": ["start-again", "stop-leaves-nothing", "stop-again", "sees-its-death"],
@@ -81,7 +87,10 @@ const PREREQUISITES: Readonly<Record<string, readonly string[]>> = {
   "nothing-after-the-signal": ["unseen-is-not-stopped", "unreached-is-not-off"],
 };
 
-const UNREACHED = "its fault did not reach the plugin";
+/** Why a violated rule of a later edition counts as not checked. */
+export function notEnforced(since: number): string {
+  return `it would fail with \`edition: ${since}\` in the setup`;
+}
 
 /** Runs all checks. A check fails by throwing Violation or by an assertion; `work` is the default source location. */
 export async function runChecks(
@@ -106,7 +115,7 @@ export async function runChecks(
         advice.push(error instanceof Advice ? error.message : `${rule} was not fully checked. ${error.message}`);
     } else if (since > edition) {
       // Whatever a later scenario finds, or breaks in an older fake world, must fail no test.
-      unchecked.set(rule, `it would fail with \`edition: ${since}\` in the setup`);
+      unchecked.set(rule, notEnforced(since));
       warnings.push(findingOf(error instanceof Violation ? error : new Violation(rule, String(error)), all));
     } else {
       const found = toViolation(error, rule, work);

@@ -1,5 +1,6 @@
 // The conformance rules. Their ids are stable, because users search for them.
 
+import { SECOND_EDITION_RULES } from "./agent/rules.ts";
 import type { KitRule } from "./finding.ts";
 
 /** Rules for every call of every kind of plugin. */
@@ -259,6 +260,7 @@ export const AGENT_RULES = {
     why: "It is stopped on the source next.",
     faultless: true,
   },
+  ...SECOND_EDITION_RULES,
 } as const satisfies Readonly<Record<string, KitRule>>;
 
 export const DEVICE_RULES = {

@@ -8,16 +8,22 @@ export function formatReason(because: string): string {
   return because.includes(" ") ? because : `${because} has failed`;
 }
 
-export function formatSummary({ plugin, verdicts }: ConformanceReport): string {
+function formatSummary({ plugin, verdicts }: ConformanceReport): string {
   const count = (kind: Verdict["is"]): number => verdicts.filter(({ is }) => is === kind).length;
   return `${plugin}: ${count("kept")} passed, ${count("broken")} failed, ${count("unchecked")} not checked.`;
 }
 
 /** Without the advice that repeats why a rule was not checked. */
-export function formatAdvice({ verdicts, advice = [] }: ConformanceReport): string[] {
+function formatAdvice({ verdicts, advice = [] }: ConformanceReport): string[] {
   return advice
     .filter((text) => !verdicts.some((verdict) => verdict.is === "unchecked" && text.endsWith(verdict.because)))
     .map((text) => `Advice: ${text}`);
+}
+
+/** What a test prints after its rules. */
+export function formatNotes(report: ConformanceReport): string[] {
+  const warnings = (report.warnings ?? []).map((finding) => `Warning: ${formatFinding(finding)}`);
+  return [...formatAdvice(report), ...warnings, formatSummary(report)];
 }
 
 export function formatReport(report: ConformanceReport): string {

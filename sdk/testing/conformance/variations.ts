@@ -16,7 +16,7 @@ const WARNING = "Warning: this option is deprecated, and will be removed in a fu
 /** They resolve with the whole reply. */
 const BUFFERED = new Set(["run", "fetch", "fs.readText", "fs.readBytes"]);
 
-function warning(request: CapabilityCall): Fault {
+export function warning(request: CapabilityCall): Fault {
   if (channelOf(request) !== "command" || QUIET_PROGRAMS.has(programOf(request))) return undefined;
   // What the program says on stderr itself may be its answer.
   return { rewrite: (reply) => (reply.code === 0 && !reply.stderr ? { ...reply, stderr: WARNING } : reply) };

@@ -34,9 +34,12 @@ interface Expected {
   readonly broken?: string;
   /** The function that the advice is about. */
   readonly advised?: string;
+  /** The rule of the second edition that it breaks, besides `sees-a-foreign-copy`. */
+  readonly warned?: string;
 }
 
-function titleOf(subject: string, { broken, advised }: Expected): string {
+function titleOf(subject: string, { broken, advised, warned }: Expected): string {
+  if (warned !== undefined) return `${subject} is warned of ${warned}`;
   if (broken !== undefined) return `${subject} breaks ${broken}`;
   return `${subject} passes${advised === undefined ? "" : " with advice"}`;
 }
@@ -120,9 +123,9 @@ const AGENTS: Record<string, AgentCase> = {
     health: async ({ fetch }) =>
       (await fetch(HEALTH)).status === 200 ? "running" : { state: "running", degraded: "It has errors." },
   },
-  "ignores the HTTP status": { advised: "monitor", health: ({ fetch }) => fetch(HEALTH).then(() => "running") },
+  "ignores the HTTP status": { warned: "sees-errors", health: ({ fetch }) => fetch(HEALTH).then(() => "running") },
   "ignores the exit code": {
-    advised: "monitor",
+    warned: "sees-errors",
     health: ({ run }) => run("ctl", ["ping"], { allowFailure: true }).then(() => "running"),
   },
   "reads a server error as stopped": {
@@ -161,7 +164,10 @@ for (const [title, one] of Object.entries(AGENTS)) {
       },
       stop: async (ctx) => await ctx.daemon.stop({ graceMs: (await one.graceMs?.(ctx)) ?? 0 }),
     });
-    expectOutcome(await conformResourceAgent(agent, { world: machine }), one);
+    const report = await conformResourceAgent(agent, { world: machine });
+    expectOutcome(report, one);
+    if (one.broken === undefined)
+      assert.equal(report.warnings?.find(({ rule }) => rule !== "sees-a-foreign-copy")?.rule, one.warned);
   });
 }
 

@@ -57,7 +57,7 @@ describe("in isolation", { skip: requires("namespaces", "overlays"), concurrency
     assert.match(out, /^Kept: start-works\n\nNot checked:\n {2}stops-no-other: .+\n {2}migrates: .+\n\n/);
     assert.match(
       out,
-      /\npromote-needs-a-service: .+\n {2}seen: .+\n {2}why: {2}.+\n\n.*: 1 passed, 1 violated, 2 not checked\.\n$/,
+      /\npromote-needs-a-service: .+\n {2}seen: .+\n {2}why: {2}.+\n\n.*: 1 passed, 1 failed, 2 not checked\.\n$/,
     );
     assert.equal(code, 1);
   });

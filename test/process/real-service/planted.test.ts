@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { conformRealService, type RealServiceReport, type RealServiceSetup } from "systole/testing";
+import { CHECKS } from "../../../runtime/cli/real-service/verdicts.ts";
 import { requires } from "../../lab/requires.ts";
 
 const SHOP = new URL("shop.ts", import.meta.url);
@@ -37,6 +38,8 @@ const SHOP_RUNS: readonly Run[] = [
   { "leaves it to a supervisor": ["stays-stopped"] },
   { "trusts its own state": ["sees-its-death"] },
   { "trusts a variable": ["forgets-nothing"] },
+  { "is never ready": ["preflight-says-ready"], "overlooks a copy": ["sees-a-foreign-copy"] },
+  { "is always ready": ["preflight-sees-a-lack"], "reloads nothing": ["applies-new-parameters"] },
   { "keeps a lock": ["recovers-from-a-crash"] },
 ];
 
@@ -83,6 +86,17 @@ describe("planted mistakes", { skip, concurrency: 3 }, () => {
     const report = await conformRealService(ROLES, { rules });
 
     assert.deepEqual(rulesThatAre("kept", report).sort(), rules, JSON.stringify(report));
+  });
+
+  test("a rule of the second edition only warns without the option", async () => {
+    const others = Object.keys(CHECKS).filter((rule) => rule !== "preflight-says-ready");
+    const setup = { ...shop("is never ready"), skip: Object.fromEntries(others.map((rule) => [rule, "not needed"])) };
+    const report = await conformRealService(SHOP, setup);
+
+    assert.deepEqual([rulesThatAre("broken", report), report.warnings?.[0]?.rule], [[], "preflight-says-ready"]);
+    assert.deepEqual(rulesThatAre("broken", await conformRealService(SHOP, { ...setup, edition: 2 })), [
+      "preflight-says-ready",
+    ]);
   });
 
   for (const run of [...SHOP_RUNS, ...ROLE_RUNS]) {

@@ -1,6 +1,6 @@
 // A correct agent for daemon.mjs, into which the parameter `mistake` plants faults.
 
-import { type Context, defineResourceAgent, pollUntil, type Static, Type } from "systole/sdk";
+import { type Context, checkFile, defineResourceAgent, findCopies, pollUntil, type Static, Type } from "systole/sdk";
 
 const parameters = Type.Object({
   program: Type.String({ description: "The path of Node.js" }),
@@ -54,6 +54,10 @@ async function monitor(ctx: Ctx) {
     return { failed: "there is no configuration" };
   if (mistake.includes("reads an undeclared file")) await ctx.fs.readText("/etc/hostname").catch(() => undefined);
 
+  if (identity === undefined && !mistake.includes("overlooks a copy")) {
+    const copies = await findCopies(ctx, ctx.params.program, [ctx.params.script, configuration]);
+    if (copies.some(({ startedBy }) => startedBy === "other")) return { failed: "a copy runs" };
+  }
   if (identity === undefined)
     return leftBehind.length === 0 || mistake.includes("overlooks the worker")
       ? "stopped"
@@ -78,7 +82,10 @@ async function start(ctx: Ctx): Promise<void> {
   if (mistake.includes("starts a helper and forgets it")) await ctx.run("setsid", ["--fork", "sleep", "infinity"]);
   if (mistake.includes("leaves it to a supervisor")) await ctx.run("touch", ["/run/wanted"]);
 
-  const answers = () => ctx.fetch(`http://127.0.0.1:${port}/`).then(Boolean, () => false);
+  const answers = async () => {
+    if ((await ctx.daemon.adopt()).identity === undefined) throw new Error("It has exited.");
+    return await ctx.fetch(`http://127.0.0.1:${port}/`).then(Boolean, () => false);
+  };
   await pollUntil(ctx, { interval: 20 }, answers);
   await ctx.state.set("started", "yes");
   isStarted = true;
@@ -111,4 +118,14 @@ export default defineResourceAgent({
   monitor,
   start,
   stop,
+  async preflight(ctx) {
+    const { mistake, configuration } = ctx.params;
+    if (mistake.includes("is never ready")) return { notReady: "Syntax OK" };
+    return mistake.includes("is always ready") ? "ready" : await checkFile(ctx, configuration);
+  },
+  async reload(ctx) {
+    if (ctx.params.mistake.includes("reloads nothing")) return;
+    await stop(ctx);
+    await start(ctx);
+  },
 });

@@ -22,13 +22,13 @@ export const CRASH_CHECKS: Checks = {
     await bench.ensureStopped();
     await expectNoReturn(bench, "after `stop`");
 
-    await bench.service.destroy(await bench.parts());
+    await bench.crash();
     await expectNoReturn(bench, KILLED);
     await bench.reset();
   },
 
   "sees-its-death": async (bench) => {
-    await bench.service.destroy(await bench.parts());
+    await bench.crash();
 
     // An engine that manages the service needs a moment to notice.
     const hasNoticed = async () => !(await bench.resource.monitor()).isActive;
@@ -39,7 +39,7 @@ export const CRASH_CHECKS: Checks = {
   },
 
   "recovers-from-a-crash": async (bench) => {
-    await bench.service.destroy(await bench.parts());
+    await bench.crash();
     await bench.resource.monitor();
 
     await bench.stop("recovers-from-a-crash", KILLED);

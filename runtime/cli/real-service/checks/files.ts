@@ -3,6 +3,7 @@
 
 import { copyFileSync, lstatSync, renameSync, rmSync, unlinkSync } from "node:fs";
 import { resolve } from "node:path";
+import { recordEvidence } from "../../../../sdk/testing/conformance/evidence.ts";
 import { NotChecked } from "../../../../sdk/testing/conformance/finding.ts";
 import { plainText } from "../../../model/one-line.ts";
 import { systemCode } from "../../../os/errors.ts";
@@ -13,7 +14,7 @@ import { formatParts } from "../service.ts";
 const SYSTEM_FILES = /^\/(proc|sys|dev|usr|bin|sbin|lib\w*)(\/|$)|^\/etc\/(mtab|fstab|passwd|group|hosts|hostname)$/;
 const ASIDE = ".removed-by-conform";
 
-function candidates({ agent, resource }: Bench): string[] {
+export function serviceFiles({ agent, resource }: Bench): string[] {
   const words = [...Object.values(resource.values).flat().map(String), ...agent.words];
   const paths = words.flatMap((word) => /^(?:[\w-]+=)?(\/.*)$/.exec(word)?.[1] ?? []).map((path) => resolve(path));
   return [...new Set(paths)].filter((path) => !SYSTEM_FILES.test(path)).sort();
@@ -45,10 +46,11 @@ function moveAside(path: string): boolean {
   }
 }
 
-async function withoutFiles(bench: Bench, work: (when: string) => Promise<void>): Promise<void> {
-  const removed = candidates(bench).filter(moveAside);
+export async function withoutFiles(paths: readonly string[], work: (when: string) => Promise<void>): Promise<void> {
+  const removed = paths.filter(moveAside);
   if (removed.length === 0) throw new NotChecked("the agent names no file that can be removed");
 
+  recordEvidence();
   try {
     await work(plainText(`without ${removed.join(", ")}`));
   } finally {
@@ -65,7 +67,7 @@ export const FILE_CHECKS: Checks = {
     if (!bench.hasStarted) await bench.ensureRunning();
     await bench.ensureStopped();
 
-    await withoutFiles(bench, async (when) => {
+    await withoutFiles(serviceFiles(bench), async (when) => {
       const { state, text } = await bench.resource.probe();
       if (state !== "stopped" && state !== "refused") throw violation("probes-without-software", when, text);
     });
@@ -77,7 +79,7 @@ export const FILE_CHECKS: Checks = {
     await bench.ensureStopped();
     await bench.ensureServing();
 
-    await withoutFiles(bench, async (when) => {
+    await withoutFiles(serviceFiles(bench), async (when) => {
       const { state, text } = await bench.resource.monitor();
       const left = state === "stopped" ? await bench.service.lasting() : [];
       if (left.length > 0) throw violation("sees-what-is-left", when, `${text} beside ${formatParts(left)}`);

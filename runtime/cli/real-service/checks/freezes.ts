@@ -1,6 +1,7 @@
 // Checks that suspend the processes of the service: for a while, or for good.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { recordEvidence } from "../../../../sdk/testing/conformance/evidence.ts";
 import { NotChecked, Violation } from "../../../../sdk/testing/conformance/finding.ts";
 import { type Bench, type Checks, SHORT_TIMEOUT_MS, violation } from "../bench.ts";
 import type { Reading } from "../resource.ts";
@@ -28,6 +29,7 @@ async function readUntilInactive({ resource }: Bench): Promise<Reading> {
 
 async function readFrozen(bench: Bench): Promise<Reading> {
   const reading = frozenReadings.get(bench) ?? (await bench.whileFrozen(() => readUntilInactive(bench)));
+  recordEvidence();
   frozenReadings.set(bench, reading);
   return reading;
 }

@@ -1,5 +1,6 @@
 // Checks with a healthy service: probes, starts, stops, their repetition, and a restart of the plugin.
 
+import { recordEvidence } from "../../../../sdk/testing/conformance/evidence.ts";
 import { NotChecked } from "../../../../sdk/testing/conformance/finding.ts";
 import { type Bench, type Checks, needing, violation } from "../bench.ts";
 import type { RuleName } from "../rules.ts";
@@ -81,6 +82,7 @@ export const LIFE_CYCLE_CHECKS: Checks = {
     await bench.ensureServing();
     const role = bench.agent.cluster.roleOf(bench.resource.id) ?? "running";
     await bench.agent.restart();
+    recordEvidence();
 
     await bench.expect(role, "forgets-nothing", when);
     await bench.stop("forgets-nothing", when);

@@ -1,5 +1,6 @@
 // Checks of the promoted role, in a cluster of one node.
 
+import { recordEvidence } from "../../../../sdk/testing/conformance/evidence.ts";
 import { NotChecked } from "../../../../sdk/testing/conformance/finding.ts";
 import { type Bench, type Checks, needing, violation } from "../bench.ts";
 
@@ -44,6 +45,7 @@ export const PROMOTION_CHECKS: Checks = {
     if (bench.service.parts().length === 0) throw new NotChecked("the service has no process, address or mount");
 
     await bench.service.destroy();
+    recordEvidence();
     bench.agent.cluster.setRole(bench.resource.id, undefined);
     await bench.start("recovers-from-a-crash", "after the promoted service was killed", "restarts-unpromoted");
   }),

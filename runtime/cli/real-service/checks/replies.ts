@@ -1,5 +1,6 @@
 // Checks that alter what the agent gets from the real service and its tools.
 
+import { recordEvidence } from "../../../../sdk/testing/conformance/evidence.ts";
 import { NotChecked } from "../../../../sdk/testing/conformance/finding.ts";
 import { type Bench, type Checks, violation } from "../bench.ts";
 import { type Distortion, failingPrograms, httpErrors, pieces, refusedConnections, warnings } from "../distortions.ts";
@@ -18,6 +19,7 @@ async function during({ agent }: Bench, distortion: Distortion, work: () => Prom
 
   try {
     await work();
+    if (hasChanged) recordEvidence();
     return hasChanged;
   } finally {
     agent.interposer = undefined;

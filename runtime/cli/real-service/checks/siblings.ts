@@ -1,5 +1,6 @@
 // The check with a second instance of the service on the same machine.
 
+import { recordEvidence } from "../../../../sdk/testing/conformance/evidence.ts";
 import { NotChecked } from "../../../../sdk/testing/conformance/finding.ts";
 import { type Checks, violation } from "../bench.ts";
 import { formatParts, leadersOf, without } from "../service.ts";
@@ -25,6 +26,7 @@ export const SIBLING_CHECKS: Checks = {
     const when = "beside a sibling";
     const others = without(leadersOf(service.parts()), own);
     const failure = await resource.operate("stop");
+    recordEvidence();
     const lost = without(others, service.parts());
     const { isActive, text } = await sibling.monitor();
     if (!isActive) {

@@ -1,6 +1,7 @@
 // Scenario for a deployment that removes or breaks a file of the service while it runs.
 
 import type { CapabilityCall } from "../capability-call.ts";
+import { recordEvidence } from "../evidence.ts";
 import { Advice, Violation } from "../finding.ts";
 import { timeoutMsOf } from "../timeouts.ts";
 import { BASE_FILES } from "./probes.ts";
@@ -42,6 +43,7 @@ export const DEPLOYMENT_SCENARIOS = {
         // The check of the outcome must not depend on the file.
         world.files.set(path, original);
 
+        recordEvidence();
         const failure = await failureOf(agent, result);
         if (failure === undefined) continue;
         const seen = `when ${path} ${what}, \`stop\` ${failure}`;

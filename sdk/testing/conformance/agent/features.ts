@@ -1,11 +1,13 @@
 // Scenarios for changed parameters and for optional agent features: reload, notify and migration.
 
-import type { CapabilityCall } from "../capability-call.ts";
-import { Violation } from "../finding.ts";
-import type { ParameterValues } from "../harness.ts";
+import { Value } from "typebox/value";
+import { type CapabilityCall, channelOf, formatCall, serializeRequest } from "../capability-call.ts";
+import { recordEvidence } from "../evidence.ts";
+import { NotChecked, Violation } from "../finding.ts";
+import type { CallOptions, ParameterValues } from "../harness.ts";
 import { changed } from "../names.ts";
 import type { AgentHarness, Verb } from "./harness.ts";
-import type { Scenarios } from "./setup.ts";
+import { prepareFor, type ScenarioContext, type Scenarios, TRIAL } from "./setup.ts";
 
 /** A shorter string would match by chance. */
 const MIN_TEXT_LENGTH = 4;
@@ -43,6 +45,7 @@ export const PARAMETER_SCENARIOS: Scenarios = {
           textOf([request]).includes(JSON.stringify(old).slice(1, -1));
         // The old value stays permitted. Otherwise the finding would be a denial, not the stale value.
         const requests = await requestsOf(await enter(), verb, others, { [name]: [now, old] });
+        if (textOf(requests).includes(now)) recordEvidence();
         const stale = requests.find(isStale);
         if (stale === undefined || !usual.includes(old) || textOf(requests).includes(now)) continue;
         // The text may come from another parameter or be hard-coded. A fresh process then uses it too.
@@ -74,9 +77,6 @@ export const RELOAD_SCENARIOS: Scenarios = {
   },
 };
 
-/** In virtual time. A start may wait in vain for an invented URL. */
-const TRIAL_TIMEOUT_MS = 5_000;
-
 /** Undefined if the parameter is not set, or the kit cannot vary it. */
 function otherValue(schema: unknown, value: unknown): unknown {
   const choices: unknown = Reflect.get(Object(schema), "enum");
@@ -91,7 +91,7 @@ export const RELOADABLE_SCENARIOS: Scenarios = {
     const rule = "reloadable-needs-no-restart";
     const { spec, harness } = await enter();
     const launchWith = async (params: ParameterValues): Promise<CapabilityCall | undefined> => {
-      const { call } = await (await enter()).call("start", { params, isTrial: true, timeoutMs: TRIAL_TIMEOUT_MS });
+      const { call } = await (await enter()).call("start", { params, ...TRIAL });
       return call.requests.find(({ name }) => name === "daemon.start");
     };
     const usual = await launchWith(harness.params);
@@ -108,7 +108,66 @@ export const RELOADABLE_SCENARIOS: Scenarios = {
       const agent = await enter();
       await agent.start();
       await agent.call("stop", { params, isTrial: true });
+      recordEvidence();
       await agent.expectState(rule, "stopped", `after \`stop\` with another ${name}`);
+    }
+  },
+};
+
+/** The requests by which `start` configures the service. */
+const CONFIGURES = /^(daemon\.start|fs\.writeText)$/;
+
+/** The requests that a function makes only with these parameters. */
+async function differenceOf(context: ScenarioContext, verb: "start" | "reload", params: ParameterValues) {
+  const attempt = async (options: CallOptions) => {
+    const agent = await prepareFor(context, verb === "start" ? "start" : "stop");
+    const daemon = agent.harness.world.daemon();
+    const { call, outcome } = await agent.call(verb, options);
+    return {
+      requests: call.requests,
+      hasFailed: "error" in outcome,
+      isRestarted: agent.harness.world.daemon() !== daemon,
+    };
+  };
+
+  const usual = (await attempt(TRIAL)).requests.map(serializeRequest);
+  const result = await attempt({ ...TRIAL, params });
+  return { ...result, requests: result.requests.filter((request) => !usual.includes(serializeRequest(request))) };
+}
+
+async function expectApplied(context: ScenarioContext, name: string, params: ParameterValues): Promise<void> {
+  const started = (await differenceOf(context, "start", params)).requests;
+  const settings = started.filter((request) => CONFIGURES.test(request.name));
+  if (settings.length === 0) return;
+  const { requests, hasFailed, isRestarted } = await differenceOf(context, "reload", params);
+  if (hasFailed) return;
+  recordEvidence();
+
+  // What `start` sends too is a validation or a health check. Anything else may set the value in the running service.
+  const isNew = (request: CapabilityCall): boolean =>
+    !started.map(serializeRequest).includes(serializeRequest(request));
+  if (requests.some((request) => channelOf(request) !== undefined && isNew(request))) return;
+
+  const isRepeated = ({ name }: CapabilityCall): boolean =>
+    requests.some((request) => request.name === name) && (name !== "daemon.start" || isRestarted);
+  const lost = settings.find((setting) => !isRepeated(setting));
+  if (lost === undefined) return;
+  const seen = `\`reload\` succeeded without applying a new ${name}, which \`start\` passes to \`${formatCall(lost)}\``;
+  throw new Violation("applies-new-parameters", seen, lost.trace, (await context.enter()).sourceOf("reload"));
+}
+
+export const CHANGE_SCENARIOS: Scenarios = {
+  async "applies-new-parameters"(context) {
+    const { spec, harness } = await context.enter();
+    const { properties } = spec.parameters;
+    if ((await differenceOf(context, "start", harness.params)).requests.some(({ name }) => CONFIGURES.test(name)))
+      throw new NotChecked("Two starts with the same parameters configure the service differently.");
+
+    for (const name of spec.reloadable ?? Object.keys(properties)) {
+      const [schema, old] = [properties[name], harness.params[name]];
+      const candidates = [otherValue(schema, old), Array.isArray(old) ? [...old, "other"] : "/other", 7, true];
+      const value = candidates.find((other) => other !== old && schema !== undefined && Value.Check(schema, other));
+      if (value !== undefined) await expectApplied(context, name, { ...harness.params, [name]: value });
     }
   },
 };

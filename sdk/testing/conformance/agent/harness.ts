@@ -4,6 +4,7 @@ import { parseMonitorResult } from "../../../monitor-result.ts";
 import type { AnyResourceAgentSpec, ResourceState } from "../../../resource-agent.ts";
 import { createFakeWorld, type FakeWorld } from "../../fakes.ts";
 import type { CallResult } from "../caller.ts";
+import { recordEvidence } from "../evidence.ts";
 import { type PluginFunction, Violation } from "../finding.ts";
 import { type CallOptions, Harness, type KitContext, messageOf, type ParameterValues } from "../harness.ts";
 import type { KitSetup } from "../report.ts";
@@ -45,11 +46,11 @@ export interface ResourceAgentSetup extends KitSetup {
 }
 
 /** Agent functions whose only argument is the context. */
-export type Verb = "monitor" | "start" | "stop" | "promote" | "demote" | "reload";
+export type Verb = "monitor" | "start" | "stop" | "promote" | "demote" | "reload" | "preflight";
 
 function functionOf(spec: AnyResourceAgentSpec, verb: Verb): ((ctx: KitContext) => Promise<unknown>) | undefined {
   if (verb === "promote" || verb === "demote") return spec.promotion?.[verb];
-  return verb === "reload" ? spec.reload?.bind(spec) : spec[verb];
+  return verb === "reload" || verb === "preflight" ? spec[verb]?.bind(spec) : spec[verb];
 }
 
 export function formatState(state: ResourceState): string {
@@ -84,8 +85,8 @@ export class AgentHarness {
 
   /** The original function, for source locations. */
   sourceOf(verb: Verb): PluginFunction {
-    const { promotion, reload, monitor, start, stop } = this.#original;
-    const works = { monitor, start, stop, reload, promote: promotion?.promote, demote: promotion?.demote };
+    const { promotion, reload, preflight, monitor, start, stop } = this.#original;
+    const works = { monitor, start, stop, reload, preflight, promote: promotion?.promote, demote: promotion?.demote };
     return works[verb] ?? start;
   }
 
@@ -102,8 +103,13 @@ export class AgentHarness {
 
   /** Returns the state from `monitor`, without its report. A rejection counts as failed. */
   async monitor(options?: CallOptions): Promise<ResourceState> {
-    const { outcome } = await this.call("monitor", options);
+    return this.stateOf(await this.call("monitor", options));
+  }
+
+  stateOf({ outcome }: CallResult): ResourceState {
     if ("error" in outcome) return { failed: messageOf(outcome.error) };
+
+    recordEvidence("monitor-answers");
     const message = `\`monitor\` returned ${JSON.stringify(outcome.answer) ?? "nothing"}`;
     const read = parseMonitorResult(outcome.answer);
     if (read === undefined || (read.state === "failed" && read.reason.trim() === ""))

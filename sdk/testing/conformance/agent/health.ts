@@ -1,13 +1,14 @@
 // Scenarios for a service that is alive but not well: busy, frozen, or slow to stop because it saves its data.
 //
-// Only the author knows what these states look like, so each scenario needs a hook of the fake world.
+// Only the author knows how a service refuses a client or saves its data, so those need a hook of the fake world.
 
 import { argvOf, type CapabilityCall, channelOf, formatCall, optionOf, serverOf } from "../capability-call.ts";
+import { recordEvidence } from "../evidence.ts";
 import { NotChecked, Violation } from "../finding.ts";
 import type { Fault, FaultInjector } from "../recorded-context.ts";
 import { timeoutMsOf } from "../timeouts.ts";
 import { type AgentHarness, formatState } from "./harness.ts";
-import { prepareFor, type ScenarioContext, type Scenarios } from "./setup.ts";
+import { inEachRole, prepareFor, type ScenarioContext, type Scenarios } from "./setup.ts";
 import { engineGraceMs, failureOf, keyOf, needsService } from "./timeouts.ts";
 
 /** The timeout of an operation that declares none. */
@@ -19,6 +20,8 @@ const SAVE_SHARE = 0.75;
 /** An agent may wait for several monitors before it decides. */
 export const MONITORS = 5;
 const SIGKILL = /^-9$|^(-|--signal=)?(SIG)?KILL$/;
+
+export const PASSIVE = "A passive agent may publish a failure instead of returning it.";
 
 const BUSY = {
   login: "refused the agent's login",
@@ -37,7 +40,7 @@ export async function healthChecks(context: ScenarioContext, agent: AgentHarness
   return keys;
 }
 
-function monitorTimeoutMs({ spec }: AgentHarness): number {
+export function monitorTimeoutMs({ spec }: AgentHarness): number {
   return timeoutMsOf(spec.timeouts?.monitor ?? USUAL_TIMEOUT);
 }
 
@@ -69,6 +72,43 @@ async function expectRole(
   }
 }
 
+/** Whether the hook `busy` changes anything that `monitor` gets. */
+async function isRefused(context: ScenarioContext, how: "login" | "connections"): Promise<boolean> {
+  const repliesOf = async (agent: AgentHarness): Promise<string> => {
+    const { call } = await agent.call("monitor", { timeoutMs: monitorTimeoutMs(agent), isTrial: true });
+    return JSON.stringify(call.requests.map(({ reply, error }) => [reply, String(error)]));
+  };
+
+  const usual = await repliesOf(await prepareFor(context, "stop"));
+  const agent = await prepareFor(context, "stop");
+  agent.truth?.busy?.(how);
+  return (await repliesOf(agent)) !== usual;
+}
+
+async function expectFrozenToFail(agent: AgentHarness, checks: ReadonlySet<string>): Promise<void> {
+  if (checks.size === 0) return;
+  const fault: FaultInjector = (_at, request) => (checks.has(keyOf(request)) ? "hang" : undefined);
+  agent.truth?.hang?.();
+
+  let hasWaited = false;
+  for (let round = 0; round < MONITORS; round += 1) {
+    const result = await agent.call("monitor", { timeoutMs: monitorTimeoutMs(agent), fault });
+    if (typeof agent.stateOf(result) === "object") return;
+    hasWaited ||= result.call.requests.some(({ isFaulted }) => isFaulted);
+  }
+
+  // The kernel accepts connections for a suspended daemon, so a check that only connects must read its state.
+  if (!hasWaited && agent.harness.world.daemon() !== undefined) {
+    agent.harness.world.freezeDaemon();
+    recordEvidence();
+    if (typeof (await agent.monitor({ timeoutMs: monitorTimeoutMs(agent), fault })) === "object") return;
+  }
+
+  if (agent.spec.traits?.passive === true && agent.truth?.busy === undefined) throw new NotChecked(PASSIVE);
+  const seen = `${MONITORS} monitors in a row did not fail when the service never answered`;
+  throw new Violation("frozen-is-failed", seen, agent.spec.monitor);
+}
+
 /** How long a request lets the service live; undefined if it is not one that kills. */
 function timeToKillMs(request: CapabilityCall): number | undefined {
   if (request.name === "processes.kill" || argvOf(request).some((word) => SIGKILL.test(word))) return 0;
@@ -94,25 +134,23 @@ export const HEALTH_SCENARIOS = {
       if (first.spec.promotion !== undefined)
         await expectRole(await prepareFor(context, "demote"), "promoted", how, checks);
     }
+
+    if ((await isRefused(context, "login")) || (await isRefused(context, "connections"))) recordEvidence();
+    else if (checks.size > 0) throw new NotChecked("The `busy` of this world changes no reply that `monitor` gets.");
   },
 
   async "frozen-is-failed"(context) {
-    const agent = await prepareFor(context, "stop");
-    if (agent.truth?.busy === undefined) return;
-    const checks = await healthChecks(context, agent);
-    if (checks.size === 0) return;
-
-    const fault: FaultInjector = (_at, request) => (checks.has(keyOf(request)) ? "hang" : undefined);
-    agent.truth.hang?.();
-    for (let round = 0; round < MONITORS; round += 1) {
-      const seen = await agent.monitor({ timeoutMs: monitorTimeoutMs(agent), fault });
-      if (typeof seen === "object") return;
+    // The first edition checks only the running service of a world with `busy`.
+    let since = (await context.enter()).truth?.busy === undefined ? 2 : 1;
+    try {
+      for await (const agent of inEachRole(context)) {
+        await expectFrozenToFail(agent, await healthChecks(context, agent));
+        since = 2;
+      }
+    } catch (error) {
+      if (error instanceof Violation) error.since = since;
+      throw error;
     }
-    throw new Violation(
-      "frozen-is-failed",
-      `${MONITORS} monitors in a row did not fail when the service never answered`,
-      agent.spec.monitor,
-    );
   },
 
   async "lets-it-save"(context) {
@@ -140,6 +178,7 @@ export const HEALTH_SCENARIOS = {
     truth.save(saveMs);
     const result = await agent.call("stop", { fault, timeoutMs, isTrial: true });
 
+    if (result.call.clock.elapsedMs >= saveMs) recordEvidence();
     const failure = killer === undefined ? await failureOf(agent, result) : `killed it by \`${formatCall(killer)}\``;
     if (failure === undefined) return;
     throw new Violation(

@@ -41,7 +41,7 @@ function withoutFiles(request: CapabilityCall): Fault {
   return isRead && !BASE_FILES.test(String(request.args[0])) ? { instead: undefined } : undefined;
 }
 
-function withoutSoftware(request: CapabilityCall): Fault {
+export function withoutSoftware(request: CapabilityCall): Fault {
   if (argvOf(request).length === 0 || BASE_PROGRAMS.has(programOf(request))) return withoutFiles(request);
   const message = `The program ${argvOf(request)[0]} is not installed on this node.`;
   if (request.name === "shell") return undefined;

@@ -4,14 +4,14 @@
 import { parseMonitorResult } from "../../../monitor-result.ts";
 import { systemFailure } from "../../fake-pipe.ts";
 import { type CapabilityCall, channelOf, formatCall, hasReplyCode, type Reply, serverOf } from "../capability-call.ts";
-import { Advice, Violation } from "../finding.ts";
+import { NotChecked, Violation } from "../finding.ts";
 import { messageOf } from "../harness.ts";
 import type { Fault, FaultInjector } from "../recorded-context.ts";
 import { timeoutMsOf } from "../timeouts.ts";
 import { checkVariation, type LifeCycle } from "../variations.ts";
 import { formatState } from "./harness.ts";
-import { healthChecks, MONITORS } from "./health.ts";
-import { OPERATIONS, prepareFor, type ScenarioContext, type Scenarios } from "./setup.ts";
+import { healthChecks, MONITORS, PASSIVE } from "./health.ts";
+import { inEachRole, OPERATIONS, prepareFor, type ScenarioContext, type Scenarios } from "./setup.ts";
 import { keyOf, needsService } from "./timeouts.ts";
 
 const SERVER_ERROR: Reply = { code: 500, text: "Internal Server Error" };
@@ -45,7 +45,11 @@ function lifeCycleOf({ enter }: ScenarioContext): LifeCycle {
 /** Failed, or running with a warning. */
 function showsTrouble(answer: unknown): boolean {
   const result = parseMonitorResult(answer);
-  return result === undefined || !("problems" in result) || result.report?.degraded !== undefined;
+  return (
+    result === undefined ||
+    !("problems" in result) ||
+    (result.report?.degraded ?? result.report?.unavailable) !== undefined
+  );
 }
 
 /** "stopped" for a service whose server responds with an error, or whose daemon lives and does not listen. */
@@ -72,25 +76,36 @@ async function expectNotStopped(context: ScenarioContext, checks: ReadonlySet<st
   }
 }
 
-/** Only advice: for a proxy, any response may be proof enough that it works. */
-async function adviseOnIgnoredErrors(context: ScenarioContext, checks: ReadonlySet<string>): Promise<void> {
-  const agent = await prepareFor(context, "stop");
-  const isCheck = (request: CapabilityCall): boolean => checks.has(keyOf(request));
-  const fault: FaultInjector = (_at, request) =>
-    isCheck(request) ? { reply: channelOf(request) === "http" ? SERVER_ERROR : FAILED_COMMAND } : undefined;
-  const usual = (await agent.call("monitor")).call.requests.filter(isCheck);
-  const [check] = usual;
-  if (check === undefined || !usual.every(hasReplyCode)) return;
+/** What each health check of a broken service gets; undefined if the error cannot happen to it. */
+const BREAKDOWNS: Readonly<Record<string, (request: CapabilityCall) => Fault>> = {
+  "answered with an error": (request) =>
+    hasReplyCode(request) ? { reply: channelOf(request) === "http" ? SERVER_ERROR : FAILED_COMMAND } : undefined,
+  "could not connect": (request) =>
+    serverOf(request) === undefined ? { reply: { ...FAILED_COMMAND, stderr: "Connection refused" } } : CLOSED_PORT,
+};
 
-  for (let round = 0; round < MONITORS; round += 1) {
-    const { outcome } = await agent.call("monitor", { fault, isTrial: true });
-    if (showsTrouble(outcome.answer)) return;
-  }
-  const did = channelOf(check) === "http" ? "answered with status 500" : "ended with exit code 1";
-  throw new Advice(
-    `\`monitor\` reported a healthy service when \`${formatCall(check)}\` ${did}. Such a call does not reject: check its result, and return \`failed\` or \`degraded\`.`,
-  );
-}
+export const ERROR_SCENARIOS: Scenarios = {
+  async "sees-errors"(context) {
+    for (const [did, faultOf] of Object.entries(BREAKDOWNS)) {
+      for await (const agent of inEachRole(context)) {
+        const checks = await healthChecks(context, agent);
+        const usual = (await agent.call("monitor")).call.requests.filter((request) => checks.has(keyOf(request)));
+        const [check] = usual;
+        if (check === undefined || !usual.every(faultOf)) continue;
+
+        const fault: FaultInjector = (_at, request) => (checks.has(keyOf(request)) ? faultOf(request) : undefined);
+        let isNoticed = false;
+        for (let round = 0; round < MONITORS && !isNoticed; round += 1)
+          isNoticed = showsTrouble((await agent.call("monitor", { fault, isTrial: true })).outcome.answer);
+        if (isNoticed) continue;
+
+        if (agent.spec.traits?.passive === true) throw new NotChecked(PASSIVE);
+        const seen = `\`monitor\` reported a healthy service when \`${formatCall(check)}\` ${did}`;
+        throw new Violation("sees-errors", seen, check.trace, agent.sourceOf("monitor"));
+      }
+    }
+  },
+};
 
 export const REPLY_SCENARIOS = {
   "ignores-warnings": (context) => checkVariation("ignores-warnings", lifeCycleOf(context)),
@@ -101,7 +116,6 @@ export const REPLY_SCENARIOS = {
     const checks = await healthChecks(context, await prepareFor(context, "stop"));
     if (checks.size === 0) return;
     await expectNotStopped(context, checks);
-    await adviseOnIgnoredErrors(context, checks);
   },
 
   async "waits-for-its-daemon"(context) {

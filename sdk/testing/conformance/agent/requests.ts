@@ -4,6 +4,7 @@ import { isAgentError } from "../../../errors.ts";
 import { isSentence, parsePreflightResult } from "../../../preflight-result.ts";
 import { parseWatches } from "../../../watch.ts";
 import { formatCall } from "../capability-call.ts";
+import { recordEvidence } from "../evidence.ts";
 import { Violation } from "../finding.ts";
 import { type KitContext, messageOf } from "../harness.ts";
 import type { AgentHarness } from "./harness.ts";
@@ -89,7 +90,7 @@ export const PREFLIGHT_SCENARIOS: Scenarios = {
     if (work === undefined) return;
 
     const before = snapshot(agent);
-    const { call, outcome } = await agent.harness.call("preflight", work, (ctx) => agent.spec.preflight?.(ctx));
+    const { call, outcome } = await agent.call("preflight");
     const change = call.requests.find(({ name }) => CHANGES.test(name));
     if (change !== undefined) throw new Violation(rule, `\`preflight\` called \`${formatCall(change)}\``, change.trace);
     const changed = changedSince(before, agent);
@@ -115,6 +116,8 @@ export const ACTION_SCENARIOS: Scenarios = {
         const answer = JSON.stringify(outcome.answer) ?? "nothing";
         throw new Violation("actions-answer", `\`${called}\` returned ${answer}`, action.run);
       }
+      if (!("error" in outcome)) recordEvidence();
+
       await agent.expectSuccess("actions-answer", "stop", ` after \`${called}\``);
       await agent.expectState("actions-answer", "stopped", `after \`${called}\` and \`stop\``);
     }

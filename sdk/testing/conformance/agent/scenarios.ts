@@ -1,6 +1,7 @@
 // Conformance scenarios for the life cycle of a resource agent. Each runs in a new fake world.
 
 import { formatCall } from "../capability-call.ts";
+import { recordEvidence } from "../evidence.ts";
 import { NotChecked, Violation } from "../finding.ts";
 import { injectIntoEachCall } from "../harness.ts";
 import { DEPLOYMENT_SCENARIOS } from "./deployment.ts";
@@ -57,6 +58,7 @@ const START_AND_STOP = {
     if (!canReload) return;
     const again = await enter({ reloaded: true, state: first.harness.state });
     const afterRestart = await again.monitor({ world: first.harness.world });
+    recordEvidence();
     if (afterRestart !== "running")
       throw new Violation(
         "forgets-nothing",
@@ -103,6 +105,7 @@ const CRASHES = {
     const agent = await enter();
     await agent.start();
     if (!agent.kill()) return;
+    recordEvidence();
     for (const when of ["after the service was killed", "when it was called again after that"]) {
       const seen = await agent.monitor();
       if (seen === "running" || seen === "promoted")
@@ -117,6 +120,7 @@ const CRASHES = {
     const agent = await enter();
     await agent.start();
     if (!agent.kill([4_711])) return;
+    recordEvidence();
     if ((await agent.monitor()) === "stopped")
       throw new Violation(
         "sees-what-is-left",
@@ -129,6 +133,7 @@ const CRASHES = {
     const before = await enter();
     await before.start();
     const after = await enter({ state: before.harness.state, reloaded: true });
+    recordEvidence();
     const seen = await after.monitor();
     if (seen !== "stopped")
       throw new Violation(
@@ -280,6 +285,7 @@ export const PROMOTION_SCENARIOS = {
       const isReboot = history === "was lost in a reboot";
       if (!isReboot && !before.kill()) continue;
       const agent = isReboot ? await enter({ state: before.harness.state, reloaded: true }) : before;
+      recordEvidence();
       // After fencing, no `stop` runs between a probe that reads "stopped" and the `start`.
       if (history === "was killed and stopped" || (await agent.monitor()) !== "stopped") await agent.call("stop");
       // Refusing to start a former primary is safe too.

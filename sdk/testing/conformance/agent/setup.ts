@@ -44,3 +44,13 @@ export async function prepareFor(context: ScenarioContext, operation: Operation)
   for (const verb of OPERATIONS[operation].before) await agent.expectSuccess("start-works", verb);
   return agent;
 }
+
+/** Yields a running service, and then a promoted one if the agent has that role. */
+export async function* inEachRole(context: ScenarioContext): AsyncIterable<AgentHarness> {
+  const agent = await prepareFor(context, "stop");
+  yield agent;
+  if (agent.spec.promotion !== undefined) yield await prepareFor(context, "demote");
+}
+
+/** For a call with invented parameters or faults. Its virtual time is short, because it may wait in vain. */
+export const TRIAL = { isTrial: true, timeoutMs: 5_000 } as const;

@@ -6,6 +6,7 @@
 import { Value } from "typebox/value";
 import { filledParameters } from "../../parameters.ts";
 import { argvOf, type CapabilityCall, formatCall, programOf, serializeRequest } from "../capability-call.ts";
+import { recordEvidence, withoutEvidence } from "../evidence.ts";
 import { NotChecked, Violation } from "../finding.ts";
 import { type CallOptions, isSecret, type ParameterValues } from "../harness.ts";
 import { longerNames, mentions, renaming, shorterNames, unrelatedNames } from "../names.ts";
@@ -183,6 +184,7 @@ async function stopsNoOther(context: ScenarioContext): Promise<void> {
     throw new NotChecked(`Two instances did not run side by side in this world. ${ADD_SIBLING}`);
   }
 
+  recordEvidence();
   const fatal = await fatalRequest(context, params);
   if (fatal === undefined) return;
 
@@ -217,18 +219,24 @@ async function checkMonitor(context: ScenarioContext, identifier: Identifier): P
   const agent = await prepareFor(context, "stop");
   const queriesByName = (await agent.call("monitor")).call.requests.some((request) => mentions(request, text));
   const monitorListed = (name: string) => agent.monitor({ fault: renaming(text, name), isTrial: true });
-  if (!queriesByName && (await monitorListed(unrelated)) === "stopped")
+  if (!queriesByName && (await withoutEvidence(() => monitorListed(unrelated))) === "stopped")
     for (const name of identifier.valid(longerNames))
       if ((await monitorListed(name)) === "running") throw confusion(agent, text, name);
   const monitorNamed = (name: string) => agent.monitor(asSibling(identifier.with(name)));
   if ((await monitorNamed(unrelated)) === "stopped")
-    for (const name of identifier.valid(shorterNames))
+    for (const name of identifier.valid(shorterNames)) {
+      recordEvidence();
       if ((await monitorNamed(name)) === "running") throw confusion(agent, name, text);
+    }
 }
 
 async function checkLongerSibling(context: ScenarioContext): Promise<void> {
   const control = await siblingParameters(context);
-  if ((await startBoth(context, control)) === undefined || (await fatalRequest(context, control)) !== undefined) return;
+  if (
+    (await startBoth(context, control)) === undefined ||
+    (await withoutEvidence(() => fatalRequest(context, control))) !== undefined
+  )
+    return;
   const agent = await context.enter();
   let params = control;
   for (const identifier of identifiersOf(agent)) {
@@ -238,6 +246,7 @@ async function checkLongerSibling(context: ScenarioContext): Promise<void> {
   }
   const sibling = `a second instance (${formatDifference(agent, params)})`;
   if (!(await starts(agent, asSibling(params)))) return;
+  recordEvidence();
   if ((await agent.monitor()) === "running")
     throw new Violation(
       "matches-whole-names",

@@ -11,6 +11,7 @@ import {
   serializeRequest,
   serverOf,
 } from "../capability-call.ts";
+import { recordEvidence } from "../evidence.ts";
 import { NotChecked, Violation } from "../finding.ts";
 import { messageOf } from "../harness.ts";
 import type { Fault, FaultInjector } from "../recorded-context.ts";
@@ -185,6 +186,7 @@ export const TIMEOUT_SCENARIOS = {
     const { ended: result, unserved, fallback } = await stopHung(agent, known);
     const failure = await failureOf(agent, result);
     if (failure === undefined) {
+      if (canHang) recordEvidence();
       const isOpaque =
         unserved === undefined && !known.hasDaemon && known.stop.some((request) => keyOf(request) !== "");
       if (isOpaque && !canHang) throw new NotChecked(`The kit cannot make this service hang. ${ADD_HANG}`);

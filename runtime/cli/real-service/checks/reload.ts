@@ -1,0 +1,47 @@
+// The check of a reload with changed parameters. The sibling's are the only other values that are known to work.
+
+import { isDeepStrictEqual } from "node:util";
+import { recordEvidence } from "../../../../sdk/testing/conformance/evidence.ts";
+import { NotChecked } from "../../../../sdk/testing/conformance/finding.ts";
+import { type Bench, type Checks, needing, violation } from "../bench.ts";
+import type { Resource } from "../resource.ts";
+
+const RULE = "applies-new-parameters";
+/** These calls cannot tell a running service a value. */
+const WITHOUT_VALUE = /^(daemon\.|state\.|processes\.|sleep|fs\.(read|stat|list))/;
+
+async function expectApplied({ agent, service }: Bench, changed: Resource, when: string): Promise<void> {
+  const earlierCalls = agent.calls.length;
+  const failure = await changed.call("reload");
+  if (failure !== undefined) throw new NotChecked(`${when}, ${failure}`);
+  const isUntold = agent.calls.slice(earlierCalls).every((name) => WITHOUT_VALUE.test(name));
+  const { isActive, text } = await changed.monitor();
+  const reloaded = service.daemon()?.launch.slice(0, 2);
+
+  // A restart shows what these parameters should have done.
+  const notRestarted = (await changed.operate("stop")) ?? (await changed.operate("start"));
+  if (notRestarted !== undefined) throw new NotChecked(`${when}, ${notRestarted}`);
+  if (!isActive) throw violation(RULE, when, `\`reload\` succeeded, and then ${text}`);
+
+  if (isDeepStrictEqual(reloaded, service.daemon()?.launch.slice(0, 2))) recordEvidence();
+  else if (isUntold) throw violation(RULE, when, "`reload` succeeded, and the daemon kept its old command line");
+  else throw new NotChecked("the daemon kept its command line, but `reload` may have sent it the values");
+}
+
+export const RELOAD_CHECKS: Checks = {
+  [RULE]: needing("reload", async (bench) => {
+    const { agent, resource, sibling = resource } = bench;
+    const { values } = sibling;
+    const names = Object.keys(values).filter((name) => !isDeepStrictEqual(values[name], resource.values[name]));
+    if (names.length === 0) throw new NotChecked("no sibling gives other values");
+    if (names.some((name) => agent.manifest.reloadable?.includes(name) === false))
+      throw new NotChecked("the sibling's values need a restart");
+
+    await bench.ensureRunning();
+    try {
+      await expectApplied(bench, resource.changedTo(sibling), `with another ${names.join(", ")}`);
+    } finally {
+      await bench.reset();
+    }
+  }),
+};

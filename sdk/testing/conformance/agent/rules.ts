@@ -1,0 +1,54 @@
+// The rules that the second edition has added for resource agents.
+
+import type { KitRule } from "../finding.ts";
+
+export const SECOND_EDITION_RULES = {
+  "sees-a-foreign-copy": {
+    law: '`monitor` must not return "stopped" beside a copy of the service that the cluster has not started.',
+    why: "An operator or a systemd unit may have started it, and the cluster would start a second copy. Use `defineDaemon`, or `findCopies`.",
+    since: 2,
+    unreached: "the agent finds no copy that was started by hand, and the kit cannot tell whether there could be one",
+  },
+  "stops-what-is-left": {
+    law: "When a daemon has died and left processes, `monitor` must fail and `stop` must end them.",
+    why: "They hold its data and its ports. Call `daemon.stop` also when the main process is gone.",
+    since: 2,
+    unreached: "the service has no daemon",
+  },
+  "silence-is-not-stopped": {
+    law: '`monitor` must not return "stopped" when a check times out.',
+    why: "A hung service still holds its data, while it is started on another node.",
+    since: 2,
+    unreached: "`monitor` waits for no command or server",
+  },
+  "sees-errors": {
+    law: "`monitor` must not report a healthy service when its health checks fail.",
+    why: "Nobody would notice the outage. Check the status or the exit code, and return `failed` or `degraded`.",
+    since: 2,
+    unreached: "`monitor` sends the service no request",
+  },
+  "unseen-is-not-demoted": {
+    law: "`monitor` must not report a promoted service as unpromoted or stopped when it could not check.",
+    why: "That would confirm a demotion, and a second instance would be promoted.",
+    since: 2,
+    unreached: "`monitor` makes no request",
+  },
+  "preflight-says-ready": {
+    law: "`preflight` must not return not ready where `start` works.",
+    why: "The cluster would report a failover at risk for ever, which hides a real risk.",
+    since: 2,
+    faultless: true,
+  },
+  "preflight-sees-a-lack": {
+    law: '`preflight` must not return "ready" where `start` fails for lack of a program or a file.',
+    why: "Operators would learn of it only in a failover. Use `checkDaemon` and `checkFile`.",
+    since: 2,
+    unreached: "`start` works without all that the kit can take away",
+  },
+  "applies-new-parameters": {
+    law: "A `reload` that succeeds must apply each changed parameter.",
+    why: "The service would keep its old value unnoticed. List in `reloadable` only what `reload` applies: any other change restarts the service.",
+    since: 2,
+    unreached: "no `reload` succeeded with a value that changes the command or a file",
+  },
+} as const satisfies Readonly<Record<string, KitRule>>;

@@ -1,0 +1,77 @@
+// A rule passes only on evidence, and a rule of a later edition only warns.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { defineResourceAgent } from "systole/sdk";
+import { type ConformanceReport, conformResourceAgent, createFakeWorld, findingsIn } from "systole/sdk/testing";
+import { recordEvidence, withoutEvidence } from "../../../sdk/testing/conformance/evidence.ts";
+import { NotChecked } from "../../../sdk/testing/conformance/finding.ts";
+import { runChecks } from "../../../sdk/testing/conformance/report.ts";
+import alwaysReady from "../planted/agents/is-always-ready.ts";
+import webAgent from "../planted/agents/overlooks-a-copy.ts";
+import signalling from "../planted/agents/signals-for-an-argument.ts";
+import { webMachine } from "../planted/web-machine.ts";
+
+function verdictOf({ verdicts }: ConformanceReport, wanted: string): string | undefined {
+  return verdicts.find(({ rule }) => rule === wanted)?.is;
+}
+
+test("a scenario that ends without evidence is not checked", async () => {
+  const scenarios = {
+    idle: async () => undefined,
+    control: () => withoutEvidence(async () => recordEvidence()),
+    async partial() {
+      recordEvidence();
+      throw new NotChecked("The world lacks a hook.");
+    },
+    reached: async () => recordEvidence(),
+  };
+  const rules = Object.fromEntries(Object.keys(scenarios).map((rule) => [rule, { law: "", why: "" }]));
+  const { verdicts } = await runChecks("case", rules, Object.entries(scenarios), {});
+
+  assert.deepEqual(
+    verdicts.filter(({ is }) => is !== "unchecked"),
+    [{ rule: "reached", is: "kept" }],
+  );
+});
+
+test("an injected fault that changes no reply is no evidence", async () => {
+  const agent = defineResourceAgent({
+    ...alwaysReady.spec,
+    permissions: { daemon: ["server"], run: ["check"] },
+    start: (ctx) => ctx.run("check", []).then(() => alwaysReady.spec.start(ctx)),
+  });
+
+  // The kit adds no warning to what a program itself says on stderr.
+  for (const [stderr, verdict] of [
+    ["", "kept"],
+    ["Syntax OK", "unchecked"],
+  ] as const) {
+    const world = () => createFakeWorld({ commands: { check: () => ({ stderr }) } });
+    assert.equal(verdictOf(await conformResourceAgent(agent, { world }), "ignores-warnings"), verdict);
+  }
+});
+
+test("a hook `busy` that does nothing is no evidence", async () => {
+  for (const [hooks, verdict] of [
+    [{}, "kept"],
+    [{ busy() {} }, "unchecked"],
+  ] as const) {
+    const report = await conformResourceAgent(webAgent, { world: () => ({ ...webMachine(), ...hooks }) });
+    assert.equal(verdictOf(report, "busy-is-not-failed"), verdict);
+  }
+});
+
+test("without the option, a violated rule of the second edition warns, and does not pass", async () => {
+  const rule = "preflight-sees-a-lack";
+  const report = await conformResourceAgent(alwaysReady);
+
+  assert.deepEqual([findingsIn(report), report.warnings?.[0]?.rule, verdictOf(report, rule)], [[], rule, "unchecked"]);
+});
+
+test("a reload that restarts the daemon applies its arguments", async () => {
+  const { spec } = signalling;
+  const agent = defineResourceAgent({ ...spec, reload: (ctx) => spec.stop(ctx).then(() => spec.start(ctx)) });
+
+  assert.equal(verdictOf(await conformResourceAgent(agent, { edition: 2 }), "applies-new-parameters"), "kept");
+});
