@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { defineResourceAgent } from "systole/sdk";
+import { defineDaemon, defineResourceAgent, Type } from "systole/sdk";
 import { type ConformanceReport, conformResourceAgent, createFakeWorld, findingsIn } from "systole/sdk/testing";
 import { recordEvidence, withoutEvidence } from "../../../sdk/testing/conformance/evidence.ts";
 import { NotChecked } from "../../../sdk/testing/conformance/finding.ts";
@@ -75,3 +75,23 @@ test("a reload that restarts the daemon applies its arguments", async () => {
 
   assert.equal(verdictOf(await conformResourceAgent(agent, { edition: 2 }), "applies-new-parameters"), "kept");
 });
+
+for (const health of ["http://127.0.0.1:{port}/health", { send: "version\r\n", expect: "VERSION" }] as const)
+  test(`a daemon with the health check ${JSON.stringify(health)} needs no world`, async () => {
+    const agent = defineDaemon({
+      name: "case",
+      summary: "A server",
+      parameters: Type.Object({ port: Type.Integer({ default: 8080 }) }),
+      command: "server --port {port}",
+      address: "127.0.0.1:{port}/tcp",
+      configuration: "/etc/server.conf",
+      data: "/var/lib/server",
+      reload: "SIGHUP",
+      health,
+    });
+    const report = await conformResourceAgent(agent, { edition: 2 });
+
+    assert.deepEqual([findingsIn(report), report.advice], [[], undefined]);
+    for (const rule of ["sees-a-foreign-copy", "preflight-sees-a-lack", "busy-is-not-failed", "frozen-is-failed"])
+      assert.equal(verdictOf(report, rule), "kept", rule);
+  });

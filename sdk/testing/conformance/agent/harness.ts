@@ -8,6 +8,7 @@ import { recordEvidence } from "../evidence.ts";
 import { type PluginFunction, Violation } from "../finding.ts";
 import { type CallOptions, Harness, type KitContext, messageOf, type ParameterValues } from "../harness.ts";
 import type { KitSetup } from "../report.ts";
+import { daemonWorld } from "./daemon-world.ts";
 
 /** A fake world that exposes the actual state of the service, so that the kit need not trust `monitor`. */
 export interface TruthfulService {
@@ -36,7 +37,10 @@ export interface TruthfulService {
 export interface ResourceAgentSetup extends KitSetup {
   /** Parameters that have no default. */
   readonly parameters?: Readonly<Record<string, unknown>>;
-  /** Creates a fake world in which the service is installed and stopped. Called for each rule. */
+  /**
+   * Creates a fake world in which the service is installed and stopped. Called for each rule. The default has only what
+   * `defineDaemon` declares.
+   */
   readonly world?: () => FakeWorld | TruthfulService;
   /**
    * Parameter overrides for a second instance in the same world. Default: derived by the kit. False: a machine can run
@@ -75,7 +79,7 @@ export class AgentHarness {
   readonly #original: AnyResourceAgentSpec;
 
   constructor({ spec, original, setup, params, state }: AgentHarnessOptions) {
-    const fake = setup.world?.() ?? createFakeWorld();
+    const fake = setup.world?.() ?? daemonWorld(spec, params) ?? createFakeWorld();
     this.spec = spec;
     this.setup = setup;
     this.#original = original;

@@ -1,0 +1,50 @@
+// The fake world that follows from the declarations of `defineDaemon`: its files, and a server for its health check.
+
+import { addressesOf, fill, fillUrl } from "../../../daemon/declarations.ts";
+import type { AnyDaemonSpec } from "../../../daemon/spec.ts";
+import { systemFailure } from "../../fake-pipe.ts";
+import type { ScriptedServer } from "../../fake-sockets.ts";
+import { createFakeWorld, type FakeWorld } from "../../fakes.ts";
+import type { ParameterValues } from "../harness.ts";
+
+/** Where `defineDaemon` keeps them, across all copies of the SDK. */
+const DECLARATIONS = Symbol.for("systole.daemon");
+
+/** Undefined for any other agent. */
+export function daemonWorld(agent: object, params: ParameterValues) {
+  const spec: AnyDaemonSpec | undefined = Reflect.get(agent, DECLARATIONS);
+  if (spec === undefined) return undefined;
+  const { health, configuration, data } = spec;
+  const ctx = createFakeWorld().context(params);
+
+  let status = 200;
+  const serve = () => {
+    if (world.daemon() === undefined) throw systemFailure("The connection was refused", "ECONNREFUSED");
+    return { status };
+  };
+
+  const servers: Record<string, ScriptedServer> = {};
+  if (typeof health === "object") {
+    const converse: ScriptedServer = async ({ read, write }) => {
+      if (health.send) await read();
+      await write(Buffer.from(`${serve().status === 200 ? health.expect : "(busy)"}\r\n`, "latin1"));
+    };
+    for (const address of addressesOf(spec, ctx))
+      servers[address.protocol === "unix" ? address.path : `${address.host}:${address.port}`] = converse;
+  }
+
+  const url = typeof health === "string" ? fillUrl(ctx, health) : undefined;
+  const files = [...fill(ctx, configuration), ...fill(ctx, data).map((directory) => `${directory}/data`)];
+  const world: FakeWorld = createFakeWorld({
+    files: Object.fromEntries(files.map((path) => [path, ""])),
+    urls: url === undefined ? {} : { [url]: serve },
+    servers,
+  });
+  return {
+    world,
+    state: (): "running" | "stopped" => (world.daemon() === undefined ? "stopped" : "running"),
+    busy(how: "login" | "connections") {
+      status = how === "login" ? 401 : 429;
+    },
+  };
+}
