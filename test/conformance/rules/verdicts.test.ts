@@ -37,7 +37,11 @@ test("a scenario that ends without evidence is not checked", async () => {
 
 test("an injected fault that changes no reply is no evidence", async () => {
   const agent = defineResourceAgent({
-    ...alwaysReady.spec,
+    name: "case",
+    summary: "A server",
+    parameters: Type.Object({}),
+    monitor: (ctx) => alwaysReady.spec.monitor(ctx),
+    stop: ({ daemon }) => daemon.stop(),
     permissions: { daemon: ["server"], run: ["check"] },
     start: (ctx) => ctx.run("check", []).then(() => alwaysReady.spec.start(ctx)),
   });

@@ -7,12 +7,13 @@ import type { ScriptedServer } from "../../fake-sockets.ts";
 import { createFakeWorld, type FakeWorld } from "../../fakes.ts";
 import type { ParameterValues } from "../harness.ts";
 
-/** Where `defineDaemon` keeps them, across all copies of the SDK. */
-const DECLARATIONS = Symbol.for("systole.daemon");
+/** Undefined unless `defineDaemon` has made the agent. The key is the same in all copies of the SDK. */
+export function declarationsOf(agent: object): AnyDaemonSpec | undefined {
+  return Reflect.get(agent, Symbol.for("systole.daemon"));
+}
 
-/** Undefined for any other agent. */
 export function daemonWorld(agent: object, params: ParameterValues) {
-  const spec: AnyDaemonSpec | undefined = Reflect.get(agent, DECLARATIONS);
+  const spec = declarationsOf(agent);
   if (spec === undefined) return undefined;
   const { health, configuration, data } = spec;
   const ctx = createFakeWorld().context(params);

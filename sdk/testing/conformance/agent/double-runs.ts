@@ -3,8 +3,9 @@
 
 import { formatCall } from "../capability-call.ts";
 import { recordEvidence } from "../evidence.ts";
-import { Violation } from "../finding.ts";
+import { NotChecked, Violation } from "../finding.ts";
 import { injectIntoEachCall } from "../harness.ts";
+import { declarationsOf } from "./daemon-world.ts";
 import { formatState } from "./harness.ts";
 import { healthChecks, monitorTimeoutMs } from "./health.ts";
 import { refusalsFor } from "./probes.ts";
@@ -26,6 +27,8 @@ export const DOUBLE_RUN_SCENARIOS: Scenarios = {
     if (hasDaemon) world.disownDaemon();
     state.clear();
     if ((await agent.monitor()) === "stopped") {
+      if (declarationsOf(agent.spec)?.ignoresCopies === true)
+        throw new NotChecked('With `ignoresCopies`, a copy that was started by hand reads as "stopped".');
       if (!isService || agent.spec.traits?.passive === true) return;
       const seen = '`monitor` returned "stopped" beside a copy that was started by hand';
       throw new Violation(rule, seen, agent.sourceOf("monitor"));
