@@ -33,7 +33,7 @@ export async function refusalsFor({ enter }: ScenarioContext): Promise<(request:
 const BASE_PROGRAMS = new Set(
   `[ awk bash blkid cat cut df env find findmnt getent grep head hostname id ip kill ls lsblk mount mountpoint pgrep pidof ps readlink realpath
    runuser sed sh ss stat su sudo sysctl systemctl tail test timeout tr uname wc which
-   blockdev chmod chown cp install ln mkdir mv rm touch umount`.split(/\s+/),
+   blockdev chmod chown cp install ln mkdir mv rm sleep touch umount`.split(/\s+/),
 );
 export const BASE_FILES = /^\/(proc|sys|dev)\/|^\/etc\/(mtab|fstab|passwd|group|hosts|hostname|os-release|machine-id)$/;
 
