@@ -5,7 +5,7 @@ import { dirname, resolve } from "node:path";
 
 const DEFAULT_EXPORT = /\bexport\s+default\b|\bexport\s*\{[^}]*\bdefault\b/;
 const FORWARDED_DEFAULT = /\bexport\s*\{\s*default\s*\}\s*from\b/;
-const SANDBOXED_DEFINITION = /\bdefine(ResourceAgent|FenceDevice|AlertSink|Arbiter)\b/;
+const SANDBOXED_DEFINITION = /\bdefine(ResourceAgent|Daemon|FenceDevice|AlertSink|Arbiter)\b/;
 const SDK_IMPORT = /^import\s[^"']*["']systole\/sdk["']/m;
 const TRANSPORT_DEFINITION = /\bdefineTransport\b/;
 const CONFIGURATION_IMPORT = /\bfrom\s*["']systole\/config["']/;
